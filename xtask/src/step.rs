@@ -52,26 +52,6 @@ pub(crate) fn must(command: &mut Command) -> Result<()> {
     bail!("{} failed", shown(command))
 }
 
-/// Shows the commands, runs them at the same time, and takes the failure of one for ours once all have
-/// ended.
-pub(crate) fn must_all(commands: &mut [Command]) -> Result<()> {
-    let running: Vec<_> = commands
-        .iter_mut()
-        .map(|command| {
-            eprintln!("+ {}", shown(command));
-            (shown(command), command.spawn())
-        })
-        .collect();
-    let ended = running.into_iter().map(|(name, child)| {
-        let status = child.and_then(|mut child| child.wait());
-        match status.with_context(|| format!("cannot run {name}"))?.success() {
-            true => Ok(()),
-            false => bail!("{name} failed"),
-        }
-    });
-    ended.collect::<Vec<_>>().into_iter().collect()
-}
-
 /// Whether a cargo subcommand is installed.
 pub(crate) fn has_cargo(subcommand: &str) -> bool {
     let mut command = cargo([subcommand, "--version"]);

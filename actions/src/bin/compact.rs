@@ -1,8 +1,6 @@
 //! Forgets old history.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../../../hooks/src/launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

@@ -1,8 +1,6 @@
 //! How each member and the cluster are.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../../../hooks/src/launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

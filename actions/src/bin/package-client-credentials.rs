@@ -1,8 +1,6 @@
 //! What a person needs to use the store, in an archive.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../../../hooks/src/launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

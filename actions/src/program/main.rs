@@ -1,6 +1,6 @@
 //! `quorate-charm hook NAME` and `quorate-charm action NAME`: the program behind the charm's hooks and
-//! actions. Juju starts a launcher for each of them, which becomes this. `quorate-charm release` fetches
-//! releases for the hooks, and manages them for a person.
+//! actions. Juju starts a launcher for each of them, which becomes `quorate-charm launch PATH`.
+//! `quorate-charm release` fetches releases for the hooks, and manages them for a person.
 
 use std::env;
 use std::process::ExitCode;
@@ -14,7 +14,16 @@ fn main() -> ExitCode {
     }
     let words: Vec<String> = env::args().skip(1).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    match words[..] {
+    run(&words)
+}
+
+fn run(words: &[&str]) -> ExitCode {
+    match *words {
+        ["launch", path] => match path.rsplit('/').collect::<Vec<_>>()[..] {
+            [name, "hooks", ..] => run(&["hook", name]),
+            [name, "actions", ..] => run(&["action", name]),
+            _ => refuse(&format!("{path} is started by Juju, from a charm")),
+        },
         ["hook", name] => match name.parse::<Hook>() {
             Ok(hook) => hooks::run(hook),
             Err(error) => refuse(&error.to_string()),

@@ -1,8 +1,6 @@
 //! The provider of certificates goes: TLS is turned off, or goes on with the own authority.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

@@ -1,8 +1,6 @@
 //! Certificates can be had: they are asked for.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

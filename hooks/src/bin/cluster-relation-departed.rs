@@ -1,8 +1,6 @@
 //! A unit goes: this one leaves the cluster, or another one's member may have to be removed.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

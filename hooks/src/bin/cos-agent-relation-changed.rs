@@ -1,8 +1,6 @@
 //! The collector of metrics said something: it is told where this member's are.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

@@ -1,8 +1,6 @@
 //! Brings the release to the machine; refuses a Juju without leader election.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

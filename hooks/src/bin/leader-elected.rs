@@ -1,8 +1,6 @@
 //! This unit leads the application from now on.
 
+#![cfg_attr(not(test), no_std, no_main)]
+
 #[path = "../launcher.rs"]
 mod launcher;
-
-fn main() -> std::process::ExitCode {
-    launcher::run()
-}

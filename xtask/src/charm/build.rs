@@ -1,7 +1,6 @@
 //! What the charm carries, built.
 //!
-//! The store is built exactly as it is measured: profile `dist`. The charm's program and what starts it
-//! run for milliseconds, so size is what counts: profile `small` of the workspace.
+//! All of it in one build of the profile `dist`, so that what the programs share is compiled once.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
 use super::quiet::quiet;
-use crate::step::{cargo, must, must_all, on_path, root, target_dir};
+use crate::step::{cargo, must, on_path, root, target_dir};
 
 /// How to build.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -25,15 +24,28 @@ pub(crate) enum Profile {
     Played,
 }
 
+impl Profile {
+    /// Where cargo leaves the programs, below the target directory.
+    fn directory(self) -> &'static str {
+        if self == Self::Dist { "dist" } else { "debug" }
+    }
+}
+
 /// The packages whose programs the charm carries, and the stand-in that plays it.
-const PLAYED: &[&str] = &["quorate", "quorate-hooks", "quorate-actions", "quorate-model"];
+const PLAYED: &[&str] =
+    &["quorate", "quorate-ctl", "quorate-hooks", "quorate-actions", "quorate-model"];
 
 /// The launcher that is in the charm under every name. They differ in nothing but the path that they are
-/// started by, and to make each as small as it can be takes 4 s of processor time.
+/// started by.
 const LAUNCHER: &str = "install";
 
-/// How a panic would find its way up the stack. A launcher ends with one, and is smaller by a tenth without.
-const UNWINDING: [&str; 3] = [".eh_frame", ".eh_frame_hdr", ".gcc_except_table"];
+/// The programs that are shipped, each after its package.
+const SHIPPED: [(&str, &str); 4] = [
+    ("quorate", "quorate"),
+    ("quorate-ctl", "quoratectl"),
+    ("quorate-actions", "quorate-charm"),
+    ("quorate-hooks", LAUNCHER),
+];
 
 /// Names of what the charm carries, and where the built, stripped executables are.
 pub(crate) struct Executables {
@@ -45,6 +57,8 @@ pub(crate) struct Executables {
     pub(crate) launcher: PathBuf,
     /// The store.
     pub(crate) member: PathBuf,
+    /// The tool, which makes and restores backups.
+    pub(crate) tool: PathBuf,
     /// What hooks and actions start.
     pub(crate) program: PathBuf,
 }
@@ -65,23 +79,19 @@ pub(crate) fn architecture() -> Result<&'static str> {
 
 /// Builds everything the charm carries.
 pub(crate) fn build(profile: Profile) -> Result<Executables> {
-    let (large, small) = match profile {
-        Profile::Dist => build_dist()?,
-        Profile::Dev => {
-            build_workspace()?;
-            ("debug", "debug")
-        }
-        Profile::Played => {
-            build_played()?;
-            ("debug", "debug")
-        }
-    };
+    match profile {
+        Profile::Dist => build_programs(profile, &SHIPPED)?,
+        Profile::Dev => build_workspace()?,
+        Profile::Played => build_played()?,
+    }
+    let directory = profile.directory();
     Ok(Executables {
         hooks: program_names("hooks")?,
         actions: program_names("actions")?,
-        launcher: stripped(small, LAUNCHER)?,
-        member: stripped(large, "quorate")?,
-        program: stripped(small, "quorate-charm")?,
+        launcher: stripped(directory, LAUNCHER)?,
+        member: stripped(directory, "quorate")?,
+        tool: stripped(directory, "quoratectl")?,
+        program: stripped(directory, "quorate-charm")?,
     })
 }
 
@@ -97,34 +107,27 @@ fn build_played() -> Result<()> {
     must(&mut cargo(["build", "--locked", "--bins"].into_iter().chain(packages)))
 }
 
-/// Builds what is deployed; the directories of what is large and what is small. Both at once: each ends
-/// with a minute or two on one core.
-fn build_dist() -> Result<(&'static str, &'static str)> {
-    let (large, small) = ("dist", "small");
-    let mut store = profile_arguments(large);
-    store.extend(["--package", "quorate", "--bins"]);
-    let mut program = profile_arguments(small);
-    program.extend(["--package", "quorate-hooks", "--bin", LAUNCHER]);
-    program.extend(["--package", "quorate-actions", "--bin", "quorate-charm"]);
-    must_all(&mut [cargo(store), cargo(program)])?;
-    Ok((large, small))
-}
-
-/// Builds the store alone.
+/// Builds the store and the tool; the store.
 pub(crate) fn member(profile: Profile) -> Result<PathBuf> {
-    let directory = if profile == Profile::Dist { "dist" } else { "debug" };
-    let mut arguments = profile_arguments(directory);
-    arguments.extend(["--package", "quorate", "--bins"]);
-    must(&mut cargo(arguments))?;
-    stripped(directory, "quorate")
+    build_programs(profile, &SHIPPED[..2])?;
+    stripped(profile.directory(), "quorate")
 }
 
-fn profile_arguments(directory: &str) -> Vec<&str> {
-    let mut arguments = vec!["build", "--locked"];
-    if directory != "debug" {
-        arguments.extend(["--profile", directory]);
+/// Builds the store and the tool; the tool.
+pub(crate) fn tool(profile: Profile) -> Result<PathBuf> {
+    build_programs(profile, &SHIPPED[..2])?;
+    stripped(profile.directory(), "quoratectl")
+}
+
+/// Names every shipped package, whichever programs are wanted: the features are the same then, and so is the
+/// store of charm, archive and image.
+fn build_programs(profile: Profile, programs: &[(&str, &str)]) -> Result<()> {
+    let mut command = cargo(["build", "--locked"]);
+    if profile == Profile::Dist {
+        command.args(["--profile", "dist"]);
     }
-    arguments
+    command.args(SHIPPED.iter().flat_map(|(package, _)| ["--package", package]));
+    must(command.args(programs.iter().flat_map(|(_, program)| ["--bin", program])))
 }
 
 /// Names of a package's programs: one file each in its src/bin, named as Juju names the hook or
@@ -159,11 +162,7 @@ fn stripped(directory: &str, name: &str) -> Result<PathBuf> {
     };
     // Beside and renamed: another run may be reading the copy.
     let part = place.join(format!(".{name}.{}", std::process::id()));
-    let mut command = std::process::Command::new(strip);
-    if name == LAUNCHER {
-        command.args(UNWINDING.map(|section| format!("--remove-section={section}")));
-    }
-    quiet(command.arg("-o").arg(&part).arg(&built))?;
+    quiet(std::process::Command::new(strip).arg("-o").arg(&part).arg(&built))?;
     fs::rename(&part, &copy).with_context(|| format!("cannot write {}", copy.display()))?;
     Ok(copy)
 }

@@ -19,7 +19,7 @@ use anyhow::Result;
 use clap::Args;
 
 use self::archive::Effort;
-pub(crate) use self::build::{Profile, architecture, build_workspace, member};
+pub(crate) use self::build::{Profile, architecture, build_workspace, member, tool};
 use crate::step::{root, target_dir};
 
 /// What `cargo xtask charm` takes.

@@ -62,6 +62,7 @@ pub(crate) fn plan(built: &Executables) -> Result<Vec<File>> {
         text("manifest.yaml", manifest),
         text("version", format!("{}\n", version())),
         program("bin", "quorate", &built.member),
+        program("bin", "quoratectl", &built.tool),
         program("bin", "quorate-charm", &built.program),
     ];
     for (directory, names) in [("hooks", &built.hooks), ("actions", &built.actions)] {
