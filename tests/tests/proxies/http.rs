@@ -1,11 +1,17 @@
 //! `--proxy on` and `--proxy readonly`: the v2 API, the JSON gateway and gRPC with the flags of a member.
 
+use std::time::Duration;
+
 use http::{Method, StatusCode};
 use quorate_tests::{Cluster, Page, Server, Shape, Suite, WebRequest, eventually, fetch, pb};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("a_proxy_with_the_flags_of_a_member_passes_everything_on", None, passes);
     suite.on_ours("a_readonly_proxy_refuses_writes", None, reads);
+    suite.on_ours("more_long_polls_than_kept_connections_are_all_answered", None, long_polls);
 }
 
 /// A proxy as one more member of the same cluster, which it is not.
@@ -76,4 +82,34 @@ async fn reads(server: Server) {
     let put = pb::PutRequest { key: "a".into(), ..Default::default() };
     assert!(client.put(put).await.is_err());
     client.range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await.unwrap();
+}
+
+async fn long_polls(server: Server) {
+    /// The proxy keeps 128 connections to each of the three members.
+    const POLLS: usize = 3 * 135;
+    const LIMIT: Duration = Duration::from_secs(30);
+    let (cluster, proxy) = proxied(&server, "on").await;
+    let address = cluster.members[proxy].client_address();
+    let request = format!(
+        "GET /v2/keys/a?wait=true HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n"
+    );
+    let mut polls = Vec::new();
+    for _ in 0..POLLS {
+        let mut poll = TcpStream::connect(&address).await.unwrap();
+        poll.write_all(request.as_bytes()).await.unwrap();
+        // The head comes when the member has the waiter.
+        let mut status = [0; 12];
+        timeout(LIMIT, poll.read_exact(&mut status)).await.unwrap().unwrap();
+        assert_eq!(&status, b"HTTP/1.1 200");
+        polls.push(poll);
+    }
+    for key in ["b", "c", "d", "a"] {
+        let page = ask(&cluster, proxy, Method::PUT, &format!("/v2/keys/{key}?value={key}")).await;
+        assert_eq!(page.status, StatusCode::CREATED, "{}", page.body);
+    }
+    for mut poll in polls {
+        let mut answer = String::new();
+        timeout(LIMIT, poll.read_to_string(&mut answer)).await.unwrap().unwrap();
+        assert!(answer.contains(r#""value":"a""#), "{answer}");
+    }
 }

@@ -3,6 +3,7 @@
 use quorate_tests::{
     Client, Cluster, Duplex, Server, Shape, Suite, WebRequest, eventually, fetch, pb,
 };
+use tonic::transport::Endpoint;
 
 use crate::proxy::{Proxy, endpoints};
 
@@ -13,6 +14,7 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("watchers_of_one_key_are_one_for_the_members", None, are_one);
     suite.on_ours("watchers_behind_a_proxy_miss_nothing_when_a_member_goes", None, miss_nothing);
     suite.on_ours("a_watch_through_a_proxy_is_as_one_of_a_member", None, as_one_of_a_member);
+    suite.on_ours("slow_watchers_hold_up_nobody_and_miss_nothing", None, slow);
 }
 
 type Watch = Duplex<pb::WatchRequest, pb::WatchResponse>;
@@ -123,4 +125,42 @@ async fn as_one_of_a_member(server: Server) {
     watch.send(pb::WatchRequest { ask: Some(cancel) }).await;
     let canceled = watch.expect().await;
     assert!(canceled.canceled && canceled.watch_id == 1, "{canceled:?}");
+}
+
+/// Eight watchers that read nothing used up the window of the proxy's connection to the member, and no other
+/// call on it was answered any more.
+async fn slow(server: Server) {
+    /// More than wait for the slowest of a shared watch, and than the windows on the way take.
+    const PUTS: usize = 500;
+    const VALUE_BYTES: usize = 8 << 10;
+    const FROM_THE_PAST: usize = 12;
+    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
+    // One connection, so that one thread of the proxy serves all.
+    let narrow =
+        Endpoint::from_shared(proxy.port.url()).unwrap().initial_stream_window_size(64 << 10);
+    let client = Client::over(narrow.connect_lazy());
+    let (mut quick, _) = open(&client, create("a", 0)).await;
+    let mut slow = vec![open(&client, create("a", 0)).await.0];
+    for _ in 0..FROM_THE_PAST {
+        slow.push(open(&client, create("a", 1)).await.0);
+    }
+    let written: Vec<String> =
+        (0..PUTS).map(|number| format!("{number:8}").repeat(VALUE_BYTES / 8)).collect();
+    for value in &written {
+        client.put(pb::PutRequest { value: value.clone().into(), ..put("a", 0) }).await.unwrap();
+        assert!(values(&mut quick, 1).await[0] == *value);
+    }
+    slow.truncate(2);
+    for watch in &mut slow {
+        assert!(values(watch, PUTS).await == written);
+    }
+    eventually("the one that fell behind has a watch of its own", async || {
+        (watchers(&cluster).await == "3").then_some(())
+    })
+    .await;
+    client.put(put("a", 7)).await.unwrap();
+    for watch in slow.iter_mut().chain([&mut quick]) {
+        assert_eq!(values(watch, 1).await, ["7"]);
+    }
 }

@@ -19,9 +19,11 @@ use tokio::time::{sleep, timeout};
 use transport::http2::WriteCoalescer;
 use transport::rpc::request_body::RequestBody;
 
-/// Windows as the members have them: a list of 1000 keys fits.
+/// As the members have it: a list of 1000 keys fits.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
-const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
+/// The largest that HTTP/2 has. A client that stops reading holds the window of its stream, and when those add up
+/// to this one, no call of any client is answered.
+const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 
 /// A connection with calls under way is asked whether the member is there. More often, or without calls, members
 /// take offence.

@@ -216,12 +216,15 @@ impl Upstream {
         Some(spare.swap_remove(ready))
     }
 
-    /// Keeps one whose answer may still be coming.
+    /// Keeps one whose answer may still be coming. Long polls make room, or every other request would need a new
+    /// connection while they last; one that is not kept ends with its answer.
     fn keep(&self, requests: Requests) {
         let mut spare = self.spare.lock();
-        if spare.len() < SPARE_MAX {
-            spare.push(requests);
+        if spare.len() == SPARE_MAX {
+            let Some(busy) = spare.iter().position(|kept| !kept.is_ready()) else { return };
+            spare.remove(busy);
         }
+        spare.push(requests);
     }
 }
 
