@@ -141,7 +141,7 @@ const SPECS: [Spec; 13] = [
 ];
 
 /// Measurements that are no rounds of load.
-const OTHERS: [&str; 3] = ["footprint", "million", "failover"];
+const OTHERS: [&str; 4] = ["footprint", "million", "put-snapshot", "failover"];
 
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {
@@ -170,6 +170,11 @@ impl Spec {
             ..base(endpoints, options.keys)
         }
     }
+}
+
+/// Puts at the offered load, for one turn.
+pub fn offered(options: &Options, endpoints: Vec<String>) -> Workload {
+    Spec { rate: Rate::Offered, ..BASE }.workload(options, endpoints)
 }
 
 /// Loads `keys` keys in transactions.

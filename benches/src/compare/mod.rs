@@ -9,6 +9,7 @@ mod cases;
 mod client;
 mod cluster;
 mod device;
+mod during_snapshot;
 mod failover;
 mod fetch;
 mod figure;
@@ -50,6 +51,7 @@ pub fn main() -> Result<()> {
         footprint::run(&bench, members, &mut outcome)?;
         failover::run(&bench, members, &mut outcome)?;
         million::run(&bench, members, &mut outcome)?;
+        during_snapshot::run(&bench, members, &mut outcome)?;
     }
     bench.progress.finish_and_clear();
     if let Some(path) = &options.json {

@@ -38,7 +38,7 @@ pub struct Options {
     pub members: Vec<usize>,
     /// Cases to run, by name; without it all: put-1, put-100, put-1000, txn-100, get-1, get-100,
     /// get-serializable-100, list-1000, mixed-100, keepalive-100, watch-latency, watch-fanout,
-    /// put-offered, footprint, million, failover.
+    /// put-offered, footprint, million, put-snapshot, failover.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
     /// Turns per case and server.
@@ -50,10 +50,10 @@ pub struct Options {
     /// Keys loaded before the turns (8 B, values of 256 B).
     #[arg(long, default_value_t = 100_000)]
     pub keys: u64,
-    /// Keys of the case `million`.
+    /// Keys of the cases `million` and `put-snapshot`.
     #[arg(long, default_value_t = 1_000_000)]
     pub million_keys: u64,
-    /// Puts per second of the case `put-offered`.
+    /// Puts per second of the cases `put-offered` and `put-snapshot`.
     #[arg(long, default_value_t = 5_000)]
     pub offered: u64,
     /// How long idle processor time is watched.
