@@ -16,6 +16,7 @@ mod tests;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use api::Error;
 use api::etcdserverpb::{SnapshotRequest, SnapshotResponse};
@@ -45,6 +46,10 @@ const BLOCKS_AHEAD: usize = 8;
 /// How long a client may take nothing: others wait for its place, and the disk for the room of the
 /// file.
 const TAKING_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Nice value of the thread that writes and sends: behind requests and the database's writer. Not the lowest, as the
+/// database's write-ahead file grows for as long as the state is frozen.
+const NICE: i32 = 10;
 
 /// Answers a `SnapshotRequest` with the file in blocks, and its SHA-256 as the last one.
 ///
@@ -162,9 +167,24 @@ fn make(member: &Member, blocks: &Blocks) -> Result<(), SnapshotError> {
     let frozen = member.node.freeze()?;
     let file = member.node.backend().scratch_file()?;
     let sink = Scratch::new(file, || !blocks.sender.is_closed(), scratch::bytes_free)?;
-    let file = backup::write(&frozen, sink)?;
-    drop(frozen);
-    blocks::send(file.sink.into_file(), file.size_bytes, |block| blocks.hand_over(Ok(block)))
+    at_low_priority(move || {
+        let file = backup::write(&frozen, sink)?;
+        drop(frozen);
+        blocks::send(file.sink.into_file(), file.size_bytes, |block| blocks.hand_over(Ok(block)))
+    })?
+}
+
+/// Works on a thread of its own: one of the pool could not take its priority back.
+fn at_low_priority<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
+    thread::scope(|scope| {
+        let worker =
+            thread::Builder::new().name("snapshot".to_owned()).spawn_scoped(scope, || {
+                // Refused where it is lower already.
+                let _ = rustix::process::setpriority_process(None, NICE);
+                work()
+            })?;
+        Ok(worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
 }
 
 /// The way from the thread to the stream.
@@ -176,6 +196,7 @@ struct Blocks {
 impl Blocks {
     /// Whether the stream took it in time. Blocks.
     fn hand_over(&self, made: Made) -> bool {
+        let _for_the_timer = self.runtime.enter();
         let sending = tokio::time::timeout(TAKING_TIMEOUT, self.sender.send(made));
         matches!(self.runtime.block_on(sending), Ok(Ok(())))
     }
