@@ -25,6 +25,15 @@ pub fn endless(what: &str) -> ProgressBar {
     bar
 }
 
+/// Shows that work goes on which cannot be counted.
+pub fn during<T>(doing: &'static str, work: impl FnOnce() -> T) -> T {
+    let bar = bar(0, "{spinner} {msg}, {elapsed}").with_message(doing);
+    bar.enable_steady_tick(TICK);
+    let outcome = work();
+    bar.finish_and_clear();
+    outcome
+}
+
 fn bar(total: u64, template: &str) -> ProgressBar {
     let style = ProgressStyle::with_template(template).expect("a constant template");
     ProgressBar::new(total).with_style(style)

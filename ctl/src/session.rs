@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use client::{Answer, CallError, Client, Method, Request, Stream};
 use http::HeaderValue;
 
@@ -75,6 +76,15 @@ impl Session {
             return Err(CallError::Status { code: RESOURCE_EXHAUSTED, message });
         }
         self.client.ask(request, within).await
+    }
+
+    /// The next message of a stream within the time of a command.
+    ///
+    /// # Errors
+    /// When it is late, or the stream fails.
+    pub async fn next_of(&self, stream: &mut Stream) -> Result<Option<Bytes>, CallError> {
+        let next = tokio::time::timeout(self.call_max, stream.next()).await;
+        next.unwrap_or_else(|_| Err(CallError::Late(String::new())))
     }
 
     /// Opens a stream within the time of a command.

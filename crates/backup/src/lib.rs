@@ -9,7 +9,9 @@
 //! - [`write()`]: the state of a member as a file
 //! - [`BackupFile`]: what is in a file
 //! - [`Restore`]: a file into a data directory; [`Status`]: what is to be told of one
+//! - [`Change`], [`Trailer`]: the file of an incremental backup; [`PointInTime`]: how far a restore follows them
 //! - [`EtcdDir`]: the data directory of an etcd that was stopped, into one of ours
+//! - [`offline`]: hashes, buckets and defragmentation while no member runs
 //! - [`command`]: what there is to type
 
 pub mod command;
@@ -17,17 +19,23 @@ mod error;
 mod etcd_dir;
 mod fill;
 mod founders;
+mod increment;
+pub mod offline;
 mod read;
 mod records;
 mod restore;
 mod room;
+mod source;
 mod status;
 mod write;
 
 pub use error::RestoreError;
 pub use etcd_dir::{EtcdDir, ImportError, Imported};
 pub use founders::{Founder, Founders, FoundersError};
+pub use increment::{AuthState, Change, Trailer};
 pub use read::{AuthStanding, BackupFile, ReadError, Row, Rows};
 pub use restore::{Restore, Restored};
+pub use room::bytes_free;
+pub use source::PointInTime;
 pub use status::{Format, Status};
 pub use write::{WriteError, storage_version, write};

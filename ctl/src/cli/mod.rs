@@ -1,5 +1,6 @@
 //! Flags, variables and words: what this process was told to do.
 
+mod defaults;
 #[cfg(test)]
 mod documents;
 mod environment;
@@ -48,7 +49,9 @@ struct Tool {
 pub fn read() -> Result<Request, Failure> {
     environment::check_api()?;
     let mut words: Vec<OsString> = std::env::args_os().collect();
-    match parse(&words) {
+    let parsed = parse(&words)
+        .or_else(|error| defaults::completed(&words).map_or(Err(error), |ours| parse(&ours)));
+    match parsed {
         Ok(tool) => Ok(Request::Run(Box::new(tool.global), tool.command)),
         Err(error) => match error.kind() {
             ErrorKind::DisplayHelp => Ok(Request::Print(help(&words, &error))),

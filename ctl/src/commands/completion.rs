@@ -1,6 +1,6 @@
 //! `completion`
 
-use clap::Args;
+use clap::{Args, Command};
 use clap_complete::{Shell, generate};
 
 use crate::cli;
@@ -14,13 +14,21 @@ pub struct Completion {
     /// bash, zsh, fish, powershell or elvish
     #[arg(value_enum)]
     shell: Shell,
+    /// Offer commands and flags without their help
+    #[arg(long)]
+    no_descriptions: bool,
 }
 
 impl Completion {
     /// Prints it.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
         let mut script = Vec::new();
-        generate(self.shell, &mut cli::complete(), program::name(), &mut script);
+        let mut all = if self.no_descriptions { bare(cli::complete()) } else { cli::complete() };
+        generate(self.shell, &mut all, program::name(), &mut script);
         Ok(context.printer.out().write_all(&script)?)
     }
+}
+
+fn bare(command: Command) -> Command {
+    command.about(None::<&str>).mut_args(|flag| flag.help(None::<&str>)).mut_subcommands(bare)
 }

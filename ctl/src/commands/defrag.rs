@@ -1,13 +1,16 @@
 //! `defrag`
 
+use std::path::PathBuf;
+
 use api::etcdserverpb::DefragmentRequest;
 use clap::Args;
 
-use super::Nothing;
 use super::endpoint::endpoints;
+use super::{Nothing, offline};
 use crate::context::Context;
 use crate::failure::{Failure, plain};
 use crate::output::complain;
+use crate::program;
 
 /// Has the members behind the endpoints give back room on their disks, one after the other.
 #[derive(Args, Debug)]
@@ -17,11 +20,17 @@ pub struct Defrag {
     /// All members, not only the endpoints
     #[arg(long)]
     cluster: bool,
+    /// The data directory of a stopped member, of etcd or of Quorate, instead of the endpoints
+    #[arg(long, value_name = "DIR", required = program::name() == "etcdutl")]
+    data_dir: Option<PathBuf>,
 }
 
 impl Defrag {
     /// Does it, also when one of them fails.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        if let Some(data_dir) = &self.data_dir {
+            return offline::defragment(data_dir);
+        }
         let target = context.target().await?;
         let mut failed = false;
         for endpoint in endpoints(&target, self.cluster).await? {

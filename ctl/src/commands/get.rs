@@ -5,7 +5,8 @@ use std::ffi::OsString;
 use api::etcdserverpb::range_request::{SortOrder, SortTarget};
 use api::etcdserverpb::{RangeRequest, RangeResponse};
 use clap::Args;
-use client::Answer;
+use client::{Answer, CallError, Fields, Method, encode};
+use prost::Message;
 
 use super::{bytes, wrong};
 use crate::cli::number;
@@ -14,6 +15,7 @@ use crate::failure::Failure;
 use crate::output::{Format, MESSAGE, Pairs, Printer, field, pair_fields};
 use crate::program::usage;
 use crate::ranges;
+use crate::session::Session;
 
 /// Reads keys.
 #[derive(Args, Debug)]
@@ -63,12 +65,15 @@ pub struct Get {
     /// Only keys changed at this revision or before
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     max_mod_rev: i64,
+    /// Have the keys sent in pieces, which spares the member's memory; etcd can since 3.7
+    #[arg(long)]
+    stream: bool,
 }
 
 impl Get {
     /// Prints what is there.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
-        let values_only = self.print_value_only;
+        let (values_only, is_streamed) = (self.print_value_only, self.stream);
         context.printer.takes(MESSAGE)?;
         if self.count_only && context.printer.format != Format::Fields {
             return Err(wrong("--count-only is only for `--write-out=fields`"));
@@ -77,7 +82,12 @@ impl Get {
             return Err(wrong("print-value-only is only for `--write-out=simple`"));
         }
         let request = self.request()?;
-        let answer = context.session().await?.ask(&request).await?;
+        let session = context.session().await?;
+        let answer = if is_streamed {
+            streamed(&session, &request).await?
+        } else {
+            session.ask(&request).await?
+        };
         show(&mut context.printer, &answer, values_only)
     }
 
@@ -152,6 +162,24 @@ impl Get {
             }
         }
     }
+}
+
+/// The pieces of a RangeStream as one answer; each has the time of a command.
+async fn streamed(
+    session: &Session,
+    request: &RangeRequest,
+) -> Result<Answer<RangeResponse>, CallError> {
+    /// RangeStreamResponse.range_response.
+    const PIECE: u64 = 1;
+    let mut stream = session.stream(Method::RangeStream).await?;
+    stream.send(encode(request))?;
+    stream.finish()?;
+    let mut message = RangeResponse::default();
+    while let Some(next) = session.next_of(&mut stream).await? {
+        let piece = Fields::bytes(&next, PIECE).unwrap_or_default();
+        message.merge(piece).map_err(|_| CallError::Reply("it cannot be read"))?;
+    }
+    Ok(Answer { method: Method::Range, bytes: message.encode_to_vec().into(), message })
 }
 
 /// Two flags that exclude one another.

@@ -2,6 +2,7 @@
 
 mod alarm;
 mod auth;
+mod backup;
 mod check;
 mod compaction;
 mod completion;
@@ -15,7 +16,9 @@ mod lease;
 mod lock;
 mod make_mirror;
 mod member;
+mod migrate;
 mod move_leader;
+mod offline;
 mod put;
 mod recover;
 mod role;
@@ -95,9 +98,17 @@ pub enum Command {
     /// Go back to the release before
     #[command(subcommand)]
     Downgrade(downgrade::Downgrade),
-    /// Backups
+    /// Full and incremental backups in a directory or in S3, and restores to a point in time
+    ///
+    /// For s3:// these are read: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_ENDPOINT_URL, AWS_REGION, AWS_CA_BUNDLE and
+    /// AWS_VIRTUAL_HOSTED_STYLE_REQUEST.
+    #[command(subcommand)]
+    Backup(backup::Backup),
+    /// One backup in one file
     #[command(subcommand)]
     Snapshot(snapshot::Snapshot),
+    #[command(flatten)]
+    Offline(offline::Offline),
     /// Make a stopped member the only one of its cluster, when a majority is lost for good
     ///
     /// Runs quorate recover: quorate recover --help tells its flags.
@@ -106,6 +117,11 @@ pub enum Command {
     ///
     /// Prints every 30 s how many there were. Leases are not copied.
     MakeMirror(make_mirror::MakeMirror),
+    /// Move a running cluster from etcd to Quorate or back, with its revisions, leases and users
+    ///
+    /// While the target does not run, saves a snapshot to start it from. Then replays every revision and reports the lag.
+    /// The same command resumes. To switch, stop the clients and run it with --finish.
+    Migrate(Box<migrate::Migrate>),
     /// Turn authentication on and off
     #[command(subcommand)]
     Auth(auth::Auth),
@@ -120,7 +136,7 @@ pub enum Command {
     /// All are in one directory. Whoever has its ca.key can let anybody in: members and clients need only ca.pem.
     #[command(subcommand)]
     Tls(tls::Tls),
-    /// Measure the cluster
+    /// Measure the cluster, or look into the data of a stopped etcd
     #[command(subcommand)]
     Check(check::Check),
     /// Print a script that completes commands in a shell
@@ -156,9 +172,12 @@ impl Command {
             Self::Defrag(command) => command.run(context).await,
             Self::MoveLeader(command) => command.run(context).await,
             Self::Downgrade(command) => command.run(context).await,
+            Self::Backup(command) => command.run(context).await,
             Self::Snapshot(command) => command.run(context).await,
+            Self::Offline(command) => command.run(context),
             Self::Recover(command) => command.run(),
             Self::MakeMirror(command) => command.run(context).await,
+            Self::Migrate(command) => command.run(context).await,
             Self::Auth(command) => command.run(context).await,
             Self::User(command) => command.run(context).await,
             Self::Role(command) => command.run(context).await,

@@ -12,6 +12,8 @@ mod running;
 mod site;
 #[cfg(test)]
 mod streams;
+#[cfg(test)]
+mod surface;
 
 use site::Site;
 

@@ -123,7 +123,7 @@ impl Drop for Site {
 }
 
 /// The named program, or the one on the PATH.
-fn tool(variable: &str, name: &str) -> Option<PathBuf> {
+pub fn tool(variable: &str, name: &str) -> Option<PathBuf> {
     let first = |paths: OsString| std::env::split_paths(&paths).next();
     if let Some(named) = std::env::var_os(variable).and_then(first) {
         return Some(named);

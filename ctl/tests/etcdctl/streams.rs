@@ -118,3 +118,26 @@ fn a_short_measurement_leaves_nothing() {
     assert!(text.contains("Throughput") && text.contains("Compacted with revision "), "{text}");
     assert_eq!(site.run("ctl get '' --prefix").stdout, b"");
 }
+
+#[test]
+fn a_watched_status_follows_the_cluster() {
+    let Some(site) = Site::start() else { return };
+    let mut status = site.start_tool(&["status", "--watch"]);
+    for revision in ["revision 1\n", "revision 2\n"] {
+        let lines = std::iter::repeat_with(|| status.prints(1));
+        assert!(lines.take_while(|line| !line.is_empty()).any(|line| line.ends_with(revision)));
+        expect(&site, "ctl put a 1", "OK\n");
+    }
+}
+
+#[test]
+fn progress_is_shown_on_a_terminal_and_not_in_a_pipe() {
+    let Some(site) = Site::start() else { return };
+    expect(&site, "ctl snapshot save s.db 2>&1 >/dev/null; ls s.db", "s.db\n");
+    if !site.run("command -v script").status.success() {
+        return eprintln!("skipped: script, which makes a terminal, is not installed");
+    }
+    let line = r#"unset NO_COLOR; TERM=xterm script -qec '"$CTL" snapshot save t.db' /dev/null"#;
+    let output = site.run(line);
+    assert!(String::from_utf8_lossy(&output.stdout).contains(" left"), "{output:?}");
+}

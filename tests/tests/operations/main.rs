@@ -9,6 +9,7 @@ mod database;
 mod downgrade;
 mod import;
 mod load;
+mod offline;
 mod restore;
 mod room;
 mod sizes;
@@ -68,6 +69,7 @@ fn main() -> ExitCode {
     database::cases(&mut suite);
     backups(&mut suite);
     restores(&mut suite);
+    stopped_members(&mut suite);
     suite.main()
 }
 
@@ -97,11 +99,29 @@ fn restores(suite: &mut Suite) {
     suite.on_ours("members_restored_one_by_one_form_a_cluster", None, restore::three);
     suite.on_ours("a_restore_that_is_killed_leaves_nothing_to_start", None, restore::killed);
     suite.on_ours("a_restored_revision_can_be_raised", None, restore::bumped);
+    with_etcd(suite, "others_join_what_was_one_of_three_of", restore::one_of_three);
     with_etcd(suite, "goes_on_where_was_killed", import::killed);
     with_etcd(suite, "goes_on_where_was_stopped", import::stopped);
     with_etcd(suite, "takes_over_at_the_second_start_from", import::interrupted);
     with_etcd(suite, "opens_what_the_tool_restored_for", import::restored);
     with_etcd(suite, "leaves_alone_a_running_or_larger", import::refused);
+}
+
+fn stopped_members(suite: &mut Suite) {
+    with_etcd(suite, "the_tool_defragments_and_hashes_a_stopped", offline::defragmented);
+    let skipped = etcdctl().is_none().then(|| "no etcdctl installed".to_owned());
+    suite.on_ours("the_tool_defragments_and_hashes_a_stopped_member", skipped, |ours| {
+        offline::defragmented(ours.clone(), ours)
+    });
+    with_etcd(suite, "the_tool_shows_and_keeps_the_buckets_of", offline::buckets);
+    let newer = Server::references().into_iter().find(|etcd| etcd.at_least(3, 5));
+    let skipped = newer.is_none().then(|| "no etcd 3.5 or later installed".to_owned());
+    suite.on_ours("files_with_a_storage_version_are_restored_and_imported", skipped, |ours| {
+        offline::newer(ours, newer.unwrap())
+    });
+    with_etcd(suite, "the_tool_finds_v2_keys_of", offline::v2_keys);
+    suite.on_ours("the_tool_restores_and_recovers_as_etcdctl", None, offline::as_etcdctl);
+    suite.on_ours("the_tool_begins_nothing_on_a_full_disk", cannot_mount(), offline::full_disk);
 }
 
 /// A case for every real etcd there is, which takes part in it.

@@ -169,6 +169,26 @@ pub async fn bumped(ours: Server) {
     joins(&mut cluster).await;
 }
 
+/// The database of one stopped member begins the new cluster, and others join it.
+pub async fn one_of_three(ours: Server, reference: Server) {
+    let mut etcd = Cluster::start(&reference, Shape::of(3)).await;
+    let follower = etcd.follower().await;
+    let member = &mut etcd.members[follower];
+    put(&member.client(), "a", "1", 0).await;
+    let before = all(&member.client(), 0).await.kvs;
+    member.terminate();
+    member.ends_within(LIMIT).await;
+    let database = member.data_dir().join("member/snap/db");
+    let mut cluster = Cluster::prepare(&ours, Shape::of(1));
+    let mut words = words(&cluster, 0, database.to_str().unwrap());
+    words.push("--skip-hash-check".to_owned());
+    restore(&ours, &words).await;
+    cluster.members[0].start();
+    serves(&mut cluster.members[0]).await;
+    assert!(all(&cluster.client(), 0).await.kvs == before);
+    joins(&mut cluster).await;
+}
+
 /// What was restored is in no log: whoever joins gets it as a snapshot.
 async fn joins(cluster: &mut Cluster) {
     let client = cluster.client();

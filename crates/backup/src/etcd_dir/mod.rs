@@ -14,6 +14,7 @@ mod segment;
 #[cfg(test)]
 mod tests;
 mod v2;
+mod v2_check;
 
 use std::fmt;
 use std::fs::File;
@@ -34,6 +35,7 @@ use crate::fill::{Beginning, fill};
 use crate::read::BackupFile;
 use crate::records::StoredMember;
 use crate::room;
+use crate::source::Source;
 
 /// The data of an etcd member, locked as a running etcd locks them.
 pub struct EtcdDir {
@@ -112,7 +114,8 @@ impl EtcdDir {
     pub fn import(self, wal_dir: Option<&Path>, now_s: u64) -> Result<Imported, ImportError> {
         let free_bytes = room::bytes_free(&self.path)?;
         let free_bytes = free_bytes.saturating_sub(self.log.pending_bytes());
-        room::check(&self.database, &self.path, free_bytes)?.map_err(RestoreError::from)?;
+        let source = Source::open(&self.database, None)?;
+        room::check(&source, &self.path, free_bytes)?.map_err(RestoreError::from)?;
         let staged = StagedDir::begin(&self.path)?;
         let id = MemberId(self.log.member);
         let member = RestoredMember {
@@ -134,7 +137,8 @@ impl EtcdDir {
             has_alarms: replayed > 0,
         };
         let directory = staged.database_directory();
-        let mut revision = fill(&self.database, &directory, &beginning)?.revision;
+        let mut revision =
+            fill(&Source::open(&self.database, None)?, &directory, &beginning)?.revision;
         if replayed > 0 {
             revision = replay(&self.log, &directory)?;
         }

@@ -19,21 +19,24 @@ use crate::target::Target;
 /// How long cleaning up may take.
 const CLEAN_MAX: std::time::Duration = std::time::Duration::from_secs(120);
 
-/// Measurements. They write to the cluster, and delete what they wrote.
+/// Checks. Those that measure write to the cluster, and delete what they wrote.
 #[derive(Subcommand, Debug)]
 pub enum Check {
     /// Write at a given rate, and say whether the cluster keeps up
     Perf(perf::Perf),
     /// Write many keys, and say how much memory the first endpoint needs for them
     Datascale(datascale::Datascale),
+    /// Say whether a stopped etcd has keys of the v2 API
+    V2store(super::offline::V2Store),
 }
 
 impl Check {
-    /// Measures.
+    /// Does it.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Perf(command) => command.run(context).await,
             Self::Datascale(command) => command.run(context).await,
+            Self::V2store(command) => command.run(context),
         }
     }
 }

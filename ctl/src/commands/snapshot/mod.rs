@@ -18,7 +18,7 @@ use crate::failure::{Failure, without_number};
 use crate::program::usage;
 use crate::progress;
 use crate::session::{PATIENTLY, Session};
-use file::Part;
+pub use file::Part;
 use inspect::Inspect;
 
 /// Backups.
@@ -46,7 +46,8 @@ impl Snapshot {
         match self {
             Self::Save(command) => command.run(context).await,
             Self::Restore(flags) => {
-                let restored = backup::command::Snapshot::Restore(flags).run();
+                let restore = backup::command::Snapshot::Restore(flags);
+                let restored = progress::during("restoring", || restore.run());
                 let told = restored.map_err(|error| Failure::Other(error.to_string()))?;
                 Ok(context.printer.line(told.trim_end())?)
             }
@@ -84,7 +85,7 @@ impl Save {
 }
 
 /// Writes the backup; gives the version of its form, which members before 3.6 do not say.
-async fn fetch(session: &Session, part: Part) -> Result<String, Failure> {
+pub async fn fetch(session: &Session, part: Part) -> Result<String, Failure> {
     let way = |error: CallError| Failure::on_the_way(&error);
     let written = |error: std::io::Error| {
         Failure::Interrupted(format!(

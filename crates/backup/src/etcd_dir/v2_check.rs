@@ -1,0 +1,28 @@
+//! The question for keys of the v2 API alone, which may be asked of a member of any cluster.
+
+use std::path::Path;
+
+use super::log::{self, EtcdLog};
+use super::{EtcdDir, ImportError, lock, v2};
+use crate::read::BackupFile;
+
+impl EtcdDir {
+    /// Whether the newest snapshot of a stopped etcd has keys of the v2 API, or its log writes some.
+    ///
+    /// # Errors
+    /// When its etcd runs, or something is missing or damaged.
+    pub fn has_v2_keys(path: &Path, wal_dir: Option<&Path>) -> Result<bool, ImportError> {
+        let snapshots = path.join("member/snap");
+        let database = snapshots.join("db");
+        let _lock = lock(path, &database)?;
+        let segments = log::segments(wal_dir.unwrap_or(&path.join("member/wal")))?;
+        if segments.is_empty() {
+            return Err(ImportError::NoLog(path.to_owned()));
+        }
+        let applied = BackupFile::open(&database)?.applied_index()?;
+        if EtcdLog::read(segments, applied, &snapshots)?.has_v2_writes {
+            return Ok(true);
+        }
+        v2::are_in(&snapshots).map_err(|error| ImportError::io("reading", &snapshots, error))
+    }
+}

@@ -1,0 +1,78 @@
+//! etcd's database, written anew beside the old one, whose place it takes when it is synced and checked.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::path::Path;
+
+use bolt::{Reader, WriteError, Writer};
+
+use super::{Database, OfflineError};
+use crate::read::ReadError;
+use crate::room;
+
+/// etcd removes files that begin with `db.tmp` at its start, so a crash leaves nothing for long.
+const COPY: &str = "db.tmp.quorate";
+
+/// What a pair takes on a page beside its key and value.
+const ELEMENT_BYTES: usize = 16;
+
+pub(super) fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
+    let database = &Database::open_alone(data_dir)?;
+    let at = |doing| move |error| ReadError::io(doing, database.path(), error);
+    database.file.reader().check()?;
+    // A link to another disk stays one.
+    let path = fs::canonicalize(database.path()).map_err(at("finding"))?;
+    let copy = path.with_file_name(COPY);
+    // Left by a run that was killed; if it cannot go, creating the new one says so.
+    let _ = fs::remove_file(&copy);
+    check_room(database, room::bytes_free(&path)?)?;
+    write(database, &copy).inspect_err(|_| drop(fs::remove_file(&copy)))?;
+    fs::rename(&copy, &path).map_err(at("replacing"))?;
+    let directory = File::open(path.with_file_name("."));
+    Ok(directory.and_then(|directory| directory.sync_all()).map_err(at("syncing"))?)
+}
+
+fn check_room(database: &Database, free_bytes: u64) -> Result<(), OfflineError> {
+    const MB: u64 = 1_000_000;
+    if free_bytes >= database.file.database_bytes() {
+        return Ok(());
+    }
+    let mut bytes = 0;
+    for pair in database.pairs(b"key")? {
+        let (key, value) = pair?;
+        bytes += (ELEMENT_BYTES + key.len() + value.len()) as u64;
+    }
+    if bytes > free_bytes {
+        return Err(OfflineError::NoRoom {
+            needed_mb: bytes.div_ceil(MB),
+            free_mb: free_bytes / MB,
+        });
+    }
+    Ok(())
+}
+
+fn write(database: &Database, copy: &Path) -> Result<(), OfflineError> {
+    let file = create_like(copy, database.path());
+    let mut writer = file.and_then(Writer::new).map_err(WriteError::Io)?;
+    for name in database.buckets()? {
+        let mut bucket = writer.bucket(&name)?;
+        for pair in database.pairs(&name)? {
+            let (key, value) = pair?;
+            bucket.put(&key, &value)?;
+        }
+        bucket.finish()?;
+    }
+    writer.finish()?.sink.sync_all().map_err(WriteError::Io)?;
+    Reader::open(copy)?.check()?;
+    Ok(())
+}
+
+/// With the owner and mode of another file: root works for the account that etcd runs under.
+fn create_like(path: &Path, other: &Path) -> io::Result<File> {
+    let other = fs::metadata(other)?;
+    let file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+    fchown(&file, Some(other.uid()), Some(other.gid()))?;
+    file.set_permissions(other.permissions())?;
+    Ok(file)
+}

@@ -1,0 +1,14 @@
+//! Defaults that depend on another flag, which the definition of a command cannot express.
+
+use std::ffi::OsString;
+
+/// The words of a `snapshot restore` that names no directory, with etcd's default `<name>.etcd`.
+pub fn completed(words: &[OsString]) -> Option<Vec<OsString>> {
+    if words.iter().any(|word| word.to_string_lossy().starts_with("--data-dir")) {
+        return None;
+    }
+    let matches = super::definition().ignore_errors(true).try_get_matches_from(words).ok()?;
+    let restore = matches.subcommand_matches("snapshot")?.subcommand_matches("restore")?;
+    let name: &String = restore.get_one("name")?;
+    Some([words, &[format!("--data-dir={name}.etcd").into()]].concat())
+}

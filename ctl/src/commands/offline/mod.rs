@@ -1,0 +1,128 @@
+//! The commands of etcdutl: on backups, and on the files of a member that is stopped.
+
+mod decode;
+mod hashkv;
+
+use std::path::{Path, PathBuf};
+
+use backup::EtcdDir;
+use backup::offline::{self, Database, OfflineError};
+use clap::{Args, Subcommand};
+
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::progress;
+
+#[derive(Subcommand, Debug)]
+pub enum Offline {
+    /// Print the hash of the keys in a backup, or in the data directory of a stopped member
+    Hashkv(hashkv::HashKv),
+    /// Print the hash of all buckets of a file in etcd's format
+    Hash(Source),
+    /// List the buckets of a file in etcd's format
+    ListBucket(Source),
+    /// Print the pairs of such a bucket, the last one first
+    IterateBucket(IterateBucket),
+}
+
+/// A database in etcd's format.
+#[derive(Args, Debug)]
+pub struct Source {
+    /// A backup, or the database or data directory of a stopped etcd
+    path: PathBuf,
+}
+
+/// The pairs of a bucket.
+#[derive(Args, Debug)]
+pub struct IterateBucket {
+    #[command(flatten)]
+    source: Source,
+    /// Its name
+    bucket: String,
+    /// At most so many pairs; 0 is all
+    #[arg(long, default_value = "0", value_name = "NUMBER")]
+    limit: usize,
+    /// Show the fields of keys, leases, users and roles instead of their bytes
+    #[arg(long)]
+    decode: bool,
+}
+
+/// `check v2store`
+#[derive(Args, Debug)]
+pub struct V2Store {
+    /// The data directory
+    #[arg(long, value_name = "DIR")]
+    data_dir: PathBuf,
+    /// Its log, if that is elsewhere
+    #[arg(long, value_name = "DIR")]
+    wal_dir: Option<PathBuf>,
+}
+
+impl Offline {
+    /// Does it. Blocks.
+    pub fn run(self, context: &mut Context) -> Result<(), Failure> {
+        match self {
+            Self::Hashkv(command) => command.run(context),
+            Self::Hash(Source { path }) => {
+                let database = Database::open(&path)?;
+                let hash = progress::during("hashing", || database.hash())?;
+                let path = database.path().display();
+                Ok(context.printer.line(&format!("db path: {path}\nHash: {hash}"))?)
+            }
+            Self::ListBucket(Source { path }) => {
+                for name in Database::open(&path)?.buckets()? {
+                    context.printer.line(&String::from_utf8_lossy(&name))?;
+                }
+                Ok(())
+            }
+            Self::IterateBucket(command) => command.run(context),
+        }
+    }
+}
+
+/// `defrag --data-dir`. Blocks.
+pub fn defragment(data_dir: &Path) -> Result<(), Failure> {
+    progress::during("defragmenting", || offline::defragment(data_dir)).map_err(|error| {
+        Failure::Other(format!("Failed to defragment etcd data[{}] ({error})", data_dir.display()))
+    })
+}
+
+impl IterateBucket {
+    fn run(self, context: &mut Context) -> Result<(), Failure> {
+        let database = Database::open(&self.source.path)?;
+        let mut left = if self.limit == 0 { usize::MAX } else { self.limit };
+        for part in database.reversed(self.bucket.as_bytes())? {
+            for (key, value) in part? {
+                let decoded = self.decode.then(|| decode::fields(&self.bucket, &key, &value));
+                let line = decoded.flatten().unwrap_or_else(|| decode::plain(&key, &value));
+                context.printer.line(&line)?;
+                left -= 1;
+                if left == 0 {
+                    return Ok(());
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl V2Store {
+    /// Fails when there are such keys. Blocks.
+    pub fn run(self, context: &mut Context) -> Result<(), Failure> {
+        // Names what is no stopped etcd as the other commands do.
+        drop(Database::open(&self.data_dir)?);
+        let found = EtcdDir::has_v2_keys(&self.data_dir, self.wal_dir.as_deref());
+        if found.map_err(|error| Failure::Other(error.to_string()))? {
+            let text = "detected custom content in v2store (its snapshot or log has keys of the v2 API, \
+                        which no backup holds: copy those that are needed)";
+            return Err(Failure::Other(text.to_owned()));
+        }
+        Ok(context.printer.line("No custom content found in both v2store and WAL records.")?)
+    }
+}
+
+impl From<OfflineError> for Failure {
+    fn from(error: OfflineError) -> Self {
+        Self::Other(error.to_string())
+    }
+}

@@ -1,0 +1,42 @@
+//! What the help of etcdctl lists.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::site::{OURS, tool};
+
+/// `migrate` of 3.4 turns keys of the v2 API into those of v3, and went with 3.5; `help` has no help.
+const LEFT_OUT: [&str; 2] = ["migrate", "help"];
+
+fn printed(program: &Path, line: &str) -> String {
+    let output = Command::new(program).args(line.split(' ')).env_clear().output().unwrap();
+    assert!(output.status.success(), "{} {line}: {output:?}", program.display());
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// The flags that lines begin with, short and long.
+fn flags(help: &str) -> Vec<&str> {
+    let words = help
+        .lines()
+        .flat_map(|line| line.split_whitespace().take_while(|word| word.starts_with('-')));
+    words.filter_map(|word| word.split(['=', '[', ',']).next()).collect()
+}
+
+#[test]
+fn every_command_and_flag_of_etcdctl_is_there() {
+    let Some(etcdctl) = tool("QUORATE_TEST_ETCDCTL", "etcdctl") else {
+        return eprintln!("skipped: etcdctl is not installed");
+    };
+    let (listed, for_all) = (printed(&etcdctl, "--help"), printed(Path::new(OURS), "options"));
+    let lines = listed.lines().filter_map(|line| line.strip_prefix('\t')?.split_once('\t'));
+    let commands: Vec<&str> = lines.map(|(command, _)| command).collect();
+    assert!(commands.contains(&"member add"), "{listed}");
+    for command in commands.into_iter().filter(|command| !LEFT_OUT.contains(command)) {
+        let line = format!("{command} --help");
+        let (theirs, ours) = (printed(&etcdctl, &line), printed(Path::new(OURS), &line) + &for_all);
+        let known = flags(&ours);
+        for flag in flags(theirs.split_once("OPTIONS:").unwrap().1) {
+            assert!(known.contains(&flag), "{command} {flag}");
+        }
+    }
+}
