@@ -43,6 +43,7 @@ async fn keeps_data() {
     let client = Client::new(&ports[0].url());
     let range = pb::RangeRequest { key: "a".into(), ..Default::default() };
     assert_eq!(client.range(range).await.unwrap().kvs[0].value, "b");
+    has_the_tool(&system, &ports[0]);
     assert!(service.stop().await.success());
 
     system.dpkg("--remove", "quorate");
@@ -50,6 +51,20 @@ async fn keeps_data() {
     let said = system.dpkg("--purge", "quorate");
     assert!(said.contains("still in /var/lib/quorate"), "{said}");
     assert!(!system.path("etc/quorate").exists() && system.path(DATA).join("member").exists());
+}
+
+fn has_the_tool(system: &System, member: &Port) {
+    let line = format!("quoratectl --endpoints={} --command-timeout=30s get a", member.url());
+    let output = system.command("quorate", &line).output().unwrap();
+    assert_eq!(output.stdout, b"a\nb\n", "{output:?}");
+    for (script, mark) in [
+        ("bash-completion/completions/quoratectl", "complete -F _quoratectl"),
+        ("zsh/vendor-completions/_quoratectl", "#compdef quoratectl"),
+        ("fish/vendor_completions.d/quoratectl.fish", "complete -c quoratectl"),
+    ] {
+        let text = fs::read_to_string(system.path("usr/share").join(script)).unwrap();
+        assert!(text.contains(mark), "{script}");
+    }
 }
 
 async fn leaves_nothing() {

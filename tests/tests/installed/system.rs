@@ -85,6 +85,7 @@ impl System {
         let package = std::env::var(PACKAGE).unwrap();
         let said = self.dpkg("--install", &package);
         self.bring_libraries(&self.path("usr/bin/quorate"));
+        self.bring_libraries(&self.path("usr/bin/quoratectl"));
         said
     }
 

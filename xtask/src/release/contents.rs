@@ -1,26 +1,28 @@
-//! What a release has beside the program, and where.
+//! What a release has beside the programs, and where.
 
 use std::fs;
 
 use anyhow::{Context, Result};
 
+use super::Programs;
 use super::tree::File;
 use crate::step::root;
 
 /// Files of the workspace, and their names in the archive.
-const IN_ARCHIVE: [(&str, &str); 8] = [
+const IN_ARCHIVE: [(&str, &str); 9] = [
     ("LICENSE", "LICENSE"),
     ("README.md", "README.md"),
     ("deploy/quorate.yaml", "quorate.yaml"),
     ("deploy/quorate.service", "quorate.service"),
     ("deploy/quorate.1", "quorate.1"),
+    ("deploy/quoratectl.1", "quoratectl.1"),
     ("deploy/completions/quorate.bash", "completions/quorate.bash"),
     ("deploy/completions/_quorate", "completions/_quorate"),
     ("deploy/completions/quorate.fish", "completions/quorate.fish"),
 ];
 
 /// The same in a package, where Debian has such files. What ends with `.gz` there is compressed.
-const IN_PACKAGE: [(&str, &str); 9] = [
+const IN_PACKAGE: [(&str, &str); 10] = [
     ("deploy/quorate.yaml", "etc/quorate/quorate.yaml"),
     ("deploy/quorate.service", "lib/systemd/system/quorate.service"),
     ("deploy/completions/quorate.bash", "usr/share/bash-completion/completions/quorate"),
@@ -29,19 +31,29 @@ const IN_PACKAGE: [(&str, &str); 9] = [
     ("README.md", "usr/share/doc/quorate/README.md"),
     ("deploy/completions/quorate.fish", "usr/share/fish/vendor_completions.d/quorate.fish"),
     ("deploy/quorate.1", "usr/share/man/man1/quorate.1.gz"),
+    ("deploy/quoratectl.1", "usr/share/man/man1/quoratectl.1.gz"),
     ("deploy/completions/_quorate", "usr/share/zsh/vendor-completions/_quorate"),
 ];
 
-/// The archive's files. The program is at the top of its one folder: there the charm looks for it.
-pub(super) fn of_archive(program: &[u8]) -> Result<Vec<File>> {
-    let program = File::executable("quorate", program.to_owned());
+/// Where the tool's completions for bash, zsh and fish are.
+const COMPLETIONS_IN_ARCHIVE: [&str; 3] =
+    ["completions/quoratectl.bash", "completions/_quoratectl", "completions/quoratectl.fish"];
+const COMPLETIONS_IN_PACKAGE: [&str; 3] = [
+    "usr/share/bash-completion/completions/quoratectl",
+    "usr/share/zsh/vendor-completions/_quoratectl",
+    "usr/share/fish/vendor_completions.d/quoratectl.fish",
+];
+
+/// The archive's files. The member is at the top of its one folder: there the charm looks for it.
+pub(super) fn of_archive(programs: &Programs) -> Result<Vec<File>> {
+    let built = built(programs, "", COMPLETIONS_IN_ARCHIVE);
     let rest = IN_ARCHIVE.iter().map(|(from, to)| Ok(File::plain(to, read(from)?)));
-    std::iter::once(Ok(program)).chain(rest).collect()
+    built.into_iter().map(Ok).chain(rest).collect()
 }
 
 /// The package's files.
-pub(super) fn of_package(program: &[u8]) -> Result<Vec<File>> {
-    let mut files = vec![File::executable("usr/bin/quorate", program.to_owned())];
+pub(super) fn of_package(programs: &Programs) -> Result<Vec<File>> {
+    let mut files = built(programs, "usr/bin/", COMPLETIONS_IN_PACKAGE);
     for (from, to) in IN_PACKAGE {
         files.push(File::plain(to, read(from)?));
     }
@@ -52,6 +64,14 @@ pub(super) fn of_package(program: &[u8]) -> Result<Vec<File>> {
         file.compress()?;
     }
     Ok(files)
+}
+
+/// The programs in a folder, and the tool's completions.
+fn built(programs: &Programs, folder: &str, completions: [&str; 3]) -> Vec<File> {
+    let executables = [("quorate", &programs.member), ("quoratectl", &programs.tool)]
+        .map(|(name, content)| File::executable(&format!("{folder}{name}"), content.clone()));
+    let scripts = completions.into_iter().zip(programs.completions.clone());
+    executables.into_iter().chain(scripts.map(|(path, script)| File::plain(path, script))).collect()
 }
 
 /// The pages that the README names, as `docs/flags.md`; those for developers are in folders there.

@@ -84,11 +84,12 @@ mod tests {
     use object::read::archive::ArchiveFile;
 
     use super::*;
+    use crate::release::Programs;
 
     type Contents = BTreeMap<String, (u32, Vec<u8>)>;
 
     fn packed() -> Vec<u8> {
-        let files = contents::of_package(&b"a program".repeat(500)).unwrap();
+        let files = contents::of_package(&Programs::sample()).unwrap();
         package(files, "2.34", Compression::fast()).unwrap()
     }
 
@@ -123,6 +124,8 @@ mod tests {
             ("./", 0o755),
             ("./usr/bin/", 0o755),
             ("./usr/bin/quorate", 0o755),
+            ("./usr/bin/quoratectl", 0o755),
+            ("./usr/share/man/man1/quoratectl.1.gz", 0o644),
             ("./lib/systemd/system/quorate.service", 0o644),
             ("./etc/quorate/quorate.yaml", 0o644),
             ("./usr/share/doc/quorate/copyright", 0o644),

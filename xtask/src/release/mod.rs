@@ -3,6 +3,7 @@
 
 mod contents;
 mod debian;
+mod programs;
 mod tree;
 
 use std::fs;
@@ -16,7 +17,8 @@ use flate2::Compression;
 use sha1::Sha1;
 use sha2::{Digest, Sha256, Sha512};
 
-use crate::charm::{Profile, architecture, member, portable};
+pub(crate) use self::programs::Programs;
+use crate::charm::{Profile, architecture, member, portable, tool};
 use crate::step::target_dir;
 
 /// Hexadecimal digits of the sum of these bytes.
@@ -36,19 +38,21 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<ExitCode> {
-    let program = member(options.profile)?;
-    portable::check("quorate", &program)?;
+    let (member, tool) = (member(options.profile)?, tool(options.profile)?);
+    portable::check("quorate", &member)?;
+    portable::check("quoratectl", &tool)?;
+    let programs = Programs::read(&member, &tool)?;
     let place = target_dir().join("release-archive");
-    let archive = write_archive(&program, &place)?;
-    let package = write_package(&program, &place, Compression::best())?;
+    let archive = write_archive(&programs, &place)?;
+    let package = write_package(&programs, &place, Compression::best())?;
     println!("{}\n{}", archive.display(), package.display());
     Ok(ExitCode::SUCCESS)
 }
 
 /// Writes the archive and its sums to the directory.
-fn write_archive(program: &Path, place: &Path) -> Result<PathBuf> {
+fn write_archive(programs: &Programs, place: &Path) -> Result<PathBuf> {
     let name = format!("quorate-{}-linux-{}", env!("CARGO_PKG_VERSION"), architecture()?);
-    let files = contents::of_archive(&read(program)?)?;
+    let files = contents::of_archive(programs)?;
     let archive = tree::pack(&format!("{name}/"), &files, Compression::best())?;
     let file = format!("{name}.tar.gz");
     for (sums, sum) in SUMS {
@@ -59,17 +63,16 @@ fn write_archive(program: &Path, place: &Path) -> Result<PathBuf> {
 }
 
 /// Writes the Debian package and its sum to the directory.
-pub(crate) fn write_package(program: &Path, place: &Path, effort: Compression) -> Result<PathBuf> {
-    let glibc = portable::glibc(program)?;
-    let package = debian::package(contents::of_package(&read(program)?)?, &glibc, effort)?;
+pub(crate) fn write_package(
+    programs: &Programs,
+    place: &Path,
+    effort: Compression,
+) -> Result<PathBuf> {
+    let package = debian::package(contents::of_package(programs)?, &programs.glibc, effort)?;
     let file = format!("quorate_{}_{}.deb", debian::version(), architecture()?);
     let sum = format!("{}  {file}\n", hex::<Sha256>(&package));
     replace(&place.join(format!("{file}.sha256")), sum.as_bytes())?;
     replace(&place.join(file), &package)
-}
-
-fn read(program: &Path) -> Result<Vec<u8>> {
-    fs::read(program).with_context(|| format!("no program {}", program.display()))
 }
 
 /// Written beside and renamed: a file under its name is complete.

@@ -101,7 +101,7 @@ impl Suites {
     }
 }
 
-/// The member that the product suites start as a process.
+/// The member that the product suites start as a process, with the tool beside it.
 fn member_process(filter: &[String]) -> Result<OsString> {
     if let Some(named) = std::env::var_os(BINARY) {
         return Ok(named);
@@ -109,7 +109,14 @@ fn member_process(filter: &[String]) -> Result<OsString> {
     if scope(filter).is_some() {
         charm::build_workspace()?;
     } else {
-        must(&mut cargo(["build", "--locked", "--package", "quorate"]))?;
+        must(&mut cargo([
+            "build",
+            "--locked",
+            "--package",
+            "quorate",
+            "--package",
+            "quorate-ctl",
+        ]))?;
     }
     Ok(target_dir().join("debug").join("quorate").into())
 }
@@ -132,7 +139,9 @@ fn debian_package(member: &OsStr) -> Result<OsString> {
         return Ok(named);
     }
     let place = target_dir().join("release-archive/tests");
-    Ok(release::write_package(Path::new(member), &place, Compression::fast())?.into())
+    let member = Path::new(member);
+    let programs = release::Programs::read(member, &member.with_file_name("quoratectl"))?;
+    Ok(release::write_package(&programs, &place, Compression::fast())?.into())
 }
 
 /// Whether the suite that installs it may be among what the filter selects. A member that was named may be
