@@ -1,4 +1,5 @@
-//! Real etcd, which many suites compare with: Debian's packages, where they may be installed.
+//! Programs of others that suites need. Real etcd, which many compare with: Debian's packages, where they may be
+//! installed. An S3-compatible server for backups: conda-forge's MinIO, below the target directory.
 
 use std::os::unix::fs::MetadataExt;
 use std::process::{Command, Stdio};
@@ -8,7 +9,9 @@ use std::{env, fs};
 use anyhow::{Context, Result, bail};
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::step::on_path;
+use crate::step::{must, on_path, target_dir};
+
+const MINIO: &str = "QUORATE_TEST_MINIO";
 
 /// What an executable comes in, and what cannot run without it.
 struct Tool {
@@ -34,8 +37,26 @@ const TOOLS: [Tool; 2] = [
     },
 ];
 
-/// Sees to it that real etcd is there, or says which suites go without.
+/// Sees to it that they are there, or says which suites go without.
 pub(crate) fn provide() {
+    provide_etcd();
+    if let Err(error) = provide_minio() {
+        eprintln!("skipped: quorate-ctl::backup (the case with a bucket): no MinIO ({error:#})");
+        eprintln!("         install micromamba, or name the executable in {MINIO}");
+    }
+}
+
+fn provide_minio() -> Result<()> {
+    let prefix = target_dir().join("s3");
+    if env::var_os(MINIO).is_some() || prefix.join("bin/minio").is_file() {
+        return Ok(());
+    }
+    let mut command = Command::new(on_path("micromamba").context("there is no micromamba")?);
+    command.args(["create", "--yes", "--quiet", "--override-channels", "--channel=conda-forge"]);
+    must(command.arg("--prefix").arg(prefix).arg("minio-server").stdin(Stdio::null()))
+}
+
+fn provide_etcd() {
     let missing: Vec<&Tool> = TOOLS.iter().filter(|tool| !tool.is_there()).collect();
     if missing.is_empty() {
         return;

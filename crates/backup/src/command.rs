@@ -25,6 +25,13 @@ pub struct RestoreFlags {
     /// The backup
     #[arg(value_name = "file")]
     file: PathBuf,
+    #[command(flatten)]
+    member: MemberFlags,
+}
+
+/// The member that a restore makes, whatever it is made of.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub struct MemberFlags {
     /// The data directory to make; missing or empty
     #[arg(long, value_name = "path")]
     data_dir: PathBuf,
@@ -80,20 +87,20 @@ impl Snapshot {
     pub fn run(&self) -> Result<String, RestoreError> {
         match self {
             Self::Restore(flags) => {
-                let restored = flags.restore()?.run()?;
-                Ok(flags.told(&restored))
+                let restored = flags.member.restore(flags.file.clone())?.run()?;
+                Ok(flags.member.told(&restored))
             }
             Self::Status(flags) => Ok(Status::of(&flags.file)?.to_text(flags.write_out)),
         }
     }
 }
 
-impl RestoreFlags {
+impl MemberFlags {
     /// What they ask for.
     ///
     /// # Errors
     /// When they contradict each other.
-    pub fn restore(&self) -> Result<Restore, RestoreError> {
+    pub fn restore(&self, file: PathBuf) -> Result<Restore, RestoreError> {
         if self.mark_compacted != (self.bump_revision > 0) {
             return Err(RestoreError::BumpAlone);
         }
@@ -104,7 +111,7 @@ impl RestoreFlags {
             &self.initial_advertise_peer_urls,
         )?;
         Ok(Restore {
-            file: self.file.clone(),
+            file,
             data_dir: self.data_dir.clone(),
             wal_dir: self.wal_dir.clone(),
             founders,
@@ -113,7 +120,8 @@ impl RestoreFlags {
         })
     }
 
-    fn told(&self, restored: &Restored) -> String {
+    /// The line that says what came of it.
+    pub fn told(&self, restored: &Restored) -> String {
         format!(
             "restored revision {} ({} versions of keys) into {}: member {} ({}) of cluster {:x}\n",
             restored.revision,

@@ -45,6 +45,14 @@ pub enum RestoreError {
         /// Of the backup.
         revision: i64,
     },
+    /// The backups do not hold the revision.
+    #[error("the backups do not hold revision {wanted}; the nearest is {found}")]
+    Unreached {
+        /// As it was asked for.
+        wanted: i64,
+        /// Where they lead.
+        found: i64,
+    },
     /// One of the two flags without the other; etcd's rule.
     #[error("--mark-compacted and a --bump-revision above 0 go together: give both, or none")]
     BumpAlone,

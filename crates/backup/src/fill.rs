@@ -6,10 +6,11 @@ use std::thread;
 
 use bytes::Bytes;
 use storage::{BackendError, DatabaseStanding, WholeDatabase, WholeRow};
-use store::MemberAttributes;
+use store::{LeaseId, MemberAttributes};
 
 use crate::error::RestoreError;
-use crate::read::{BackupFile, ReadError, Row};
+use crate::read::{ReadError, Row};
+use crate::source::Source;
 
 /// Rows that are handed over together, and after how many bytes of records they are.
 const BATCH_ROWS: usize = 1024;
@@ -44,27 +45,30 @@ const FIRST_REVISION: i64 = 1;
 /// # Errors
 /// When the file is damaged or the disk refuses; there is no database then.
 pub(crate) fn fill(
-    file: &BackupFile,
+    source: &Source<'_>,
     directory: &Path,
     beginning: &Beginning<'_>,
 ) -> Result<Filled, RestoreError> {
     let mut database = WholeDatabase::create(directory)?;
-    for (id, ttl_s) in file.leases()? {
-        database.lease(id, ttl_s)?;
+    for (id, ttl_s) in &source.leases {
+        database.lease(LeaseId(*id), *ttl_s)?;
     }
-    file.users()?.iter().try_for_each(|user| database.user(user))?;
-    file.roles()?.iter().try_for_each(|role| database.role(role))?;
-    let auth = file.auth()?;
-    database.auth(auth.is_enabled, auth.revision)?;
+    let (users, roles) = source.users_and_roles()?;
+    users.iter().try_for_each(|user| database.user(user))?;
+    roles.iter().try_for_each(|role| database.role(role))?;
+    database.auth(source.auth.is_enabled, source.auth.revision)?;
     if beginning.has_alarms {
-        file.alarms()?.into_iter().try_for_each(|alarm| database.alarm(alarm))?;
+        source.file.alarms()?.into_iter().try_for_each(|alarm| database.alarm(alarm))?;
     }
     beginning.members.iter().try_for_each(|member| database.member(member))?;
 
-    let written = write_rows(file, &mut database)?;
-    let mut compacted = file.compacted_revision()?;
+    let written = write_rows(source, &mut database)?;
+    let mut compacted = source.compacted;
     // Compaction may have left nothing of the newest revisions.
     let mut current = written.revision.max(compacted.unwrap_or(FIRST_REVISION));
+    if let Some(point) = source.point.filter(|point| point.revision != current) {
+        return Err(RestoreError::Unreached { wanted: point.revision, found: current });
+    }
     if let Some(bump) = beginning.bump {
         let bumped = i64::try_from(bump).ok().and_then(|bump| current.checked_add(bump));
         current = bumped.ok_or(RestoreError::Bump { bump, revision: current })?;
@@ -79,10 +83,10 @@ pub(crate) fn fill(
     Ok(Filled { rows: written.rows, revision: current })
 }
 
-fn write_rows(file: &BackupFile, database: &mut WholeDatabase) -> Result<Filled, RestoreError> {
+fn write_rows(source: &Source<'_>, database: &mut WholeDatabase) -> Result<Filled, RestoreError> {
     let (sender, batches) = sync_channel(BATCHES_MAX);
     thread::scope(|scope| {
-        let reading = scope.spawn(move || read_rows(file, &sender));
+        let reading = scope.spawn(move || read_rows(source, &sender));
         let written = write_batches(batches, database);
         // The reader ends at the latest when nobody takes its rows any more.
         let read = reading.join().expect("a panic of the reader is reported by its hook");
@@ -98,9 +102,9 @@ struct Batch {
     revision: i64,
 }
 
-fn read_rows(file: &BackupFile, sender: &SyncSender<Batch>) -> Result<(), ReadError> {
+fn read_rows(source: &Source<'_>, sender: &SyncSender<Batch>) -> Result<(), ReadError> {
     let (mut batch, mut bytes) = (Batch::default(), 0);
-    for row in file.rows()? {
+    for row in source.rows()? {
         match row? {
             Row::Mark(revision) => batch.revision = revision,
             Row::Version { revision, kind, record } => {

@@ -16,6 +16,7 @@ use crate::fill::{Beginning, fill};
 use crate::founders::Founders;
 use crate::read::BackupFile;
 use crate::room;
+use crate::source::{PointInTime, Source};
 
 /// Digits in the name of a folder that belongs to the log of one member.
 const LOG_FOLDER_DIGITS: usize = 32;
@@ -58,11 +59,28 @@ impl Restore {
     /// # Errors
     /// Nothing is left then of what was begun.
     pub fn run(&self) -> Result<Restored, RestoreError> {
+        self.run_to(None)
+    }
+
+    /// Looks whether the directories are free, for who has much to fetch first.
+    ///
+    /// # Errors
+    /// When one holds anything.
+    pub fn check_places(&self) -> Result<(), RestoreError> {
         StagedDir::check_is_free(&self.data_dir)?;
-        self.wal_dir.as_deref().map_or(Ok(()), check_log_place)?;
+        self.wal_dir.as_deref().map_or(Ok(()), check_log_place)
+    }
+
+    /// As [`run`](Self::run), with the state at a point before or after the end of the file.
+    ///
+    /// # Errors
+    /// Also when the backups do not hold that revision.
+    pub fn run_to(&self, point: Option<&PointInTime>) -> Result<Restored, RestoreError> {
+        self.check_places()?;
         let file = BackupFile::open(&self.file)?;
         let sum = file.sum(self.skip_hash_check)?;
-        room::check(&file, &self.data_dir, room::bytes_free(&self.data_dir)?)??;
+        let source = Source::open(&file, point)?;
+        room::check(&source, &self.data_dir, room::bytes_free(&self.data_dir)?)??;
 
         let staged = StagedDir::begin(&self.data_dir)?;
         let members = &self.founders.members;
@@ -84,10 +102,10 @@ impl Restore {
             bump: self.bump_revision,
             has_alarms: false,
         };
-        let filled = fill(&file, &staged.database_directory(), &beginning)?;
+        let filled = fill(&source, &staged.database_directory(), &beginning)?;
 
         let ids: Vec<MemberId> = members.iter().map(|member| member.id).collect();
-        let cluster = restored_cluster_id(&ids, &self.origin(&sum));
+        let cluster = restored_cluster_id(&ids, &self.origin(&sum, point));
         staged.identify(cluster, self.founders.own, self.wal_dir.as_deref())?;
         staged.put_in_place()?;
         let member = self.founders.own;
@@ -95,8 +113,9 @@ impl Restore {
     }
 
     /// What the state was made of.
-    fn origin(&self, sum: &[u8]) -> Vec<u8> {
-        [sum, &self.bump_revision.unwrap_or(0).to_be_bytes()].concat()
+    fn origin(&self, sum: &[u8], point: Option<&PointInTime>) -> Vec<u8> {
+        let point = point.map(|it| [it.id.to_be_bytes(), it.revision.to_be_bytes()].concat());
+        [sum, &self.bump_revision.unwrap_or(0).to_be_bytes(), &point.unwrap_or_default()].concat()
     }
 }
 

@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::read::{BackupFile, ReadError, Row};
+use crate::read::{ReadError, Row};
+use crate::source::Source;
 
 /// What a database of ours takes at most for each byte that etcd's took, by the table in the DESIGN.md of
 /// `storage`: with that much room nothing has to be counted.
@@ -14,7 +15,10 @@ const ROW_BYTES: u64 = 64;
 const RECORD_EIGHTHS: u64 = 10;
 
 /// Bytes that the disk of a path still takes; of the nearest directory that is there.
-pub(crate) fn bytes_free(path: &Path) -> Result<u64, ReadError> {
+///
+/// # Errors
+/// When the disk cannot be looked at.
+pub fn bytes_free(path: &Path) -> Result<u64, ReadError> {
     let absolute =
         std::path::absolute(path).map_err(|error| ReadError::io("finding", path, error))?;
     let there = absolute.ancestors().find(|place| place.exists()).unwrap_or(Path::new("/"));
@@ -33,15 +37,18 @@ pub(crate) struct TooSmall {
 
 /// Compares what is free with what the rows of a file will take. They are only counted when it is close.
 pub(crate) fn check(
-    file: &BackupFile,
+    source: &Source<'_>,
     target: &Path,
     free_bytes: u64,
 ) -> Result<Result<(), TooSmall>, ReadError> {
-    if free_bytes >= file.database_bytes().saturating_mul(WORST_RATIO) + KEPT_BYTES {
+    // Incremental backups have no pages around their rows, so that ratio does not hold for them.
+    if source.point.is_none()
+        && free_bytes >= source.file.database_bytes().saturating_mul(WORST_RATIO) + KEPT_BYTES
+    {
         return Ok(Ok(()));
     }
     let mut needed_bytes = KEPT_BYTES;
-    for row in file.rows()? {
+    for row in source.rows()? {
         if let Row::Version { record, .. } = row? {
             needed_bytes += ROW_BYTES + record.len() as u64 * RECORD_EIGHTHS / 8;
         }
@@ -59,6 +66,7 @@ mod tests {
     use store::{Record, RecordView, Revision};
 
     use super::*;
+    use crate::read::BackupFile;
     use crate::records::revision;
 
     #[test]
@@ -78,7 +86,8 @@ mod tests {
         std::fs::write(&path, bytes).expect("written");
         let file = BackupFile::open(&path).expect("a database");
 
-        let checked = |free_mb: u64| check(&file, &path, free_mb << 20).expect("readable");
+        let source = Source::open(&file, None).expect("readable");
+        let checked = |free_mb: u64| check(&source, &path, free_mb << 20).expect("readable");
         assert_eq!(checked(40), Ok(()));
         assert_eq!(checked(22), Ok(()), "less than twice the file, and enough");
         let error = checked(19).expect_err("10 MB of values, and what the log takes");

@@ -24,6 +24,16 @@ pub enum Row {
     Mark(i64),
 }
 
+impl Row {
+    /// The revision that clients see.
+    pub fn main_revision(&self) -> i64 {
+        match self {
+            Self::Version { revision, .. } => revision.main,
+            Self::Mark(revision) => *revision,
+        }
+    }
+}
+
 /// The rows of a file in order of revision. It ends after the first error.
 pub struct Rows<'a> {
     path: PathBuf,

@@ -1,0 +1,107 @@
+//! What a restore reads: a full backup, alone or with incremental ones up to a revision.
+
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasher, RandomState};
+use std::path::PathBuf;
+
+use store::{LeaseId, RecordView, Role, User};
+
+use crate::increment::{AuthState, Frame, Frames};
+use crate::read::{BackupFile, ReadError, Row};
+
+/// For a lease that came and went between two backups, so that none knows its time to live.
+const UNKNOWN_LEASE_TTL_S: i64 = 60;
+
+/// How far a full backup is carried on, or cut back.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PointInTime {
+    /// The incremental backups that follow it, joined; may be empty. The caller has compared their sums.
+    pub increments: PathBuf,
+    /// The last revision that is restored.
+    pub revision: i64,
+    /// Tells these incremental backups from any others; becomes part of the id of the cluster.
+    pub id: u64,
+}
+
+/// The state to be restored. Rows stay in their files.
+pub(crate) struct Source<'a> {
+    pub file: &'a BackupFile,
+    pub point: Option<&'a PointInTime>,
+    pub leases: BTreeMap<i64, i64>,
+    pub auth: AuthState,
+    pub compacted: Option<i64>,
+}
+
+impl<'a> Source<'a> {
+    pub(crate) fn open(
+        file: &'a BackupFile,
+        point: Option<&'a PointInTime>,
+    ) -> Result<Self, ReadError> {
+        let leases = file.leases()?.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect();
+        let (auth, compacted) = (AuthState::of(file)?, file.compacted_revision()?);
+        let mut source = Self { file, point, leases, auth, compacted };
+        if let Some(point) = point {
+            let nearby = source.apply_trailers(point)?;
+            source.add_missing_leases(&nearby)?;
+        }
+        Ok(source)
+    }
+
+    /// Every version of every key, in order of revision.
+    pub(crate) fn rows(&self) -> Result<impl Iterator<Item = Result<Row, ReadError>>, ReadError> {
+        let frames = self.point.map(|point| Frames::open(&point.increments)).transpose()?;
+        let later = frames.into_iter().flatten().filter_map(|frame| match frame {
+            Ok(Frame::Row(row)) => Some(Ok(row)),
+            Ok(Frame::Trailer(_)) => None,
+            Err(error) => Some(Err(error)),
+        });
+        let last = self.point.map_or(i64::MAX, |point| point.revision);
+        let rows = self.file.rows()?.chain(later);
+        Ok(rows.take_while(move |row| !row.as_ref().is_ok_and(|row| row.main_revision() > last)))
+    }
+
+    pub(crate) fn users_and_roles(&self) -> Result<(Vec<User>, Vec<Role>), ReadError> {
+        let users: Option<_> = self.auth.users.iter().cloned().map(User::from_message).collect();
+        let roles: Option<_> = self.auth.roles.iter().cloned().map(Role::from_message).collect();
+        let damaged = || ReadError::content(self.file.path(), "a user or role is damaged");
+        users.zip(roles).ok_or_else(damaged)
+    }
+
+    /// Takes the state of the last backup that is restored whole. Returns the leases of its neighbour.
+    fn apply_trailers(&mut self, point: &PointInTime) -> Result<BTreeMap<i64, i64>, ReadError> {
+        let mut before = BTreeMap::new();
+        for frame in Frames::open(&point.increments)? {
+            let Frame::Trailer(trailer) = frame? else { continue };
+            if trailer.revision > point.revision {
+                return Ok(trailer.leases);
+            }
+            before = std::mem::replace(&mut self.leases, trailer.leases);
+            self.compacted = self.compacted.max(Some(trailer.compacted).filter(|it| *it > 0));
+            if let Some(auth) = trailer.auth {
+                self.auth = auth;
+            }
+        }
+        Ok(before)
+    }
+
+    /// Leases have no revisions, so a key may name one that is not listed. It would never expire.
+    fn add_missing_leases(&mut self, nearby: &BTreeMap<i64, i64>) -> Result<(), ReadError> {
+        // 128 bits stand for a key, however long it is.
+        let hashers = [RandomState::new(), RandomState::new()];
+        let hash = |key: &[u8]| hashers.each_ref().map(|hasher| hasher.hash_one(key));
+        let mut missing = HashMap::new();
+        for row in self.rows()? {
+            let Row::Version { record, .. } = row? else { continue };
+            let view = RecordView::parse(&record).expect("it was parsed when it was read");
+            if view.lease != LeaseId::NONE && !self.leases.contains_key(&view.lease.0) {
+                missing.insert(hash(view.key), view.lease.0);
+            } else if !missing.is_empty() {
+                missing.remove(&hash(view.key));
+            }
+        }
+        for id in missing.into_values() {
+            self.leases.insert(id, nearby.get(&id).copied().unwrap_or(UNKNOWN_LEASE_TTL_S));
+        }
+        Ok(())
+    }
+}

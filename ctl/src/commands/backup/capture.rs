@@ -1,0 +1,203 @@
+//! Taking the next backup from a cluster into a temporary file: which kind, in which line, with what in it.
+
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use api::etcdserverpb::ResponseHeader;
+use backup::{AuthState, BackupFile, Change, Trailer};
+use tokio::task::spawn_blocking;
+
+use super::entry::{Entry, Line, now_ms};
+use super::error::{Error, note};
+use super::head::Head;
+use super::manifest::{self, FORMAT, Manifest, Tail, leases_sum};
+use super::scratch::Scratch;
+use super::store::Store;
+use super::{cluster, history};
+use crate::session::Session;
+
+/// What is needed to take one backup.
+pub struct Capture<'a> {
+    /// The cluster.
+    pub session: &'a Session,
+    /// For temporary files.
+    pub directory: &'a Path,
+    /// A chain of this age is not continued.
+    pub full_every: Duration,
+    /// The number of the line, should a new one begin.
+    pub next_line: u64,
+}
+
+/// A backup that is not stored yet.
+pub struct Captured {
+    /// What it is.
+    pub head: Head,
+    /// Whether it holds nothing that its parent lacks.
+    pub is_unchanged: bool,
+    data: Scratch,
+}
+
+/// How the history of the cluster relates to a backup.
+enum Relation {
+    Continues { compacted: i64 },
+    Compacted,
+    Diverged,
+}
+
+/// The cluster when a backup begins.
+struct Start {
+    header: ResponseHeader,
+    time_ms: i64,
+    /// Read before the users themselves: a change in between is then taken twice, not never.
+    auth: String,
+}
+
+impl Capture<'_> {
+    /// The backup that follows `head`: incremental where that is allowed and possible.
+    pub async fn next(&self, head: Option<&Head>) -> Result<Captured, Error> {
+        let header = cluster::header(self.session).await?;
+        let start =
+            Start { header, time_ms: now_ms(), auth: cluster::auth_version(self.session).await? };
+        let captured = match head.filter(|head| head.entry.line.cluster == header.cluster_id) {
+            Some(head) => self.after(head, &start).await?,
+            None => self.full(None, &start).await?,
+        };
+        let end = cluster::header(self.session).await?;
+        let is_between = (header.revision..=end.revision).contains(&captured.head.entry.revision);
+        if end.cluster_id != header.cluster_id || !is_between {
+            let text = "another cluster, or a member that lags, answered meanwhile; try again";
+            return Err(Error::Other(text.to_owned()));
+        }
+        Ok(captured)
+    }
+
+    async fn after(&self, head: &Head, start: &Start) -> Result<Captured, Error> {
+        let last = &head.entry;
+        match self.relation(head, start).await? {
+            Relation::Diverged => {
+                note(format!("the cluster has another history than {last}: a new line begins"));
+                return self.full(None, start).await;
+            }
+            _ if !head.is_younger_than(self.full_every) => {
+                return self.full(Some(last), start).await;
+            }
+            Relation::Continues { compacted } => {
+                if let Some(captured) = self.incremental(head, start, compacted).await? {
+                    return Ok(captured);
+                }
+            }
+            Relation::Compacted => {}
+        }
+        note(format!("history after revision {} is compacted: this backup is full", last.revision));
+        self.full(Some(last), start).await
+    }
+
+    async fn relation(&self, head: &Head, start: &Start) -> Result<Relation, Error> {
+        let revision = head.entry.revision;
+        if start.header.revision < revision {
+            return Ok(Relation::Diverged);
+        } else if cluster::is_compacted(self.session, revision).await? {
+            return Ok(Relation::Compacted);
+        }
+        let compacted = cluster::compacted(self.session, head.manifest.compacted, revision).await?;
+        let (expected, mut found) = (head.manifest.tail.after(compacted), Tail::default());
+        let after = expected.first().map_or(revision, |first| first - 1);
+        let reading = history::read(self.session, after, revision, |change| {
+            found.add(change);
+            Ok(())
+        });
+        Ok(match reading.await? {
+            false => Relation::Compacted,
+            true if found == expected => Relation::Continues { compacted },
+            true => Relation::Diverged,
+        })
+    }
+
+    async fn incremental(
+        &self,
+        head: &Head,
+        start: &Start,
+        compacted: i64,
+    ) -> Result<Option<Captured>, Error> {
+        let (last, before, revision) = (head.entry, &head.manifest, start.header.revision);
+        let leases = cluster::leases(self.session).await?;
+        let (mut data, mut tail) = (Scratch::new(self.directory, 0)?, before.tail.clone());
+        let reading = history::read(self.session, last.revision, revision, |change| {
+            tail.add(change);
+            change.write(&mut data)
+        });
+        if !reading.await? {
+            return Ok(None);
+        }
+        let mut trailer = Trailer { revision, compacted, leases, auth: None };
+        if start.auth != before.auth {
+            // Only a snapshot has the hashes of passwords.
+            trailer.auth = Some(self.snapshot(|file| Ok(AuthState::of(file)?)).await?.1);
+        }
+        trailer.write(&mut data)?;
+        let manifest = describe(&data, start, &trailer, tail);
+        let is_unchanged =
+            revision == last.revision && trailer.auth.is_none() && manifest.leases == before.leases;
+        let (sequence, parent) = (last.sequence + 1, Some(last.id));
+        let entry = Entry { revision, sequence, time_ms: start.time_ms, parent, ..last };
+        let head = Head { entry, manifest, full_time_ms: head.full_time_ms };
+        Ok(Some(Captured { is_unchanged, ..Captured::seal(head, data) }))
+    }
+
+    async fn full(&self, last: Option<&Entry>, start: &Start) -> Result<Captured, Error> {
+        let (data, (state, tail)) = self.snapshot(inspect).await?;
+        let new = Line { number: self.next_line, cluster: start.header.cluster_id };
+        let (line, sequence) = last.map_or((new, 1), |last| (last.line, last.sequence + 1));
+        let (revision, time_ms) = (state.revision, now_ms());
+        let entry = Entry { line, revision, sequence, time_ms, bytes: 0, parent: None, id: 0 };
+        let manifest = describe(&data, start, &state, tail);
+        Ok(Captured::seal(Head { entry, manifest, full_time_ms: Some(time_ms) }, data))
+    }
+
+    /// A snapshot whose sum is right, and what `read` finds in it.
+    async fn snapshot<T: Send + 'static>(
+        &self,
+        read: fn(&BackupFile) -> Result<T, Error>,
+    ) -> Result<(Scratch, T), Error> {
+        let mut data = cluster::snapshot(self.session, self.directory).await?;
+        let reading = spawn_blocking(move || {
+            let file = BackupFile::open(&data.path()?)?;
+            file.sum(false)?;
+            Ok((data, read(&file)?))
+        });
+        reading.await.map_err(io::Error::other)?
+    }
+}
+
+impl Captured {
+    /// Stores it.
+    pub async fn put(&mut self, store: &Store) -> Result<(), Error> {
+        store.put(&self.head.entry, &self.head.manifest, &self.data.path()?).await
+    }
+
+    /// Gives it its size and its id.
+    fn seal(mut head: Head, data: Scratch) -> Self {
+        head.entry.bytes = data.bytes;
+        head.entry.id = manifest::id(&head.entry, &head.manifest.encode());
+        Self { head, is_unchanged: false, data }
+    }
+}
+
+fn describe(data: &Scratch, start: &Start, state: &Trailer, tail: Tail) -> Manifest {
+    let (sha256, auth, leases) = (data.sha256(), start.auth.clone(), leases_sum(&state.leases));
+    Manifest { format: FORMAT, sha256, compacted: state.compacted, auth, leases, tail }
+}
+
+/// Reads all that a restore will read, so that a snapshot that cannot be restored is never stored.
+fn inspect(file: &BackupFile) -> Result<(Trailer, Tail), Error> {
+    let compacted = file.compacted_revision()?.unwrap_or(0);
+    let (mut revision, mut tail) = (compacted.max(1), Tail::default());
+    for row in file.rows()? {
+        let row = row?;
+        revision = revision.max(row.main_revision());
+        Change::of(row).iter().for_each(|change| tail.add(change));
+    }
+    let leases = file.leases()?.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect();
+    Ok((Trailer { revision, compacted, leases, auth: Some(AuthState::of(file)?) }, tail))
+}

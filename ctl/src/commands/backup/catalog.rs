@@ -1,0 +1,156 @@
+//! What a listing of a store says: the backups in order, their chains, and which of them have expired.
+
+use std::collections::{BTreeMap, HashMap};
+
+use super::entry::{Entry, Line};
+use super::error::Error;
+
+/// What was listed of one backup.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Objects {
+    /// Without it, it was never finished.
+    pub has_manifest: bool,
+    /// The size of the data that is there.
+    pub data_bytes: Option<u64>,
+}
+
+/// The backups of a store.
+pub struct Catalog {
+    /// Those that were finished, oldest first, line by line.
+    pub entries: Vec<Entry>,
+    listed: BTreeMap<Entry, Objects>,
+    /// The id of the full backup behind each one whose chain is all there, with the right sizes.
+    roots: HashMap<u64, u64>,
+}
+
+impl Catalog {
+    /// Of a listing.
+    pub fn new(listed: BTreeMap<Entry, Objects>) -> Self {
+        let (mut entries, mut roots) = (Vec::new(), HashMap::new());
+        for (entry, objects) in listed.iter().filter(|(_, objects)| objects.has_manifest) {
+            let root = entry.parent.map_or(Some(entry.id), |parent| roots.get(&parent).copied());
+            if let Some(root) = root.filter(|_| objects.data_bytes == Some(entry.bytes)) {
+                roots.insert(entry.id, root);
+            }
+            entries.push(*entry);
+        }
+        sort_lines(&mut entries);
+        Self { entries, listed, roots }
+    }
+
+    /// The backups of a line, oldest first.
+    pub fn of(&self, line: Line) -> impl DoubleEndedIterator<Item = &Entry> {
+        self.entries.iter().filter(move |entry| entry.line == line)
+    }
+
+    /// Data without a manifest: still being written, or left by a crash.
+    pub fn unfinished(&self) -> impl Iterator<Item = &Entry> {
+        self.listed.iter().filter(|(_, objects)| !objects.has_manifest).map(|(entry, _)| entry)
+    }
+
+    /// The newest backup of a cluster, whole or not.
+    pub fn newest_of(&self, cluster: u64) -> Option<&Entry> {
+        self.entries.iter().rfind(|entry| entry.line.cluster == cluster)
+    }
+
+    /// The number of a line that begins now.
+    pub fn next_line(&self) -> u64 {
+        self.entries.iter().map(|entry| entry.line.number).max().unwrap_or(0).saturating_add(1)
+    }
+
+    /// The full backup that `entry` builds on, unless something between them is missing or cut.
+    pub fn root(&self, entry: &Entry) -> Option<&Entry> {
+        let id = self.roots.get(&entry.id)?;
+        self.entries.iter().find(|entry| entry.id == *id)
+    }
+
+    /// What a restore of `last` reads, the full backup first.
+    pub fn chain(&self, last: &Entry) -> Result<Vec<Entry>, Error> {
+        let (mut chain, mut older) = (vec![*last], self.of(last.line).rev());
+        while let Some(id) = chain.last().and_then(|entry| entry.parent) {
+            let missing = || Error::Damaged { id, reason: "it is missing".to_owned() };
+            chain.push(*older.find(|entry| entry.id == id).ok_or_else(missing)?);
+        }
+        chain.reverse();
+        Ok(chain)
+    }
+
+    /// What goes when a line keeps `keep` full backups: children before their parents, and with what was never
+    /// finished. The chain of the newest backup always stays.
+    pub fn expired(&self, line: Line, keep: usize) -> Vec<Entry> {
+        let whole = || self.of(line).rev().filter(|entry| self.roots.contains_key(&entry.id));
+        let mut kept: Vec<&Entry> = whole().filter(|entry| entry.is_full()).take(keep).collect();
+        if keep == 0 || kept.len() < keep {
+            return Vec::new();
+        }
+        kept.extend(whole().next().and_then(|newest| self.root(newest)));
+        let is_expired = |entry: &&Entry| match self.roots.get(&entry.id) {
+            Some(root) => kept.iter().all(|full| full.id != *root),
+            None => kept.iter().all(|full| entry.sequence < full.sequence && entry < full),
+        };
+        let listed = self.listed.keys().rev().filter(|entry| entry.line == line);
+        listed.filter(is_expired).copied().collect()
+    }
+}
+
+/// Lines of one cluster follow their numbers. Between clusters only the clock can say which was written last.
+fn sort_lines(entries: &mut [Entry]) {
+    let mut ends: BTreeMap<Line, i64> = entries.iter().map(|it| (it.line, it.time_ms)).collect();
+    let mut latest = HashMap::new();
+    for (line, end) in &mut ends {
+        let latest = latest.entry(line.cluster).or_insert(*end);
+        *end = (*end).max(*latest);
+        *latest = *end;
+    }
+    entries.sort_by_key(|entry| ends[&entry.line]);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LINE: Line = Line { number: 1, cluster: 7 };
+
+    /// The clock runs backwards, an hour for each.
+    fn entry(id: u64, parent: Option<u64>) -> Entry {
+        let time_ms = 1_800_000_000_123 - id as i64 * 3_600_000;
+        Entry { line: LINE, revision: id as i64 / 2, sequence: id, time_ms, bytes: 9, parent, id }
+    }
+
+    fn catalog(entries: &[Entry]) -> Catalog {
+        let objects = Objects { has_manifest: true, data_bytes: Some(9) };
+        Catalog::new(entries.iter().map(|entry| (*entry, objects)).collect())
+    }
+
+    fn ids(entries: &[Entry]) -> Vec<u64> {
+        entries.iter().map(|entry| entry.id).collect()
+    }
+
+    #[test]
+    fn backups_and_their_names_stay_in_order_when_the_clock_goes_back() {
+        let restored = Entry { line: Line { number: 2, ..LINE }, revision: 1, ..entry(21, None) };
+        let all = catalog(&[restored, entry(20, None), entry(3, Some(2)), entry(2, None)]).entries;
+        assert_eq!(ids(&all), [2, 3, 20, 21]);
+        assert!(all.iter().map(Entry::data_name).is_sorted());
+        assert!(all.iter().all(|entry| Entry::parse(&entry.data_name()) == Some(*entry)));
+        assert_eq!(Entry::parse(&restored.data_name().replace(".db", ".copy")), None);
+    }
+
+    #[test]
+    fn chains_expire_whole_and_never_the_one_of_the_newest_backup() {
+        let mut all = vec![entry(1, None), entry(2, Some(1)), entry(3, None), entry(4, Some(2))];
+        assert!(catalog(&all).expired(LINE, 1).is_empty());
+        all.push(entry(5, Some(3)));
+        assert_eq!(ids(&catalog(&all).expired(LINE, 1)), [4, 2, 1]);
+        assert!([0, 2].iter().all(|keep| catalog(&all).expired(LINE, *keep).is_empty()));
+        assert_eq!(ids(&catalog(&all).chain(&all[3]).unwrap()), [1, 2, 4]);
+    }
+
+    #[test]
+    fn neither_a_cut_backup_nor_another_line_makes_one_expire() {
+        let other = Line { number: 2, ..LINE };
+        let cut = Entry { bytes: 10, ..entry(2, None) };
+        let all = catalog(&[entry(1, None), cut, Entry { line: other, ..entry(3, None) }]);
+        assert!(all.expired(LINE, 1).is_empty() && all.expired(other, 1).is_empty());
+    }
+}

@@ -1,0 +1,131 @@
+//! What a backup asks of a cluster beside its history, all through etcd's API.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::path::Path;
+use std::time::Duration;
+
+use api::etcdserverpb::*;
+use client::{CallError, Method, Stream, encode};
+use futures::StreamExt;
+use prost::Message;
+use sha2::{Digest, Sha256};
+use tokio::time::timeout;
+
+use super::error::Error;
+use super::manifest::hex;
+use super::scratch::Scratch;
+use crate::progress;
+use crate::session::Session;
+
+/// A member of ours writes all of a snapshot before it sends the first byte.
+const SNAPSHOT_SILENCE_MAX: Duration = Duration::from_secs(30 * 60);
+const LEASE_CALLS_MAX: usize = 32;
+const UNIMPLEMENTED: u32 = 12;
+
+/// Id and revision of the cluster. Linearizable: the member has all acknowledged writes afterwards.
+pub async fn header(session: &Session) -> Result<ResponseHeader, CallError> {
+    session.ask(&probe(0)).await?.message.header.ok_or(CallError::Reply("no header"))
+}
+
+/// Whether the member that answers leads.
+pub async fn is_leader(session: &Session) -> Result<bool, CallError> {
+    let status = session.ask(&StatusRequest {}).await?.message;
+    Ok(status.header.is_some_and(|header| header.member_id == status.leader))
+}
+
+/// Whether a compaction has gone past `revision`.
+pub async fn is_compacted(session: &Session, revision: i64) -> Result<bool, CallError> {
+    match session.ask(&probe(revision)).await {
+        Err(CallError::Status { message, .. }) if message == api::Error::Compacted.text() => {
+            Ok(true)
+        }
+        answer => answer.map(|_| false),
+    }
+}
+
+/// The compaction revision, which is at least `known` and at most `limit`. No cheap call tells it: by bisection.
+pub async fn compacted(session: &Session, known: i64, limit: i64) -> Result<i64, CallError> {
+    let (mut gone, mut there) = (known.max(1), limit);
+    if !is_compacted(session, gone).await? {
+        return Ok(known);
+    }
+    while there - gone > 1 {
+        let middle = gone.midpoint(there);
+        if is_compacted(session, middle).await? { gone = middle } else { there = middle }
+    }
+    Ok(there)
+}
+
+/// Every lease, and the seconds it was granted for.
+pub async fn leases(session: &Session) -> Result<BTreeMap<i64, i64>, CallError> {
+    let listed = session.ask(&LeaseLeasesRequest {}).await?.message.leases;
+    let calls = futures::stream::iter(listed).map(async |lease| {
+        session.ask(&LeaseTimeToLiveRequest { id: lease.id, keys: false }).await
+    });
+    let (mut answers, mut leases) = (calls.buffer_unordered(LEASE_CALLS_MAX), BTreeMap::new());
+    while let Some(answer) = answers.next().await {
+        let lease = answer?.message;
+        if lease.granted_ttl > 0 {
+            leases.insert(lease.id, lease.granted_ttl);
+        }
+    }
+    Ok(leases)
+}
+
+/// A text that changes when users or roles do.
+pub async fn auth_version(session: &Session) -> Result<String, CallError> {
+    match session.ask(&AuthStatusRequest {}).await.map(|answer| answer.message) {
+        Ok(status) => Ok(format!("{}/{}", status.enabled, status.auth_revision)),
+        Err(CallError::Status { code: UNIMPLEMENTED, .. }) => auth_sum(session).await,
+        Err(error) => Err(error),
+    }
+}
+
+/// Downloads a snapshot.
+pub async fn snapshot(session: &Session, directory: &Path) -> Result<Scratch, Error> {
+    let mut stream = session.stream(Method::Snapshot).await?;
+    stream.send(encode(&SnapshotRequest {}))?;
+    stream.finish()?;
+    let mut piece: Option<SnapshotResponse> = next(&mut stream, SNAPSHOT_SILENCE_MAX).await?;
+    let bytes = piece.as_ref().map_or(0, |first| first.blob.len() as u64 + first.remaining_bytes);
+    let (mut file, bar) = (Scratch::new(directory, bytes)?, progress::bytes(bytes));
+    while let Some(SnapshotResponse { blob, .. }) = piece {
+        file.write_all(&blob)?;
+        bar.inc(blob.len() as u64);
+        piece = next(&mut stream, SNAPSHOT_SILENCE_MAX).await?;
+    }
+    Ok(file)
+}
+
+/// The next message of a stream; `None` at its end.
+pub async fn next<M: Message + Default>(
+    stream: &mut Stream,
+    within: Duration,
+) -> Result<Option<M>, CallError> {
+    let late = |_| CallError::Late("the member has stopped sending".to_owned());
+    let message = timeout(within, stream.next()).await.map_err(late)??;
+    message.map(M::decode).transpose().map_err(|_| CallError::Reply("it cannot be read"))
+}
+
+/// etcd 3.4 does not tell its auth revision. This covers all but passwords.
+async fn auth_sum(session: &Session) -> Result<String, CallError> {
+    let mut sum = Sha256::new().chain_update([u8::from(session.token().is_some())]);
+    for name in session.ask(&AuthUserListRequest {}).await?.message.users {
+        let request = AuthUserGetRequest { name };
+        let user = session.ask(&request).await?.message;
+        sum.update(request.encode_to_vec());
+        sum.update(AuthUserGetResponse { header: None, ..user }.encode_to_vec());
+    }
+    for role in session.ask(&AuthRoleListRequest {}).await?.message.roles {
+        let request = AuthRoleGetRequest { role };
+        let role = session.ask(&request).await?.message;
+        sum.update(request.encode_length_delimited_to_vec());
+        sum.update(AuthRoleGetResponse { header: None, ..role }.encode_to_vec());
+    }
+    Ok(hex(sum))
+}
+
+fn probe(revision: i64) -> RangeRequest {
+    RangeRequest { key: vec![0].into(), revision, count_only: true, ..RangeRequest::default() }
+}

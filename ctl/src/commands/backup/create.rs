@@ -1,0 +1,61 @@
+//! `backup create`
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+
+use super::capture::Capture;
+use super::flags::To;
+use super::head::Head;
+use super::store::Store;
+use super::{cluster, retention};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::Format;
+
+/// One backup.
+#[derive(Args, Debug)]
+pub struct Create {
+    #[command(flatten)]
+    store: To,
+    /// Only what changed since the newest backup; a full one is taken when that cannot be continued
+    #[arg(long)]
+    incremental: bool,
+    /// Afterwards keep this many full backups with their incremental ones; 0 keeps all
+    #[arg(long, value_name = "number", default_value_t = 0)]
+    keep: usize,
+    /// Where the backup is until it is stored; by default the store if it is a directory, else TMPDIR
+    #[arg(long, value_name = "path")]
+    spool_dir: Option<PathBuf>,
+}
+
+impl Create {
+    /// Returns when it is stored durably.
+    pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        context.printer.takes(&[Format::Simple, Format::Json])?;
+        let store = self.store.open()?;
+        let session = context.session().await?;
+        let cluster = cluster::header(&session).await?.cluster_id;
+        store.create()?;
+        let catalog = store.catalog().await?;
+        let head = Head::find(&store, &catalog, cluster).await?;
+        let directory = self.spool_dir.or_else(|| store.directory().map(PathBuf::from));
+        let directory = directory.unwrap_or_else(std::env::temp_dir);
+        Store::local(&directory)?.create()?;
+        let capture = Capture {
+            session: &session,
+            directory: &directory,
+            full_every: if self.incremental { Duration::MAX } else { Duration::ZERO },
+            next_line: catalog.next_line(),
+        };
+        let mut captured = capture.next(head.as_ref()).await?;
+        captured.put(&store).await?;
+        let entry = captured.head.entry;
+        context.printer.line(&match context.printer.format {
+            Format::Json => entry.json().to_string(),
+            _ => format!("stored {entry}"),
+        })?;
+        Ok(retention::apply(&store, entry.line, self.keep).await?)
+    }
+}

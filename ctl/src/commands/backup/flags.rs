@@ -1,0 +1,47 @@
+//! How a store is named on the command line.
+
+use clap::Args;
+
+use super::error::Error;
+use super::store::Store;
+
+/// A store to write to.
+#[derive(Args, Debug)]
+pub struct To {
+    /// Where backups go: a directory, or s3://bucket/prefix
+    #[arg(long, value_name = "store")]
+    to: String,
+    #[command(flatten)]
+    access: Access,
+}
+
+/// A store to read.
+#[derive(Args, Debug)]
+pub struct Origin {
+    /// Where the backups are: a directory, or s3://bucket/prefix
+    #[arg(long, value_name = "store")]
+    from: String,
+    #[command(flatten)]
+    access: Access,
+}
+
+#[derive(Args, Debug)]
+struct Access {
+    /// Without AWS_ACCESS_KEY_ID, use the role of this machine, task or pod
+    #[arg(long)]
+    instance_credentials: bool,
+}
+
+impl To {
+    /// The store.
+    pub fn open(&self) -> Result<Store, Error> {
+        Store::open(&self.to, self.access.instance_credentials)
+    }
+}
+
+impl Origin {
+    /// The store.
+    pub fn open(&self) -> Result<Store, Error> {
+        Store::open(&self.from, self.access.instance_credentials)
+    }
+}

@@ -1,0 +1,75 @@
+//! The changes between two revisions, read by a watch.
+//!
+//! Not by `Watcher`: one that reconnects in the middle of a fragmented revision would repeat its start, and
+//! might be speaking to a cluster that was restored meanwhile.
+
+use std::io;
+use std::time::Duration;
+
+use api::etcdserverpb::watch_request::RequestUnion;
+use api::etcdserverpb::{WatchCreateRequest, WatchRequest, WatchResponse};
+use api::mvccpb::event::EventType;
+use backup::Change;
+use client::{CallError, Method, encode};
+
+use super::cluster;
+use super::error::Error;
+use crate::session::Session;
+use crate::{progress, watcher};
+
+/// All that is asked for has happened already: a watch that is silent so long does not have it.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+
+/// Hands `take` every change after the revision `after`, up to and with `last`. False when the cluster no longer
+/// has them all.
+pub async fn read(
+    session: &Session,
+    after: i64,
+    last: i64,
+    mut take: impl FnMut(&Change) -> io::Result<()>,
+) -> Result<bool, Error> {
+    if after >= last {
+        return Ok(true);
+    }
+    let mut stream = session.stream(Method::Watch).await?;
+    stream.send(encode(&everything_from(after + 1)))?;
+    let bar = progress::things(last.abs_diff(after), "revisions");
+    let (mut seen, mut is_fragment) = (after, false);
+    while seen < last || seen == last && is_fragment {
+        let response: WatchResponse = match cluster::next(&mut stream, SILENCE_MAX).await {
+            Err(CallError::Late(_)) => return Ok(false),
+            next => next?.ok_or(CallError::Reply("the watch has ended"))?,
+        };
+        if response.compact_revision != 0 {
+            return Ok(false);
+        } else if response.canceled {
+            return Err(Error::Other(watcher::reason(&response)));
+        }
+        is_fragment = response.fragment;
+        for event in response.events {
+            let is_deletion = event.r#type() == EventType::Delete;
+            let pair = event.kv.ok_or(CallError::Reply("an event has no key"))?;
+            if !(seen.max(after + 1)..=seen + 1).contains(&pair.mod_revision) {
+                return Ok(false);
+            }
+            seen = pair.mod_revision;
+            if seen <= last {
+                take(&Change { is_deletion, pair })?;
+            }
+        }
+        bar.set_position(seen.abs_diff(after));
+    }
+    // Older releases of etcd drop the deletions of the very revision they compact, and do not tell the watch.
+    Ok(!cluster::is_compacted(session, after).await?)
+}
+
+fn everything_from(start_revision: i64) -> WatchRequest {
+    let request = WatchCreateRequest {
+        key: vec![0].into(),
+        range_end: vec![0].into(),
+        start_revision,
+        fragment: true,
+        ..WatchCreateRequest::default()
+    };
+    WatchRequest { request_union: Some(RequestUnion::CreateRequest(request)) }
+}

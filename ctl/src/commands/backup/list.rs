@@ -1,0 +1,93 @@
+//! `backup list` and `backup verify`
+
+use std::collections::HashSet;
+
+use serde_json::Value;
+
+use super::entry::Entry;
+use super::error::Error;
+use super::flags::Origin;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::{Format, size, table};
+use crate::progress;
+
+const FORMATS: &[Format] = &[Format::Simple, Format::Json, Format::Table];
+const TITLES: [&str; 8] = ["ID", "KIND", "CLUSTER", "LINE", "REVISION", "TIME", "SIZE", "STATUS"];
+
+/// Prints the backups, oldest first.
+pub async fn list(origin: &Origin, context: &mut Context) -> Result<(), Failure> {
+    context.printer.takes(FORMATS)?;
+    print(context, &origin.open()?.catalog().await?.entries, &[])
+}
+
+/// Reads every backup; fails unless there are some, and each can be restored.
+pub async fn verify(origin: &Origin, context: &mut Context) -> Result<(), Failure> {
+    context.printer.takes(FORMATS)?;
+    let store = origin.open()?;
+    let entries = store.catalog().await?.entries;
+    if entries.is_empty() {
+        return Err(Failure::Other("the store has no backups (see --from)".to_owned()));
+    }
+    let bar = progress::bytes(entries.iter().map(|entry| entry.bytes).sum());
+    let (mut good, mut statuses) = (HashSet::new(), Vec::new());
+    for entry in &entries {
+        let lacking = entry.parent.filter(|parent| !good.contains(parent));
+        statuses.push(match (store.read(entry, &mut std::io::sink(), &bar).await, lacking) {
+            (Err(Error::Damaged { reason, .. }), _) => format!("damaged: {reason}"),
+            (Err(error), _) => return Err(error.into()),
+            (Ok(_), Some(parent)) => format!("unusable: it needs {parent:016x}"),
+            (Ok(_), None) => {
+                good.insert(entry.id);
+                "ok".to_owned()
+            }
+        });
+    }
+    bar.finish_and_clear();
+    print(context, &entries, &statuses)?;
+    match (entries.len() - good.len(), entries.len()) {
+        (0, _) => Ok(()),
+        (bad, all) => Err(Failure::Other(format!(
+            "{bad} of {all} backups cannot be restored; take a full one with backup create"
+        ))),
+    }
+}
+
+/// `statuses` has one for each backup, or none.
+fn print(context: &mut Context, entries: &[Entry], statuses: &[String]) -> Result<(), Failure> {
+    let printer = &mut context.printer;
+    let all = entries.iter().enumerate().map(|(place, entry)| (entry, statuses.get(place)));
+    match printer.format {
+        Format::Json => {
+            let objects: Vec<String> = all.map(|it| object(it).to_string()).collect();
+            printer.line(&format!("[{}]", objects.join(",")))?;
+        }
+        Format::Table => {
+            let titles = &TITLES[..TITLES.len() - usize::from(statuses.is_empty())];
+            table(printer.out(), titles, &all.map(row).collect::<Vec<_>>())?;
+        }
+        _ => all.map(row).try_for_each(|row| printer.line(&row.join(", ")))?,
+    }
+    Ok(printer.flush()?)
+}
+
+fn object((entry, status): (&Entry, Option<&String>)) -> Value {
+    let mut object = entry.json();
+    if let Some(status) = status {
+        object["status"] = status.as_str().into();
+    }
+    object
+}
+
+fn row((entry, status): (&Entry, Option<&String>)) -> Vec<String> {
+    let cells = [
+        format!("{:016x}", entry.id),
+        entry.kind().to_owned(),
+        format!("{:x}", entry.line.cluster),
+        entry.line.number.to_string(),
+        entry.revision.to_string(),
+        entry.time(),
+        size(entry.bytes),
+    ];
+    cells.into_iter().chain(status.cloned()).collect()
+}

@@ -1,0 +1,58 @@
+//! `backup`: full and incremental backups in a directory or a bucket (docs/formats/backup-store.md).
+//!
+//! A backup names its parent by a sum, and no object is ever changed. So writers need no lock: two at once
+//! make two branches, of which each can be restored.
+
+mod capture;
+mod catalog;
+mod cluster;
+mod create;
+mod entry;
+mod error;
+mod flags;
+mod head;
+mod history;
+mod list;
+mod manifest;
+mod restore;
+mod retention;
+mod run;
+mod runner;
+mod s3;
+mod scratch;
+mod selection;
+mod spool;
+mod store;
+
+use clap::Subcommand;
+
+use crate::context::Context;
+use crate::failure::Failure;
+
+/// What is done with a store of backups.
+#[derive(Subcommand, Debug)]
+pub enum Backup {
+    /// Take one backup
+    Create(create::Create),
+    /// Take backups on a schedule and remove old ones, until interrupted
+    Run(run::Run),
+    /// List the backups, oldest first
+    List(flags::Origin),
+    /// Read every backup and compare its sums
+    Verify(flags::Origin),
+    /// Make the data directory of a member: of the newest backup, or as of a revision or time
+    Restore(Box<restore::Restore>),
+}
+
+impl Backup {
+    /// Does it.
+    pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        match self {
+            Self::Create(command) => command.run(context).await,
+            Self::Run(command) => command.run(context).await,
+            Self::List(origin) => list::list(&origin, context).await,
+            Self::Verify(origin) => list::verify(&origin, context).await,
+            Self::Restore(command) => command.run(context).await,
+        }
+    }
+}

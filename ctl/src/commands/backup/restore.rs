@@ -1,0 +1,142 @@
+//! `backup restore`
+
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+use backup::command::MemberFlags;
+use backup::{BackupFile, PointInTime};
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::entry::Entry;
+use super::error::{Error, note};
+use super::flags::Origin;
+use super::scratch::Scratch;
+use super::selection::Selection;
+use super::store::Store;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::Format;
+use crate::progress;
+
+/// A data directory out of a store.
+#[derive(Args, Debug)]
+pub struct Restore {
+    #[command(flatten)]
+    store: Origin,
+    #[command(flatten)]
+    selection: Selection,
+    /// Where backups are downloaded to; by default the disk of the data directory
+    #[arg(long, value_name = "path")]
+    spool_dir: Option<PathBuf>,
+    #[command(flatten)]
+    member: MemberFlags,
+}
+
+/// A chain on the local disk, verified.
+struct Downloaded {
+    last: Entry,
+    full: Scratch,
+    increments: Scratch,
+}
+
+/// How chains are fetched.
+struct Download<'a> {
+    store: Store,
+    directory: &'a Path,
+    selection: &'a Selection,
+    skip_hash_check: bool,
+}
+
+impl Restore {
+    /// Nothing is written to the data directory before every sum was compared.
+    pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
+        context.printer.takes(&[Format::Simple, Format::Json])?;
+        let failed = |error: backup::RestoreError| Failure::Other(error.to_string());
+        let mut restore = self.member.restore(PathBuf::new()).map_err(failed)?;
+        restore.check_places().map_err(failed)?;
+        let place = self.spool_dir.as_ref().unwrap_or(&restore.data_dir);
+        let download = Download {
+            store: self.store.open()?,
+            directory: place.ancestors().find(|it| it.is_dir()).unwrap_or(Path::new(".")),
+            selection: &self.selection,
+            skip_hash_check: restore.skip_hash_check,
+        };
+        let (wanted, Downloaded { last, mut full, mut increments }) = download.best().await?;
+        let revision = self.selection.revision.unwrap_or(last.revision);
+        restore.file = full.path().map_err(Error::from)?;
+        let increments = increments.path().map_err(Error::from)?;
+        let point = PointInTime { increments, revision, id: last.id };
+        let restored = progress::during("restoring", || restore.run_to(Some(&point)));
+        let restored = restored.map_err(failed)?;
+
+        let mut object = Entry { revision, ..last }.json();
+        object["restored_revision"] = restored.revision.into();
+        object["restored_cluster_id"] = format!("{:x}", restored.cluster).into();
+        if last < wanted {
+            object["lost"] = report_loss(&last, &wanted);
+        }
+        Ok(context.printer.line(&match context.printer.format {
+            Format::Json => object.to_string(),
+            _ => format!("{}from {last} of line {}", self.member.told(&restored), last.line.number),
+        })?)
+    }
+}
+
+impl Download<'_> {
+    /// The backup that was asked for, and the nearest that can be used.
+    async fn best(&self) -> Result<(Entry, Downloaded), Error> {
+        let catalog = self.store.catalog().await?;
+        let candidates = self.selection.candidates(&catalog)?;
+        let (mut damaged, mut reasons) = (HashSet::new(), Vec::new());
+        for candidate in &candidates {
+            let outcome = match catalog.chain(candidate) {
+                Ok(chain) if chain.iter().any(|entry| damaged.contains(&entry.id)) => continue,
+                Ok(chain) => self.chain(&chain).await,
+                Err(error) => Err(error),
+            };
+            match outcome {
+                Err(error @ Error::Damaged { id, .. }) => {
+                    reasons.extend(damaged.insert(id).then(|| error.to_string()));
+                }
+                outcome => {
+                    reasons.iter().for_each(|reason| note(format!("warning: {reason}")));
+                    return Ok((candidates[0], outcome?));
+                }
+            }
+        }
+        Err(Error::Other(format!("{}; backup verify tells which can be used", reasons.join("; "))))
+    }
+
+    async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
+        let (first, rest) = chain.split_first().expect("a chain has its full backup");
+        let bytes = chain.iter().map(|entry| entry.bytes).sum();
+        let (mut full, bar) = (Scratch::new(self.directory, bytes)?, progress::bytes(bytes));
+        let mut increments = Scratch::new(self.directory, 0)?;
+        // The small ones first: damage in them then costs no download of the large one.
+        for entry in rest {
+            self.store.read(entry, &mut increments, &bar).await?;
+        }
+        match self.store.read(first, &mut full, &bar).await {
+            Err(error @ Error::Damaged { .. }) if self.skip_hash_check && full.bytes > 0 => {
+                note(format!("warning: {error}; it is used because of --skip-hash-check"));
+            }
+            outcome => drop(outcome?),
+        }
+        let compacted = BackupFile::open(&full.path()?)?.compacted_revision()?.unwrap_or(0);
+        if let Some(revision) = self.selection.revision.filter(|revision| *revision < compacted) {
+            return Err(Error::Other(format!(
+                "revision {revision} is compacted in line {}; the next that can be restored is {compacted}",
+                first.line.number
+            )));
+        }
+        Ok(Downloaded { last: *rest.last().unwrap_or(first), full, increments })
+    }
+}
+
+/// Says what lies between the backup that was used and the one that was wanted.
+fn report_loss(used: &Entry, wanted: &Entry) -> Value {
+    let (after, until, since, till) = (used.revision, wanted.revision, used.time(), wanted.time());
+    note(format!("warning: lost: all after revision {after} ({since}) up to {until} ({till})"));
+    json!({ "after_revision": after, "to_revision": until, "after_time": since, "to_time": till })
+}

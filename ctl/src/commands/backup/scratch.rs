@@ -1,0 +1,65 @@
+//! A temporary file without a name: whatever ends the process, its room is free again.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::os::fd::AsRawFd;
+use std::path::{Path, PathBuf};
+
+use sha2::{Digest, Sha256};
+
+use super::error::Error;
+use super::manifest::hex;
+use crate::output::size;
+
+/// Counts and sums what is written to it.
+pub struct Scratch {
+    file: BufWriter<File>,
+    sum: Sha256,
+    /// Written so far.
+    pub bytes: u64,
+}
+
+impl Scratch {
+    /// On the disk of `directory`, if that has room for `expected_bytes`.
+    pub fn new(directory: &Path, expected_bytes: u64) -> Result<Self, Error> {
+        check_room(directory, expected_bytes)?;
+        let file = BufWriter::new(tempfile::tempfile_in(directory)?);
+        Ok(Self { file, sum: Sha256::new(), bytes: 0 })
+    }
+
+    /// Where this process can read what was written, while the file lives.
+    pub fn path(&mut self) -> io::Result<PathBuf> {
+        self.flush()?;
+        Ok(format!("/proc/self/fd/{}", self.file.get_ref().as_raw_fd()).into())
+    }
+
+    /// Of what was written.
+    pub fn sha256(&self) -> String {
+        hex(self.sum.clone())
+    }
+}
+
+impl Write for Scratch {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let count = self.file.write(bytes)?;
+        self.sum.update(&bytes[..count]);
+        self.bytes += count as u64;
+        Ok(count)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
+}
+
+/// Refuses what the disk of `directory` cannot take, before it is begun.
+pub fn check_room(directory: &Path, bytes: u64) -> Result<(), Error> {
+    let free = backup::bytes_free(directory)?;
+    if free >= bytes {
+        return Ok(());
+    }
+    let (needed, place, free) = (size(bytes), directory.display(), size(free));
+    Err(Error::Other(format!(
+        "the backup needs {needed} in {place}, which has {free} free; free some, or choose another disk"
+    )))
+}

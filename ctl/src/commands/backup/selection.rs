@@ -1,0 +1,60 @@
+//! Which backup a restore is to take.
+
+use chrono::DateTime;
+use clap::Args;
+
+use super::catalog::Catalog;
+use super::entry::Entry;
+use super::error::Error;
+
+/// Without any of these, the newest.
+#[derive(Args, Debug)]
+pub struct Selection {
+    /// Exactly this backup
+    #[arg(long, value_name = "id", conflicts_with_all = ["revision", "time"])]
+    id: Option<String>,
+    /// The state at exactly this revision
+    #[arg(long, value_name = "number", conflicts_with = "time",
+        value_parser = clap::value_parser!(i64).range(1..))]
+    pub revision: Option<i64>,
+    /// The last backup taken at or before this time, as 2026-01-31T12:00:00Z
+    #[arg(long, value_name = "time", value_parser = time_ms)]
+    time: Option<i64>,
+    /// Look in this line of backup list instead of the newest
+    #[arg(long, value_name = "number")]
+    line: Option<u64>,
+}
+
+impl Selection {
+    /// The backups that would do, the best first: at least one, and all of one line.
+    pub fn candidates(&self, catalog: &Catalog) -> Result<Vec<Entry>, Error> {
+        let none = |what: &str| Error::Other(format!("{what} (see backup list)"));
+        let newest = catalog.entries.iter().rfind(|entry| self.admits(entry));
+        let newest = newest.ok_or_else(|| match (&self.id, self.time, self.line) {
+            (Some(id), ..) => none(&format!("the store has no backup {id}")),
+            (_, Some(_), _) => none("the store has no backup from before that time"),
+            (.., Some(line)) => none(&format!("the store has no line {line}")),
+            _ => none("the store has no backups"),
+        })?;
+        let line = catalog.of(newest.line).filter(|entry| self.admits(entry)).copied();
+        let Some(revision) = self.revision else { return Ok(line.rev().collect()) };
+        if revision > newest.revision {
+            let (line, last) = (newest.line.number, newest.revision);
+            return Err(none(&format!(
+                "line {line} ends at revision {last}; --line takes another"
+            )));
+        }
+        Ok(line.filter(|entry| entry.revision >= revision).collect())
+    }
+
+    fn admits(&self, entry: &Entry) -> bool {
+        self.id.as_ref().is_none_or(|id| u64::from_str_radix(id, 16) == Ok(entry.id))
+            && self.time.is_none_or(|time_ms| entry.time_ms <= time_ms)
+            && self.line.is_none_or(|line| entry.line.number == line)
+    }
+}
+
+fn time_ms(text: &str) -> Result<i64, &'static str> {
+    let time = DateTime::parse_from_rfc3339(text).map(|time| time.timestamp_millis());
+    time.map_err(|_| "expected a time with its zone, as 2026-01-31T12:00:00Z")
+}

@@ -1,0 +1,99 @@
+//! Where backups wait while their store is away: a local store of one runner, with a bound.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::fs::{FlockOperation, flock};
+
+use super::capture::Captured;
+use super::error::{Error, note};
+use super::head::Head;
+use super::store::Store;
+
+const HEAD_FILE: &str = "head.json";
+
+/// The spool directory, locked.
+pub struct Spool {
+    store: Store,
+    directory: PathBuf,
+    bytes_max: u64,
+    _lock: File,
+}
+
+impl Spool {
+    /// Makes and locks it.
+    pub fn open(directory: &Path, bytes_max: u64, target: &Store) -> Result<Self, Error> {
+        let refused = |why: &str| {
+            Error::Other(format!("--spool-dir {} {why}; choose another", directory.display()))
+        };
+        // A folder of its own: backups that somebody keeps in the directory are never moved away.
+        let directory = directory.join("waiting");
+        let store = Store::local(&directory)?;
+        if store.directory() == target.directory() {
+            return Err(refused("holds the store itself"));
+        }
+        store.create()?;
+        let lock = File::open(&directory)?;
+        flock(&lock, FlockOperation::NonBlockingLockExclusive)
+            .map_err(|_| refused("is used by another runner"))?;
+        store.sweep(Duration::ZERO);
+        Ok(Self { store, directory, bytes_max, _lock: lock })
+    }
+
+    /// Of all that waits.
+    pub async fn bytes(&self) -> Result<u64, Error> {
+        Ok(self.store.catalog().await?.entries.iter().map(|entry| entry.bytes).sum())
+    }
+
+    /// Keeps a backup; false when that would pass the bound.
+    pub async fn put(&self, captured: &mut Captured) -> Result<bool, Error> {
+        if self.bytes().await? + captured.head.entry.bytes > self.bytes_max {
+            return Ok(false);
+        }
+        captured.put(&self.store).await.map(|()| true)
+    }
+
+    /// Moves what waits to `target`, oldest first; true when there was any.
+    pub async fn drain(&self, target: &Store) -> Result<bool, Error> {
+        let waiting = self.store.catalog().await?;
+        for entry in waiting.unfinished() {
+            self.store.remove(entry).await?;
+        }
+        if waiting.entries.is_empty() {
+            return Ok(false);
+        }
+        // Nothing large is read, and no directory made, for a store that is still away.
+        target.catalog().await?;
+        for entry in &waiting.entries {
+            match self.store.verify(entry).await {
+                // The broken chain is seen in the store, and a full backup follows.
+                Err(error @ Error::Damaged { .. }) => note(format!("warning: spooled {error}")),
+                manifest => {
+                    target.put(entry, &manifest?, &self.directory.join(entry.data_name())).await?;
+                    note(format!("stored {entry} from the spool"));
+                }
+            }
+            self.store.remove(entry).await?;
+        }
+        Ok(true)
+    }
+
+    /// The newest backup that this runner knew of.
+    pub fn head(&self) -> Option<Head> {
+        serde_json::from_slice(&fs::read(self.directory.join(HEAD_FILE)).ok()?).ok()
+    }
+
+    /// Notes the newest backup. Not synced: an older note, or none, only makes the next backup larger.
+    pub fn remember(&self, head: &Head) -> Result<(), Error> {
+        let text = serde_json::to_vec(head).expect("numbers and texts are JSON");
+        Ok(replace(&self.directory.join(HEAD_FILE), &text)?)
+    }
+}
+
+/// Writes a file so that nobody reads half of it.
+pub fn replace(path: &Path, content: &[u8]) -> std::io::Result<()> {
+    let part = path.with_extension("part");
+    fs::write(&part, content)?;
+    fs::rename(part, path)
+}

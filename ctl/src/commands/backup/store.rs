@@ -1,0 +1,249 @@
+//! Where backups are kept: a directory or a bucket. Objects appear whole and are never changed.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, File};
+use std::io::{Read, Write};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures::StreamExt;
+use indicatif::ProgressBar;
+use object_store::local::LocalFileSystem;
+use object_store::path::Path as Key;
+use object_store::prefix::PrefixStore;
+use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt};
+use sha2::{Digest, Sha256};
+
+use super::catalog::{Catalog, Objects};
+use super::entry::Entry;
+use super::error::Error;
+use super::manifest::{Manifest, hex};
+use super::s3;
+use super::scratch::check_room;
+use crate::progress;
+
+/// One part is in memory at a time.
+const PART_BYTES: u64 = 8 << 20;
+/// S3's limit for one object.
+const PARTS_MAX: u64 = 10_000;
+
+/// A directory, or a prefix in a bucket.
+pub struct Store {
+    name: String,
+    objects: Box<dyn ObjectStore>,
+    directory: Option<PathBuf>,
+}
+
+impl Store {
+    /// By a path, `file://` or `s3://`. Nothing is touched yet.
+    pub fn open(name: &str, may_ask_instance: bool) -> Result<Self, Error> {
+        let wrong = |why: &str| Error::Other(format!("store {name}: {why}"));
+        let unknown = || wrong("expected a path, file:///path or s3://bucket/prefix");
+        match name.split_once("://") {
+            None if !name.is_empty() => Self::local(Path::new(name)),
+            Some(("file", _)) => {
+                let path = reqwest::Url::parse(name).ok().and_then(|url| url.to_file_path().ok());
+                Self::local(&path.ok_or_else(unknown)?)
+            }
+            Some(("s3", place)) => {
+                let (bucket, prefix) = place.split_once('/').unwrap_or((place, ""));
+                let is_legal = |it: char| it.is_ascii_alphanumeric() || "-._:".contains(it);
+                if bucket.is_empty() || !bucket.chars().all(is_legal) {
+                    return Err(unknown());
+                }
+                let prefix = Key::parse(prefix).map_err(|error| wrong(&error.to_string()))?;
+                let bucket = s3::open(bucket, may_ask_instance).map_err(|why| wrong(&why))?;
+                let objects = Box::new(PrefixStore::new(bucket, prefix));
+                Ok(Self { name: name.to_owned(), objects, directory: None })
+            }
+            _ => Err(unknown()),
+        }
+    }
+
+    /// A directory, which need not exist yet.
+    pub fn local(path: &Path) -> Result<Self, Error> {
+        let name = path.display().to_string();
+        let path = std::path::absolute(path)?;
+        let resolved =
+            |there: &Path| Some(there.canonicalize().ok()?.join(path.strip_prefix(there).ok()?));
+        let path = path.ancestors().find_map(resolved).unwrap_or_else(|| path.clone());
+        let prefix = Key::from_absolute_path(&path);
+        let prefix = prefix.map_err(|error| Error::Other(format!("store {name}: {error}")))?;
+        let objects = Box::new(PrefixStore::new(LocalFileSystem::new().with_fsync(true), prefix));
+        Ok(Self { name, objects, directory: Some(path) })
+    }
+
+    /// Where it is, unless it is a bucket.
+    pub fn directory(&self) -> Option<&Path> {
+        self.directory.as_deref()
+    }
+
+    /// Makes the directory, if it is one.
+    pub fn create(&self) -> Result<(), Error> {
+        self.directory().map_or(Ok(()), |directory| self.create_private(directory))
+    }
+
+    /// What is in it.
+    pub async fn catalog(&self) -> Result<Catalog, Error> {
+        self.check_is_there()?;
+        let top = self.objects.list_with_delimiter(None).await.map_err(|it| self.failed(&it))?;
+        let is_line = |key: &&Key| key.as_ref().starts_with(|it: char| it.is_ascii_digit());
+        let mut listed = BTreeMap::<Entry, Objects>::new();
+        for line in top.common_prefixes.iter().filter(is_line) {
+            let mut objects = self.objects.list(Some(line));
+            while let Some(object) = objects.next().await {
+                let object = object.map_err(|error| self.failed(&error))?;
+                let Some(entry) = Entry::parse(object.location.as_ref()) else { continue };
+                let found = listed.entry(entry).or_default();
+                match object.location.extension() {
+                    Some("json") => found.has_manifest = true,
+                    _ => found.data_bytes = Some(object.size),
+                }
+            }
+        }
+        self.check_is_there()?;
+        Ok(Catalog::new(listed))
+    }
+
+    /// Stores a backup durably. Doing it twice does no harm.
+    pub async fn put(&self, entry: &Entry, manifest: &Manifest, data: &Path) -> Result<(), Error> {
+        if let Some(directory) = &self.directory {
+            self.check_is_there()?;
+            check_room(directory, entry.bytes)?;
+            let path = directory.join(entry.data_name());
+            self.create_private(path.parent().expect("the folder of its line"))?;
+            File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
+        }
+        let key = Key::from(entry.data_name());
+        if entry.bytes <= PART_BYTES {
+            self.objects.put(&key, fs::read(data)?.into()).await.map_err(|it| self.failed(&it))?;
+        } else {
+            let mut upload =
+                self.objects.put_multipart(&key).await.map_err(|it| self.failed(&it))?;
+            if let Err(error) = self.put_parts(&mut *upload, data, entry.bytes).await {
+                // The first error is the one to tell.
+                let _ = upload.abort().await;
+                return Err(error);
+            }
+        }
+        let put = self.objects.put(&entry.manifest_name().into(), manifest.encode().into()).await;
+        put.map(drop).map_err(|error| self.failed(&error))
+    }
+
+    /// The manifest of a backup, verified.
+    pub async fn manifest(&self, entry: &Entry) -> Result<Manifest, Error> {
+        let object = self.get(entry, entry.manifest_name()).await?;
+        Manifest::decode(entry, &object.bytes().await.map_err(|error| self.failed(&error))?)
+    }
+
+    /// Copies the data of a backup to `sink`, then says whether size and sum were right.
+    pub async fn read(
+        &self,
+        entry: &Entry,
+        sink: &mut impl Write,
+        bar: &ProgressBar,
+    ) -> Result<Manifest, Error> {
+        let mut pieces = self.get(entry, entry.data_name()).await?.into_stream();
+        let (mut sum, mut bytes) = (Sha256::new(), 0);
+        while let Some(piece) = pieces.next().await {
+            let piece = piece.map_err(|error| self.failed(&error))?;
+            sink.write_all(&piece)?;
+            sum.update(&piece);
+            bytes += piece.len() as u64;
+            bar.inc(piece.len() as u64);
+        }
+        let manifest = self.manifest(entry).await?;
+        let reason = if bytes != entry.bytes {
+            format!("it has {bytes} bytes instead of {}", entry.bytes)
+        } else if hex(sum) != manifest.sha256 {
+            "its data have a wrong SHA-256".to_owned()
+        } else {
+            return Ok(manifest);
+        };
+        Err(Error::Damaged { id: entry.id, reason })
+    }
+
+    /// Reads a backup only to compare its sums.
+    pub async fn verify(&self, entry: &Entry) -> Result<Manifest, Error> {
+        self.read(entry, &mut std::io::sink(), &ProgressBar::hidden()).await
+    }
+
+    /// Removes a backup; the manifest first, so that a crash leaves nothing that looks like one.
+    pub async fn remove(&self, entry: &Entry) -> Result<(), Error> {
+        for name in [entry.manifest_name(), entry.data_name()] {
+            match self.objects.delete(&name.into()).await {
+                Ok(()) | Err(object_store::Error::NotFound { .. }) => {}
+                Err(error) => return Err(self.failed(&error)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes from a directory what killed writers have left and nobody has written to for `idle`: files that
+    /// `object_store` stages as `name#1`.
+    pub fn sweep(&self, idle: Duration) {
+        let Some(directory) = &self.directory else { return };
+        let within = |path: PathBuf| fs::read_dir(path).into_iter().flatten().flatten();
+        for file in within(directory.clone()).flat_map(|line| within(line.path())) {
+            let path = file.path();
+            let name = path.strip_prefix(directory).unwrap_or(&path).to_string_lossy();
+            let is_staged = name.split_once('#').and_then(|it| Entry::parse(it.0)).is_some();
+            let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();
+            if is_staged && age().is_some_and(|age| age >= idle) {
+                // It only takes room; the next sweep tries again.
+                let _ = fs::remove_file(&path);
+            }
+        }
+    }
+
+    async fn put_parts(
+        &self,
+        upload: &mut dyn MultipartUpload,
+        data: &Path,
+        bytes: u64,
+    ) -> Result<(), Error> {
+        let (file, bar) = (File::open(data)?, progress::bytes(bytes));
+        let part_bytes = PART_BYTES.max(bytes.div_ceil(PARTS_MAX));
+        for _ in 0..bytes.div_ceil(part_bytes) {
+            let mut part = Vec::with_capacity(part_bytes as usize);
+            let count = (&file).take(part_bytes).read_to_end(&mut part)?;
+            upload.put_part(part.into()).await.map_err(|error| self.failed(&error))?;
+            bar.inc(count as u64);
+        }
+        upload.complete().await.map(drop).map_err(|error| self.failed(&error))
+    }
+
+    async fn get(&self, entry: &Entry, name: String) -> Result<object_store::GetResult, Error> {
+        self.objects.get(&name.as_str().into()).await.map_err(|error| match error {
+            object_store::Error::NotFound { .. } => {
+                let missing = Error::Damaged { id: entry.id, reason: format!("{name} is missing") };
+                self.check_is_there().err().unwrap_or(missing)
+            }
+            other => self.failed(&other),
+        })
+    }
+
+    /// A directory that is away is not an empty one.
+    fn check_is_there(&self) -> Result<(), Error> {
+        self.directory().map(fs::read_dir).transpose().map(drop).map_err(|it| self.failed(&it))
+    }
+
+    /// Backups hold every secret of the cluster.
+    fn create_private(&self, path: &Path) -> Result<(), Error> {
+        DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(|it| self.failed(&it))
+    }
+
+    /// One line: the first cause, and of an answer in XML only its message.
+    fn failed(&self, error: &(dyn std::error::Error + 'static)) -> Error {
+        let cause = std::iter::successors(Some(error), |error| error.source()).last();
+        let text = cause.unwrap_or(error).to_string().replace(['\r', '\n'], " ");
+        let message = text.split_once("<Message>").and_then(|it| it.1.split_once("</Message>"));
+        let cause = message.map_or(&*text, |(message, _)| message);
+        let remedy = match self.directory {
+            Some(_) => "check the path and its permissions",
+            None => "check the bucket and the AWS_* variables",
+        };
+        Error::Store(format!("store {}: {cause}; {remedy}", self.name))
+    }
+}

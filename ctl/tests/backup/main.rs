@@ -1,0 +1,32 @@
+//! `quoratectl backup` with real members, real etcd, and a real S3-compatible server. Every restore is started
+//! and compared with the cluster it came from.
+
+#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
+mod damage;
+mod history;
+mod s3;
+mod schedule;
+mod site;
+
+use std::process::ExitCode;
+
+use quorate_tests::Suite;
+
+fn main() -> ExitCode {
+    let mut suite = Suite::new();
+    suite.on_each("a_revision_or_time_is_restored_with_its_leases", history::points_in_time);
+    suite.on_each("users_and_passwords_are_in_incremental_backups", history::users);
+    suite.on_each("only_a_compaction_past_the_backup_makes_it_full", history::compaction);
+    suite.on_each("a_wiped_cluster_with_the_old_id_begins_a_new_line", history::lines);
+    suite.on_ours("damage_falls_back_and_reports_the_loss", None, damage::fallback);
+    suite.on_ours("a_damaged_backup_is_retaken_before_old_ones_go", None, damage::retention);
+    suite.on_ours("what_is_killed_is_finished_by_the_next_run", None, damage::killed);
+    suite.on_ours("mistakes_get_one_line", None, damage::mistakes);
+    suite.on_ours("a_full_disk_is_told_before", quorate_tests::cannot_mount(), damage::full_disk);
+    suite.on_ours("two_runners_do_no_harm", None, schedule::two_runners);
+    suite.on_ours("backups_follow_the_leader", None, schedule::only_leader);
+    suite.on_ours("a_full_spool_loses_nothing", None, schedule::full_spool);
+    suite.on_ours("a_bucket_that_is_away_loses_nothing", s3::missing(), s3::outage);
+    suite.main()
+}
