@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::Error;
+use client::MIGRATION_ROLE;
 use store::{LeaseId, Op};
 
 use crate::member::Member;
@@ -50,10 +51,20 @@ fn leads_in(member: &Member, term: u64) -> bool {
 /// Revokes expired leases, until the node stops. It sleeps exactly to the next deadline: without
 /// leases nothing ever wakes it.
 pub async fn run(member: Arc<Member>) {
-    let mut is_failing = false;
+    let (mut is_failing, mut was_held) = (false, false);
     loop {
         member.lessor.next_deadline().await;
         while let Some((term, expired)) = member.lessor.take_expired(BATCH_MAX) {
+            let is_held = member.store.read(|store| store.auth().role(MIGRATION_ROLE).is_some());
+            if !std::mem::replace(&mut was_held, is_held) && is_held {
+                tracing::warn!(
+                    "no lease expires in the target of a migration; `quoratectl migrate --finish` ends that"
+                );
+            }
+            if is_held {
+                member.lessor.reprieve(&expired, &member.store);
+                continue;
+            }
             let count = expired.len();
             let revoked = revoke(&member, term, expired).await;
             let was_failing = std::mem::replace(&mut is_failing, revoked.is_err());

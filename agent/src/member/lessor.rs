@@ -159,6 +159,17 @@ impl Lessor {
         Ok(ttls)
     }
 
+    /// Gives leases from [`take_expired`](Self::take_expired) their full time again, instead of their end.
+    pub fn reprieve(&self, ids: &[LeaseId], store: &SharedStore) {
+        let now_ms = self.now_ms();
+        let mut state = self.state.lock();
+        for &id in ids {
+            if let Some(lease) = store.read(|store| store.lease(id)) {
+                state.lessor.granted(id, lease.ttl_s, now_ms);
+            }
+        }
+    }
+
     /// Whether this member leads and keeps the deadlines.
     pub fn leads(&self) -> bool {
         self.state.lock().leads_in.is_some()

@@ -34,3 +34,8 @@ pub use method::Method;
 pub use reply::{Keep, Reply, header_revision};
 pub use request::{Answer, Request};
 pub use stream::Stream;
+
+/// The role by which `quoratectl migrate` marks its target. While it exists no lease expires there: an expiry
+/// would take a revision that belongs to the source. A role, because it is replicated, takes no revision, and
+/// only root may make one.
+pub const MIGRATION_ROLE: &str = "quorate-migration";
