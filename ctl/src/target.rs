@@ -105,6 +105,19 @@ impl Target {
         Ok(session)
     }
 
+    /// Whether any endpoint takes a connection, at the first attempt.
+    ///
+    /// # Errors
+    /// When endpoints or certificates cannot be used.
+    pub async fn is_reachable(&self) -> Result<bool, Failure> {
+        for endpoint in &self.endpoints {
+            if self.channel(endpoint)?.connect().await.is_ok() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     fn channel(&self, endpoint: &str) -> Result<Channel, Failure> {
         let secure = match endpoint.split_once("://") {
             Some((scheme, _)) => ["https", "unixs"].contains(&scheme),

@@ -1,0 +1,137 @@
+//! The flags of `migrate`, and the two clusters that they name.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use backup::{Founders, Restore};
+use clap::{Args, value_parser};
+
+use crate::cli::{duration, path};
+use crate::commands::wrong;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::password;
+use crate::program::usage;
+use crate::target::{Target, files};
+
+/// How long a call may take, unless told otherwise: some read the whole keyspace.
+const CALL_MAX: Duration = Duration::from_secs(60);
+
+/// From where, and where to.
+#[derive(Args, Debug)]
+#[command(override_usage = usage("migrate --from <endpoints> --to <endpoints> [flags]"))]
+pub struct Migrate {
+    /// Members of the source, separated by commas
+    #[arg(long, value_delimiter = ',', value_name = "HOST:PORT")]
+    from: Vec<String>,
+    /// As --cacert, for the source only
+    #[arg(long, value_name = "FILE", value_parser = path())]
+    from_cacert: Option<PathBuf>,
+    /// As --cert, for the source only
+    #[arg(long, value_name = "FILE", value_parser = path())]
+    from_cert: Option<PathBuf>,
+    /// As --key, for the source only
+    #[arg(long, value_name = "FILE", value_parser = path())]
+    from_key: Option<PathBuf>,
+    /// As --user, for the source only
+    #[arg(long, value_name = "NAME[:PASSWORD]", env = "ETCDCTL_FROM_USER", hide_env_values = true)]
+    from_user: Option<String>,
+    /// Members of the target, separated by commas
+    #[arg(long, value_delimiter = ',', value_name = "HOST:PORT")]
+    to: Vec<String>,
+    /// As --cacert, for the target only
+    #[arg(long, value_name = "FILE", value_parser = path())]
+    to_cacert: Option<PathBuf>,
+    /// As --cert, for the target only
+    #[arg(long, value_name = "FILE", value_parser = path())]
+    to_cert: Option<PathBuf>,
+    /// As --key, for the target only
+    #[arg(long, value_name = "FILE", value_parser = path())]
+    to_key: Option<PathBuf>,
+    /// As --user, for the target only
+    #[arg(long, value_name = "NAME[:PASSWORD]", env = "ETCDCTL_TO_USER", hide_env_values = true)]
+    to_user: Option<String>,
+    /// When writes to the source have stopped: copy users and roles, compare, and release the target
+    #[arg(long)]
+    pub(super) finish: bool,
+    /// With --finish: leave the passwords of the target's users as they are
+    #[arg(long)]
+    pub(super) keep_passwords: bool,
+    /// Where the snapshot goes while the target does not run; else migration-CLUSTERID.db
+    #[arg(long, value_name = "FILE", value_parser = path())]
+    pub(super) snapshot: Option<PathBuf>,
+    /// Restore the snapshot there, for a member of Quorate on this machine
+    #[arg(long, value_name = "DIRECTORY", value_parser = path())]
+    pub(super) data_dir: Option<PathBuf>,
+    /// The name of that member
+    #[arg(long, value_name = "NAME", default_value = "default")]
+    name: String,
+    /// Where other members reach it
+    #[arg(long, value_name = "URLS", default_value = "http://localhost:2380")]
+    initial_advertise_peer_urls: String,
+    /// All members of its cluster, as name=url,name=url; else it is the only one
+    #[arg(long, value_name = "LIST")]
+    initial_cluster: Option<String>,
+    /// The token of its cluster
+    #[arg(long, value_name = "TEXT", default_value = "etcd-cluster")]
+    initial_cluster_token: String,
+    /// Operations in one transaction that the target takes
+    #[arg(long, value_name = "COUNT", default_value = "128", value_parser = value_parser!(u32).range(16..))]
+    pub(super) max_txn_ops: u32,
+    /// How long a cluster that is away is waited for
+    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = duration)]
+    pub(super) retry_timeout: Duration,
+    /// Instead, as etcdutl: set the storage version of the stopped etcd in --data-dir
+    #[arg(long, value_name = "X.Y", requires = "data_dir", conflicts_with_all = ["from", "to"])]
+    pub(super) target_version: Option<String>,
+    /// With --target-version: also when the data may not fit that version
+    #[arg(long)]
+    pub(super) force: bool,
+}
+
+impl Migrate {
+    /// Source and target. What a side has no flag of its own for comes from the flags for all commands.
+    pub(super) async fn clusters(&self, context: &Context) -> Result<(Target, Target), Failure> {
+        if [&self.from, &self.to].iter().any(|list| list.iter().all(String::is_empty)) {
+            return Err(wrong("migrate takes --from and --to, or --data-dir and --target-version"));
+        }
+        let both = context.target().await?;
+        let side = |endpoints: &[String], own: tls::ClientFiles, user: &Option<String>, prompt| {
+            let mut side = both.clone();
+            side.endpoints = endpoints.iter().filter(|it| !it.is_empty()).cloned().collect();
+            side.secure |= own.ca.is_some() || own.cert_and_key.is_some();
+            side.files.ca = own.ca.or(side.files.ca);
+            side.files.cert_and_key = own.cert_and_key.or(side.files.cert_and_key);
+            if let Some(user) = user {
+                side.login = password::login(user, None, prompt)?;
+            }
+            side.call_max = context.global.command_timeout.unwrap_or(CALL_MAX);
+            // What the source has taken is for the target to refuse.
+            side.request_bytes_max = usize::MAX;
+            Ok::<_, Failure>(side)
+        };
+        let from = files(&self.from_cert, &self.from_key, &self.from_cacert)?;
+        let to = files(&self.to_cert, &self.to_key, &self.to_cacert)?;
+        Ok((
+            side(&self.from, from, &self.from_user, "Source Password: ")?,
+            side(&self.to, to, &self.to_user, "Target Password: ")?,
+        ))
+    }
+
+    /// The restore that `--data-dir` asks for.
+    pub(super) fn restore(&self, snapshot: &Path) -> Result<Option<Restore>, Failure> {
+        let Some(data_dir) = self.data_dir.clone() else { return Ok(None) };
+        let (name, urls) = (&self.name, &self.initial_advertise_peer_urls);
+        let alone: Vec<_> = urls.split(',').map(|url| format!("{name}={url}")).collect();
+        let members = self.initial_cluster.clone().unwrap_or_else(|| alone.join(","));
+        let founders = Founders::parse(name, &members, &self.initial_cluster_token, urls);
+        Ok(Some(Restore {
+            file: snapshot.to_owned(),
+            data_dir,
+            wal_dir: None,
+            founders: founders.map_err(|error| wrong(error.to_string()))?,
+            skip_hash_check: false,
+            bump_revision: None,
+        }))
+    }
+}

@@ -1,0 +1,219 @@
+//! The course of a migration: compare, claim, replay, report, finish; from the top after an interruption.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use api::etcdserverpb::MemberListRequest;
+use tokio::time::{Instant, sleep};
+
+use super::marker::Marker;
+use super::replay::{Replay, moved};
+use super::side::{SOURCE, Side, Stop, TARGET};
+use super::{Migrate, auth, say, verify};
+use crate::failure::Failure;
+use crate::target::Target;
+
+/// Between two looks at the claim and at both revisions, and between two attempts.
+const TICK: Duration = Duration::from_millis(500);
+
+/// What an earlier run is given to notice that it has lost its claim.
+const TAKEOVER: Duration = TICK.saturating_mul(3);
+
+/// A source whose revision stands for so long has no writers.
+const QUIET: Duration = Duration::from_secs(1);
+
+/// Between two reports of the lag, and two comparisons of the lists of leases.
+const REPORT_EVERY: Duration = Duration::from_secs(5);
+
+/// A watch that owes revisions for so long is opened anew.
+const STALL_MAX: Duration = Duration::from_secs(60);
+
+const TAKEN_OVER: &str = "another run has taken over, or the target was replaced";
+
+/// What outlives a connection.
+pub struct Migration<'a> {
+    flags: &'a Migrate,
+    /// Temporary snapshots lie beside it.
+    snapshot: PathBuf,
+    marker: Marker,
+    /// Since when attempts fail, and what was said of it last.
+    trouble: Option<(Instant, String)>,
+}
+
+impl<'a> Migration<'a> {
+    /// Not begun.
+    pub fn new(flags: &'a Migrate, snapshot: PathBuf) -> Self {
+        Self { flags, snapshot, marker: Marker::new(), trouble: None }
+    }
+
+    /// Makes attempts until one ends well, or they have failed for `--retry-timeout`.
+    pub async fn run(mut self, from: &Target, to: &Target) -> Result<(), Failure> {
+        loop {
+            let reason = match self.attempt(from, to).await {
+                Ok(()) => return Ok(()),
+                Err(Stop::Fatal(failure)) => return Err(failure),
+                Err(Stop::Retry(reason)) => reason,
+            };
+            let (since, said) = self.trouble.get_or_insert((Instant::now(), String::new()));
+            if since.elapsed() >= self.flags.retry_timeout {
+                let text = format!("{reason} (--retry-timeout is over; the same command resumes)");
+                return Err(Failure::Connection(text));
+            }
+            if *said != reason {
+                say(&format!("waiting: {reason}"))?;
+                *said = reason;
+            }
+            sleep(TICK).await;
+        }
+    }
+
+    async fn attempt(&mut self, from: &Target, to: &Target) -> Result<(), Stop> {
+        let target = &Side::open(TARGET, to).await?;
+        if self.marker.is_lost(target).await? {
+            return self.give_way();
+        }
+        let source = &Side::open(SOURCE, from).await?;
+        check_distinct(source, target).await?;
+        let mut position = verify::position(source, target).await?;
+        if self.marker.claim(target).await? {
+            sleep(TAKEOVER).await;
+            if target.revision().await? != position {
+                position = verify::position(source, target).await?;
+            }
+        }
+        say(&format!("the target equals the source at revision {position}; replaying from there"))?;
+        let mut replay = Replay::new(source, target, position, self.flags.max_txn_ops as usize);
+        while self.follow(source, target, &mut replay).await? {
+            if self.finish(source, target, &mut replay).await? {
+                return Ok(());
+            }
+        }
+        self.give_way()
+    }
+
+    /// Success of `--finish` tells a script to switch clients, so only a finish is one.
+    fn give_way(&self) -> Result<(), Stop> {
+        match self.flags.finish {
+            true => Err(Failure::Interrupted(TAKEN_OVER.into()).into()),
+            false => Ok(say(TAKEN_OVER)?),
+        }
+    }
+
+    /// Replays until it is time to finish (true), or the claim is lost (false).
+    async fn follow(
+        &mut self,
+        source: &Side,
+        target: &Side,
+        replay: &mut Replay<'_>,
+    ) -> Result<bool, Stop> {
+        let mut head = source.revision().await?;
+        let (mut advanced, mut current) = (Instant::now(), Instant::now());
+        let mut report = Report::new(replay.position, self.flags.finish);
+        replay.leases.reconcile().await?;
+        while !self.marker.is_lost(target).await? {
+            let before = replay.position;
+            replay.run_until(Instant::now() + TICK).await?;
+            let position = target.revision().await?;
+            if position != replay.position {
+                return Err(moved(position));
+            }
+            let is_caught_up = position >= head;
+            head = source.revision().await?;
+            if position > before {
+                advanced = Instant::now();
+            }
+            if position > before || position == head {
+                (current, self.trouble) = (Instant::now(), None);
+            } else if position > head || current.elapsed() > STALL_MAX {
+                return Err(Stop::Retry(format!(
+                    "the source sends nothing after revision {position}"
+                )));
+            }
+            if self.flags.finish && position == head && advanced.elapsed() >= QUIET {
+                return Ok(true);
+            }
+            if report.tell(position, head, is_caught_up)? {
+                replay.leases.reconcile().await?;
+            }
+        }
+        Ok(false)
+    }
+
+    /// Releases the target; false when the source turns out to have writers still.
+    async fn finish(
+        &mut self,
+        source: &Side,
+        target: &Side,
+        replay: &mut Replay<'_>,
+    ) -> Result<bool, Stop> {
+        say("the source is quiet: comparing users, roles, leases and keys")?;
+        let login = auth::copy(source, target, &self.snapshot, self.flags.keep_passwords).await?;
+        replay.leases.compare().await?;
+        let verified = verify::position(source, target).await?;
+        // Leases go on expiring without clients: deletions alone do not start the comparison again.
+        if source.revision().await? != verified && !self.follow(source, target, replay).await? {
+            return Ok(false);
+        }
+        let (leases, revision) = (replay.leases.hand_over().await?, replay.position);
+        let revisions = [source.revision().await?, target.revision().await?];
+        if replay.last_put > verified
+            || revisions != [revision; 2]
+            || self.marker.is_lost(target).await?
+        {
+            return Ok(false);
+        }
+        self.marker.release(target).await?;
+        login.apply(target).await?;
+        say(&format!(
+            "finished at revision {revision}, leases: {leases}; switch the clients to the target now"
+        ))?;
+        Ok(true)
+    }
+}
+
+/// Two clusters with default settings have the same id, so their members are compared as well.
+async fn check_distinct(source: &Side, target: &Side) -> Result<(), Stop> {
+    let list = MemberListRequest::default();
+    if source.cluster == target.cluster
+        && source.ask(&list).await?.members == target.ask(&list).await?.members
+    {
+        return Err(Stop::fatal(
+            "--from and --to are the same cluster (if not, give the target an --initial-cluster-token of its own)",
+        ));
+    }
+    Ok(())
+}
+
+/// What was last said of the lag.
+struct Report {
+    at: Instant,
+    position: i64,
+    is_caught_up: bool,
+    is_finishing: bool,
+}
+
+impl Report {
+    fn new(position: i64, is_finishing: bool) -> Self {
+        Self { at: Instant::now(), position, is_caught_up: false, is_finishing }
+    }
+
+    /// Prints a line when one is due and has news; tells whether one was due.
+    fn tell(&mut self, position: i64, head: i64, is_caught_up: bool) -> Result<bool, Failure> {
+        let has_caught_up = is_caught_up && !self.is_caught_up;
+        if !has_caught_up && self.at.elapsed() < REPORT_EVERY {
+            return Ok(false);
+        }
+        let (lag, replayed) = (head - position, position - self.position);
+        let rate = replayed as f64 / self.at.elapsed().as_secs_f64();
+        let advice = match (is_caught_up, self.is_finishing) {
+            (false, _) => "catching up",
+            (true, false) => "caught up; to switch, stop the clients and run this with --finish",
+            (true, true) => "caught up; waiting for writes to the source to stop",
+        };
+        if has_caught_up || lag > 0 || replayed > 0 {
+            say(&format!("revision {position}, lag {lag}, {rate:.0} revisions/s: {advice}"))?;
+        }
+        *self = Self { is_caught_up, ..Self::new(position, self.is_finishing) };
+        Ok(true)
+    }
+}

@@ -1,0 +1,80 @@
+//! Revisions with more changes than a transaction has operations. A watch shows their effects only, so the
+//! short request that caused them is worked out from what the target holds one revision before.
+
+use std::collections::BTreeSet;
+
+use api::etcdserverpb::{LeaseTimeToLiveRequest, RangeRequest, RequestOp, TxnRequest};
+use api::mvccpb::KeyValue;
+
+use super::revision::{Revision, delete, is_put, nested, operation};
+use super::side::{Side, Stop, ZERO, successor};
+
+/// The lease whose revocation makes exactly this revision.
+pub async fn revoked_lease(target: &Side, revision: &Revision) -> Result<Option<i64>, Stop> {
+    if revision.0.iter().any(is_put) {
+        return Ok(None);
+    }
+    let first = RangeRequest { key: revision.0[0].key.clone(), ..Default::default() };
+    let id = target.ask(&first).await?.kvs.first().map_or(0, |pair| pair.lease);
+    if id == 0 {
+        return Ok(None);
+    }
+    let mut attached = target.ask(&LeaseTimeToLiveRequest { id, keys: true }).await?.keys;
+    attached.sort_unstable();
+    Ok(attached.iter().eq(revision.0.iter().map(|change| &change.key)).then_some(id))
+}
+
+/// The revision as one transaction: neighbouring deletions as ranges, and nested if it is still too long.
+pub async fn transaction(
+    target: &Side,
+    revision: &Revision,
+    ops_max: usize,
+) -> Result<TxnRequest, Stop> {
+    let puts = revision.0.iter().filter(|change| is_put(change));
+    let puts: BTreeSet<&[u8]> = puts.map(|change| &change.key[..]).collect();
+    let (mut later_puts, mut operations) = (puts.clone(), Vec::new());
+    for run in revision.0.chunk_by(|a, b| !is_put(a) && !is_put(b) && a.key < b.key) {
+        if is_put(&run[0]) {
+            later_puts.remove(&run[0].key[..]);
+            operations.push(operation(&run[0]));
+            continue;
+        }
+        // Only a deletion without an end may be followed by a put of one of its keys.
+        let open = run.iter().position(|change| later_puts.contains(&change.key[..]));
+        operations.extend(ranges(target, &run[..open.unwrap_or(run.len())], &puts).await?);
+        operations.extend(open.map(|at| delete(run[at].key.clone(), ZERO)));
+    }
+    if revision.repeats_a_key() {
+        // A put and a later deletion of its key pass only in nested transactions of their own.
+        operations = operations.chunks(1).map(nested).collect();
+    }
+    if operations.len() >= ops_max {
+        operations = operations.chunks(ops_max / 2).map(nested).collect();
+    }
+    Ok(revision.once(operations))
+}
+
+/// Deletes ascending keys and no others: a range that holds more is halved.
+async fn ranges(
+    target: &Side,
+    run: &[KeyValue],
+    puts: &BTreeSet<&[u8]>,
+) -> Result<Vec<RequestOp>, Stop> {
+    let (mut pieces, mut operations) = (vec![run], Vec::new());
+    while let Some(piece) = pieces.pop() {
+        let [first, .., last] = piece else {
+            operations.extend(piece.iter().map(operation));
+            continue;
+        };
+        let (key, range_end) = (first.key.clone(), successor(&last.key));
+        let range = RangeRequest { key, range_end, count_only: true, ..Default::default() };
+        let has_put = puts.range(&first.key[..]..=&last.key[..]).next().is_some();
+        if !has_put && target.ask(&range).await?.count == piece.len() as i64 {
+            operations.push(delete(range.key, range.range_end));
+        } else {
+            let (early, late) = piece.split_at(piece.len() / 2);
+            pieces.extend([late, early]);
+        }
+    }
+    Ok(operations)
+}

@@ -1,0 +1,223 @@
+//! Takes revisions from a watch on the source and writes them to the target, many at a time.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use api::Error;
+use api::etcdserverpb::response_op::Response;
+use api::etcdserverpb::{TxnRequest, TxnResponse, WatchCreateRequest};
+use client::CallError;
+use futures::future::join_all;
+use tokio::time::{Instant, timeout_at};
+
+use super::large;
+use super::leases::Leases;
+use super::revision::{ANY_ORDER_MAX, Revision, any_order, any_order_count, is_put};
+use super::side::{START_OVER, Side, Stop, ZERO, is};
+use crate::failure::plain;
+use crate::watcher::{Watcher, reason};
+
+/// Revisions that are in flight together, and the bytes at which no more are taken from the watch.
+const ROUND_MAX: usize = 128;
+const ROUND_BYTES_MAX: usize = 4 << 20;
+
+/// A round that makes fewer revisions is short.
+const SHORT_ROUND: usize = ANY_ORDER_MAX / 2;
+
+/// After so many rounds in a row that reordering has cut short, so many allow for any order. Those cost
+/// the target several times the bytes, so they are not the first choice.
+const SHORT_ROUNDS_MAX: u32 = 3;
+const ANY_ORDER_ROUNDS: u32 = 32;
+
+/// How long the watch is given for more when there is something to write.
+const LINGER: Duration = Duration::from_millis(1);
+
+/// The replay over one pair of connections.
+pub struct Replay<'a> {
+    /// The revision of the target.
+    pub position: i64,
+    /// The last revision that put a key, and so was a client's doing for certain.
+    pub last_put: i64,
+    /// The leases of the target.
+    pub leases: Leases<'a>,
+    source: &'a Side,
+    target: &'a Side,
+    watcher: Watcher<'a>,
+    /// What follows `position`, without gaps: at most a round and one response of the watch.
+    queue: VecDeque<Revision>,
+    ops_max: usize,
+    /// Size of the next ordered round: twice what the last one achieved.
+    window: usize,
+    short_rounds: u32,
+    any_order_rounds: u32,
+}
+
+impl<'a> Replay<'a> {
+    /// For a target that is a copy of the source at `position`.
+    pub fn new(source: &'a Side, target: &'a Side, position: i64, ops_max: usize) -> Self {
+        let start_revision = position + 1;
+        let all =
+            WatchCreateRequest { key: ZERO, range_end: ZERO, start_revision, ..Default::default() };
+        Self {
+            position,
+            last_put: 0,
+            leases: Leases::new(source, target),
+            source,
+            target,
+            watcher: Watcher::new(&source.session, all),
+            queue: VecDeque::new(),
+            ops_max,
+            window: ANY_ORDER_MAX,
+            short_rounds: 0,
+            any_order_rounds: 0,
+        }
+    }
+
+    /// Replays what comes until `deadline`. No write is in flight when it returns.
+    pub async fn run_until(&mut self, deadline: Instant) -> Result<(), Stop> {
+        loop {
+            self.receive(deadline).await?;
+            if Instant::now() >= deadline {
+                return Ok(());
+            }
+            let count = self.round().await?;
+            for revision in self.queue.drain(..count) {
+                self.position = revision.number();
+                if revision.0.iter().any(is_put) {
+                    self.last_put = self.position;
+                }
+            }
+        }
+    }
+
+    async fn receive(&mut self, mut deadline: Instant) -> Result<(), Stop> {
+        let mut bytes: usize = self.queue.iter().take(ROUND_MAX).map(Revision::bytes).sum();
+        while self.queue.len() < ROUND_MAX && bytes < ROUND_BYTES_MAX {
+            if !self.queue.is_empty() {
+                deadline = deadline.min(Instant::now() + LINGER);
+            }
+            let Ok(response) = timeout_at(deadline, self.watcher.next()).await else { break };
+            let response = response.map_err(|error| self.source.stop(&error))?;
+            if response.canceled {
+                return Err(Stop::Retry(format!(
+                    "the source ended the watch: {}",
+                    reason(&response)
+                )));
+            }
+            if response.header.is_some_and(|header| header.cluster_id != self.source.cluster) {
+                return Err(Stop::Retry("the source is another cluster now".into()));
+            }
+            let changes: Vec<_> =
+                response.events.into_iter().filter_map(|event| event.kv).collect();
+            for changes in changes.chunk_by(|a, b| a.mod_revision == b.mod_revision) {
+                let revision = Revision(changes.to_vec());
+                let next = self.position + self.queue.len() as i64 + 1;
+                if revision.number() != next {
+                    return Err(Stop::fatal(format!(
+                        "the source's history lacks revision {next} ({START_OVER})"
+                    )));
+                }
+                bytes += revision.bytes();
+                self.queue.push_back(revision);
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the first revisions of the queue, and tells how many.
+    async fn round(&mut self) -> Result<usize, Stop> {
+        let queue = &*self.queue.make_contiguous();
+        let queue = &queue[..queue.len().min(ROUND_MAX)];
+        let Some(first) = queue.first() else { return Ok(0) };
+        self.leases.grant(queue.iter().flat_map(|it| &it.0).map(|change| change.lease)).await?;
+        let plain = &queue[..queue.iter().take_while(|it| it.is_plain(self.ops_max)).count()];
+        if plain.is_empty() {
+            let reached = match large::revoked_lease(self.target, first).await? {
+                Some(id) => self.leases.revoke(id).await?,
+                None => {
+                    let txn = large::transaction(self.target, first, self.ops_max).await?;
+                    send(self.target, [&txn]).await?.1
+                }
+            };
+            return self.confirm(1, reached);
+        }
+        let count = if self.any_order_rounds > 0 { any_order_count(plain) } else { 0 };
+        if count >= SHORT_ROUND {
+            self.any_order_rounds -= 1;
+            let txn = any_order(&plain[..count]);
+            let (count, reached) = send(self.target, std::iter::repeat_n(&txn, count)).await?;
+            return self.confirm(count, reached);
+        }
+        let previous = std::iter::once(None).chain(plain.iter().map(Some));
+        let txns = plain.iter().zip(previous).map(|(revision, previous)| revision.after(previous));
+        let txns: Vec<_> = txns.take(self.window).collect();
+        let (count, reached) = send(self.target, &txns).await?;
+        if count < txns.len() {
+            self.window = (2 * count).max(ANY_ORDER_MAX);
+            self.short_rounds = if count < SHORT_ROUND { self.short_rounds + 1 } else { 0 };
+            if self.short_rounds >= SHORT_ROUNDS_MAX {
+                self.any_order_rounds = ANY_ORDER_ROUNDS;
+            }
+        } else {
+            self.short_rounds = 0;
+            self.window = self.window.max(2 * count);
+        }
+        self.confirm(count, reached)
+    }
+
+    /// The target must have moved by exactly what was written.
+    fn confirm(&self, count: usize, reached: i64) -> Result<usize, Stop> {
+        if count == 0 || reached != self.position + count as i64 {
+            return Err(moved(reached));
+        }
+        Ok(count)
+    }
+}
+
+/// Somebody else has written, or a call that was given up has arrived after all. The comparison tells which.
+pub fn moved(revision: i64) -> Stop {
+    Stop::Retry(format!("the target is unexpectedly at revision {revision}"))
+}
+
+/// Sends all at once. Gives how many passed their guards, and the target's revision after them.
+async fn send(
+    target: &Side,
+    txns: impl IntoIterator<Item = &TxnRequest>,
+) -> Result<(usize, i64), Stop> {
+    let (mut passed, mut reached) = (0, 0);
+    for outcome in join_all(txns.into_iter().map(|txn| target.session.ask(txn))).await {
+        match outcome {
+            Ok(answer) => {
+                passed += usize::from(has_written(&answer.message));
+                reached = reached.max(answer.message.header.unwrap_or_default().revision);
+            }
+            Err(error) if is(&error, &Error::FutureRevision) => {}
+            Err(error) => return Err(refused(target, &error)),
+        }
+    }
+    Ok((passed, reached))
+}
+
+/// The guard that counts is the innermost: those around it only search.
+fn has_written(response: &TxnResponse) -> bool {
+    match response.responses.first().and_then(|first| first.response.as_ref()) {
+        Some(Response::ResponseTxn(inner)) => has_written(inner),
+        _ => response.succeeded,
+    }
+}
+
+fn refused(target: &Side, error: &CallError) -> Stop {
+    let text = plain(error);
+    let flag = if is(error, &Error::TooManyOps) {
+        "--max-txn-ops"
+    } else if is(error, &Error::RequestTooLarge) || text.contains("larger than max") {
+        "--max-request-bytes"
+    } else if is(error, &Error::LeaseNotFound) {
+        return Stop::Retry("a lease has expired on the target".into());
+    } else {
+        return target.stop(error);
+    };
+    Stop::fatal(format!(
+        "the target refuses a revision: {text} (restart it with a higher {flag}, and run this again)"
+    ))
+}

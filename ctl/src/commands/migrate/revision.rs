@@ -1,0 +1,150 @@
+//! A revision of the source, and the guarded transactions that make the same revision on the target.
+//!
+//! The API cannot compare the revision of a store, so guards ask the keys that a revision changes.
+
+use std::collections::{HashMap, HashSet};
+
+use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
+use api::etcdserverpb::request_op::Request;
+use api::etcdserverpb::{Compare, DeleteRangeRequest, PutRequest, RequestOp, TxnRequest};
+use api::mvccpb::KeyValue;
+use bytes::Bytes;
+
+use super::side::probe;
+
+/// Operations of a transaction that guards and nesting may take.
+const GUARD_OPS: usize = 8;
+
+/// A larger revision is replayed by itself.
+const PLAIN_BYTES_MAX: usize = 256 << 10;
+
+/// Revisions and bytes in a transaction of [`any_order`]; it is sent once for each of them.
+pub const ANY_ORDER_MAX: usize = 16;
+const ANY_ORDER_BYTES_MAX: usize = 6 << 10;
+
+/// What one revision changed, in order; never nothing. A deletion has version 0.
+pub struct Revision(pub Vec<KeyValue>);
+
+impl Revision {
+    /// Its number.
+    pub fn number(&self) -> i64 {
+        self.0[0].mod_revision
+    }
+
+    /// Bytes of keys and values.
+    pub fn bytes(&self) -> usize {
+        self.0.iter().map(|change| change.key.len() + change.value.len()).sum()
+    }
+
+    /// Whether it can be replayed with one operation for each change.
+    pub fn is_plain(&self, ops_max: usize) -> bool {
+        self.0.len() + GUARD_OPS <= ops_max
+            && self.bytes() <= PLAIN_BYTES_MAX
+            && !self.repeats_a_key()
+    }
+
+    /// Nested transactions and deletions without an end can change a key twice.
+    pub fn repeats_a_key(&self) -> bool {
+        let mut keys = HashSet::new();
+        self.0.len() > 1 && !self.0.iter().all(|change| keys.insert(&change.key[..]))
+    }
+
+    /// Does `success` unless the target has this revision already.
+    pub fn once(&self, success: Vec<RequestOp>) -> TxnRequest {
+        let first = &self.0[0];
+        let before = match is_put(first) {
+            true => version(first, CompareResult::Equal, first.version - 1),
+            false => version(first, CompareResult::Greater, 0),
+        };
+        let compare = vec![before, modified(first, CompareResult::Less)];
+        TxnRequest { compare, success, failure: Vec::new() }
+    }
+
+    /// As [`once`](Self::once), and does nothing when it overtakes `previous` on the way.
+    pub fn after(&self, previous: Option<&Self>) -> TxnRequest {
+        let mut txn = self.once(self.operations());
+        let Some(previous) = previous else { return txn };
+        match previous.0.iter().find(|change| is_put(change)) {
+            Some(put) => txn.compare.push(modified(put, CompareResult::Equal)),
+            // Deletions leave nothing to compare, but a read of the future fails the transaction.
+            None => txn.success.insert(0, op(Request::RequestRange(probe(previous.number())))),
+        }
+        txn
+    }
+
+    fn operations(&self) -> Vec<RequestOp> {
+        self.0.iter().map(operation).collect()
+    }
+}
+
+/// How many of these revisions [`any_order`] can tell apart: no key may be both put and deleted.
+pub fn any_order_count(revisions: &[Revision]) -> usize {
+    let (mut kinds, mut bytes) = (HashMap::new(), 0);
+    let fitting = revisions.iter().take(ANY_ORDER_MAX).take_while(|&revision| {
+        bytes += revision.bytes();
+        let mut changes = revision.0.iter().map(|change| (&change.key[..], is_put(change)));
+        bytes <= ANY_ORDER_BYTES_MAX
+            && changes.all(|(key, kind)| *kinds.entry(key).or_insert(kind) == kind)
+    });
+    fitting.count()
+}
+
+/// A transaction that finds by binary search the first of these revisions that the target lacks, and makes
+/// it. Copies of it may overtake one another, as concurrent calls do in etcd, and still share a sync.
+pub fn any_order(revisions: &[Revision]) -> TxnRequest {
+    let (early, late) = revisions.split_at(revisions.len() / 2);
+    let Some(middle) = early.last().map(|revision| &revision.0[0]) else {
+        return late[0].after(None);
+    };
+    let is_missing = match is_put(middle) {
+        true => modified(middle, CompareResult::Less),
+        false => version(middle, CompareResult::Greater, 0),
+    };
+    let [success, failure] =
+        [early, late].map(|half| vec![op(Request::RequestTxn(any_order(half)))]);
+    TxnRequest { compare: vec![is_missing], success, failure }
+}
+
+/// Whether a change is no deletion.
+pub fn is_put(change: &KeyValue) -> bool {
+    change.version > 0
+}
+
+/// The operation that makes one change.
+pub fn operation(change: &KeyValue) -> RequestOp {
+    let KeyValue { key, value, lease, .. } = change.clone();
+    match is_put(change) {
+        true => op(Request::RequestPut(PutRequest { key, value, lease, ..Default::default() })),
+        false => delete(key, Bytes::new()),
+    }
+}
+
+/// Deletes a range.
+pub fn delete(key: Bytes, range_end: Bytes) -> RequestOp {
+    op(Request::RequestDeleteRange(DeleteRangeRequest { key, range_end, prev_kv: false }))
+}
+
+/// Several operations as one.
+pub fn nested(operations: &[RequestOp]) -> RequestOp {
+    op(Request::RequestTxn(TxnRequest { success: operations.to_vec(), ..Default::default() }))
+}
+
+fn op(request: Request) -> RequestOp {
+    RequestOp { request: Some(request) }
+}
+
+fn version(change: &KeyValue, result: CompareResult, version: i64) -> Compare {
+    let target_union = Some(TargetUnion::Version(version));
+    Compare { target: CompareTarget::Version.into(), target_union, ..modified(change, result) }
+}
+
+/// Compares the key's mod revision on the target with that of the change.
+fn modified(change: &KeyValue, result: CompareResult) -> Compare {
+    Compare {
+        result: result.into(),
+        target: CompareTarget::Mod.into(),
+        key: change.key.clone(),
+        range_end: Bytes::new(),
+        target_union: Some(TargetUnion::ModRevision(change.mod_revision)),
+    }
+}

@@ -1,0 +1,135 @@
+//! Changes one pair of a bolt file, in a copy that takes its final name when it is whole.
+
+use std::error::Error;
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::path::{Path, PathBuf};
+
+use backup::BackupFile;
+
+use super::failed;
+use crate::failure::{Failure, without_number};
+use crate::output::size;
+
+const BUFFER_BYTES: usize = 1 << 20;
+
+/// Sets a pair, or removes it.
+pub struct Edit {
+    /// A bucket that the file has.
+    pub bucket: &'static str,
+    /// The key in it.
+    pub key: &'static str,
+    /// `None` removes.
+    pub value: Option<Vec<u8>>,
+}
+
+/// A file that is removed when dropped. Its name is fixed, so the next run replaces what a killed one left.
+pub struct Temporary(PathBuf);
+
+impl Temporary {
+    /// Named after another file.
+    pub fn beside(file: &Path, suffix: &str) -> Self {
+        let mut path = file.as_os_str().to_owned();
+        path.push(format!(".{suffix}.tmp"));
+        Self(path.into())
+    }
+
+    /// Where it is.
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+
+    /// Makes a snapshot of a database.
+    pub fn append_sum(&self) -> Result<(), Failure> {
+        let sum = BackupFile::open(&self.0).and_then(|file| file.sum(true)).map_err(failed)?;
+        let file = File::options().append(true).open(&self.0);
+        file.and_then(|mut file| file.write_all(&sum)).map_err(|error| at(&self.0, error))
+    }
+
+    /// Keeps it, durably, under another name.
+    pub fn rename(self, path: &Path) -> Result<(), Failure> {
+        let renaming = || -> io::Result<()> {
+            File::open(&self.0)?.sync_all()?;
+            fs::rename(&self.0, path)?;
+            File::open(directory(path))?.sync_all()
+        };
+        renaming().map_err(|error| at(path, error))
+    }
+}
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        // Gone already when it was renamed.
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+/// A copy with the edit, of the same owner and mode.
+pub fn rewrite(original: &Path, edit: &Edit) -> Result<Temporary, Failure> {
+    let reader = bolt::Reader::open(original).map_err(failed)?;
+    let copy = Temporary::beside(original, "new");
+    check_room(copy.path(), reader.database_bytes())?;
+    let writing = || {
+        let like = fs::metadata(original)?;
+        let file = File::options()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(like.mode())
+            .open(copy.path())?;
+        fchown(&file, Some(like.uid()), Some(like.gid()))?;
+        write(&reader, file, edit)
+    };
+    writing().map_err(|error| at(copy.path(), error))?;
+    Ok(copy)
+}
+
+/// Refuses a file that its disk has no room for.
+pub fn check_room(file: &Path, bytes: u64) -> Result<(), Failure> {
+    let disk = rustix::fs::statvfs(directory(file)).map_err(|error| at(file, error))?;
+    let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+    if free < bytes {
+        return Err(at(
+            file,
+            format!(
+                "it takes {}, and {} are free (make room on that disk)",
+                size(bytes),
+                size(free)
+            ),
+        ));
+    }
+    Ok(())
+}
+
+/// An error with its file.
+pub fn at(file: &Path, error: impl ToString) -> Failure {
+    failed(format!("{}: {}", file.display(), without_number(&error.to_string())))
+}
+
+fn write(reader: &bolt::Reader, file: File, edit: &Edit) -> Result<(), Box<dyn Error>> {
+    let mut writer = bolt::Writer::new(BufWriter::with_capacity(BUFFER_BYTES, file))?;
+    let edited = edit.key.as_bytes();
+    for name in reader.names() {
+        let name = name?;
+        let is_edited = name == edit.bucket.as_bytes();
+        let mut pending = edit.value.as_ref().filter(|_| is_edited);
+        let mut bucket = writer.bucket(&name)?;
+        for pair in reader.bucket(&name)?.into_iter().flatten() {
+            let (key, value) = pair?;
+            if let Some(value) = pending.take_if(|_| edited <= &key[..]) {
+                bucket.put(edited, value)?;
+            }
+            if !is_edited || key != edited {
+                bucket.put(&key, &value)?;
+            }
+        }
+        pending.map_or(Ok(()), |value| bucket.put(edited, value))?;
+        bucket.finish()?;
+    }
+    Ok(writer.finish()?.sink.flush()?)
+}
+
+fn directory(file: &Path) -> &Path {
+    file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}

@@ -1,0 +1,78 @@
+//! The snapshot that the target begins with.
+
+use std::path::Path;
+
+use api::authpb::Role;
+use api::etcdserverpb::StatusRequest;
+use backup::{BackupFile, Restore};
+use client::MIGRATION_ROLE;
+use prost::Message;
+
+use super::rewrite::{Edit, Temporary, check_room, rewrite};
+use super::side::{Side, Stop};
+use super::{blocking, failed, say};
+use crate::commands::snapshot::{Part, fetch};
+use crate::failure::Failure;
+
+/// Saves the snapshot and restores it, as far as an earlier run has not, and says what is to be done next.
+pub async fn prepare(
+    source: &Side,
+    snapshot: &Path,
+    restore: Option<Restore>,
+) -> Result<(), Failure> {
+    if let Some(restore) = restore.as_ref().filter(|it| it.data_dir.join("member").exists()) {
+        return say(&format!(
+            "{} holds a member already: start the target",
+            restore.data_dir.display()
+        ));
+    }
+    let (path, shown) = (snapshot.to_owned(), snapshot.display());
+    if snapshot.exists() {
+        let remedy =
+            |error| failed(format!("{error} (remove the file, or name another with --snapshot)"));
+        blocking(move || BackupFile::open(&path).and_then(|file| file.sum(false)).map_err(remedy))
+            .await?;
+        say(&format!("using the earlier snapshot {shown}"))?;
+    } else {
+        let downloaded = download(source, snapshot, "source").await?;
+        blocking(move || marked(downloaded)?.rename(&path)).await?;
+        say(&format!("snapshot saved at {shown}"))?;
+    }
+    let Some(restore) = restore else {
+        return say(&format!(
+            "restore it for each member with `quoratectl snapshot restore` (for etcd: `etcdutl \
+             snapshot restore`) {shown}, unless that is done, and start the target"
+        ));
+    };
+    let directory = restore.data_dir.display().to_string();
+    let restored = blocking(move || restore.run().map_err(failed)).await?;
+    say(&format!("restored revision {} into {directory}: start the target", restored.revision))
+}
+
+/// A snapshot of one side, its sum verified.
+pub async fn download(side: &Side, beside: &Path, suffix: &str) -> Result<Temporary, Stop> {
+    let file = Temporary::beside(beside, suffix);
+    let part =
+        Part::create(file.path()).map_err(|why| failed(format!("{why} (see --snapshot)")))?;
+    check_room(file.path(), side.ask(&StatusRequest {}).await?.db_size.unsigned_abs())?;
+    fetch(&side.session, part).await.map_err(|why| {
+        Failure::Interrupted(format!(
+            "no snapshot of {}: {why} (the same command resumes)",
+            side.name
+        ))
+    })?;
+    Ok(file)
+}
+
+/// With leases the marker has to be there from the target's first moment: this run may not be.
+fn marked(snapshot: Temporary) -> Result<Temporary, Failure> {
+    if BackupFile::open(snapshot.path()).and_then(|file| file.leases()).map_err(failed)?.is_empty()
+    {
+        return Ok(snapshot);
+    }
+    let role = Role { name: MIGRATION_ROLE.into(), key_permission: Vec::new() };
+    let edit = Edit { bucket: "authRoles", key: MIGRATION_ROLE, value: Some(role.encode_to_vec()) };
+    let marked = rewrite(snapshot.path(), &edit)?;
+    marked.append_sum()?;
+    Ok(marked)
+}

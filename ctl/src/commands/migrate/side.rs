@@ -1,0 +1,157 @@
+//! One of the two clusters, and which of its errors are waited out.
+
+use std::time::Duration;
+
+use api::Error;
+use api::etcdserverpb::{RangeRequest, ResponseHeader};
+use bytes::Bytes;
+use client::{CallError, MIGRATION_ROLE, Request};
+
+use crate::failure::{Failure, cause, explained};
+use crate::session::Session;
+use crate::target::Target;
+
+/// The sides as messages name them.
+pub const SOURCE: &str = "the source (--from)";
+pub const TARGET: &str = "the target (--to)";
+
+/// The first key there can be; as the end of a range, no end.
+pub const ZERO: Bytes = Bytes::from_static(b"\0");
+
+/// The remedy when a target cannot be brought up to date.
+pub const START_OVER: &str = "to start over from a snapshot: stop the target, remove its data \
+    directories and any earlier snapshot file, and run this again";
+
+/// A cluster that takes longer to tell its revision is away.
+const HEAD_MAX: Duration = Duration::from_secs(5);
+
+/// gRPC's Cancelled, DeadlineExceeded, Internal, Unavailable and Unauthenticated (an old token).
+const PASSING_CODES: [u32; 5] = [1, 4, 13, 14, 16];
+
+/// Why an attempt ends.
+#[derive(Debug)]
+pub enum Stop {
+    /// It may pass: connect anew, compare, and go on.
+    Retry(String),
+    /// The operator has to act.
+    Fatal(Failure),
+}
+
+impl Stop {
+    /// With cause and remedy.
+    pub fn fatal(text: impl Into<String>) -> Self {
+        Self::Fatal(Failure::Other(text.into()))
+    }
+
+    /// The target holds something that the source never did.
+    pub fn diverged(how: &str) -> Self {
+        Self::fatal(format!(
+            "the target is not a copy of the source: {how} (is --to right? Else a client wrote \
+             to it, or a lease expired there; {START_OVER}; to use it as it is: `role delete \
+             {MIGRATION_ROLE}`)"
+        ))
+    }
+}
+
+impl From<Failure> for Stop {
+    fn from(failure: Failure) -> Self {
+        Self::Fatal(failure)
+    }
+}
+
+impl From<Stop> for Failure {
+    fn from(stop: Stop) -> Self {
+        match stop {
+            Stop::Retry(text) => Self::Connection(text),
+            Stop::Fatal(failure) => failure,
+        }
+    }
+}
+
+/// A connection to the source or the target.
+pub struct Side {
+    /// [`SOURCE`] or [`TARGET`].
+    pub name: &'static str,
+    /// For streams, and for calls whose errors the caller tells apart.
+    pub session: Session,
+    /// Its cluster id.
+    pub cluster: u64,
+    /// Who is logged in with a password.
+    pub user: Option<String>,
+}
+
+impl Side {
+    /// Connects to a cluster that serves.
+    pub async fn open(name: &'static str, cluster: &Target) -> Result<Self, Stop> {
+        let session = cluster.open().await.map_err(|failure| match failure {
+            Failure::Connection(text) if text.contains("authentication failed") => {
+                Stop::Fatal(Failure::Connection(format!("{name}: {text}")))
+            }
+            Failure::Connection(text) => Stop::Retry(format!("{name} does not answer: {text}")),
+            other => Stop::Fatal(Failure::Arguments(format!("{name}: {other}"))),
+        })?;
+        session.require_leader();
+        let user = cluster.login.clone().map(|(user, _)| user);
+        let mut side = Self { name, session, cluster: 0, user };
+        side.cluster = side.head().await?.cluster_id;
+        Ok(side)
+    }
+
+    /// Its current revision, read linearizably.
+    pub async fn revision(&self) -> Result<i64, Stop> {
+        let head = self.head().await?;
+        if head.cluster_id != self.cluster {
+            return Err(Stop::Retry(format!("{} is another cluster now", self.name)));
+        }
+        Ok(head.revision)
+    }
+
+    /// One call.
+    pub async fn ask<R: Request>(&self, request: &R) -> Result<R::Response, Stop> {
+        Ok(self.session.ask(request).await.map_err(|error| self.stop(&error))?.message)
+    }
+
+    /// One call; `None` when it is refused with the `expected` error.
+    pub async fn ask_unless<R: Request>(
+        &self,
+        request: &R,
+        expected: Error,
+    ) -> Result<Option<R::Response>, Stop> {
+        match self.session.ask(request).await {
+            Ok(answer) => Ok(Some(answer.message)),
+            Err(error) if is(&error, &expected) => Ok(None),
+            Err(error) => Err(self.stop(&error)),
+        }
+    }
+
+    /// What follows from a failed call.
+    pub fn stop(&self, error: &CallError) -> Stop {
+        let passing = [Error::TooManyRequests, Error::AuthOldRevision, Error::NotProposed];
+        let is_lasting =
+            matches!(error, CallError::Status { code, .. } if !PASSING_CODES.contains(code));
+        if is_lasting && !passing.iter().any(|known| is(error, known)) {
+            return Stop::fatal(format!("{}: {}", self.name, explained(error)));
+        }
+        Stop::Retry(format!("{} does not answer: {}", self.name, cause(error)))
+    }
+
+    async fn head(&self) -> Result<ResponseHeader, Stop> {
+        let answer = self.session.ask_within(&probe(0), HEAD_MAX).await;
+        Ok(answer.map_err(|error| self.stop(&error))?.message.header.unwrap_or_default())
+    }
+}
+
+/// The cheapest read at a revision: refused when that is compacted, or has not been reached.
+pub fn probe(revision: i64) -> RangeRequest {
+    RangeRequest { key: ZERO, revision, count_only: true, ..Default::default() }
+}
+
+/// The key that follows directly.
+pub fn successor(key: &[u8]) -> Bytes {
+    [key, &ZERO].concat().into()
+}
+
+/// Whether a call was refused with this.
+pub fn is(error: &CallError, known: &Error) -> bool {
+    matches!(error, CallError::Status { message, .. } if message == known.text())
+}

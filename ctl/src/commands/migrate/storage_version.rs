@@ -1,0 +1,72 @@
+//! `migrate --data-dir --target-version`, as etcdutl has it: the storage version of a stopped etcd.
+//!
+//! From 3.5 to 3.7 the schemas differ in that one field. Where etcdutl reads the log to allow a downgrade, this
+//! goes by the cluster version, which decides what may enter the log.
+
+use std::fs::File;
+use std::path::Path;
+
+use api::Version;
+use rustix::fs::{FlockOperation, flock};
+
+use super::failed;
+use super::rewrite::{Edit, at, rewrite};
+use crate::commands::wrong;
+use crate::failure::Failure;
+
+const FIELD: &str = "storageVersion";
+
+/// Sets it, and gives the line to print.
+pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Failure> {
+    let oldest = Version::parse("3.5").expect("a version");
+    let wanted = Version::parse(version).filter(|it| it.short() == version);
+    let wanted = wanted
+        .ok_or_else(|| wrong(format!("--target-version is X.Y, such as 3.6, not {version:?}")))?;
+    if wanted < oldest || wanted > Version::own() && !is_forced {
+        return Err(wrong(format!(
+            "--target-version is 3.5 to {}, not {version}",
+            Version::own().short()
+        )));
+    }
+    if data_dir.join("member/identity").exists() {
+        return Err(at(
+            data_dir,
+            "a directory of Quorate has no storage version to set (see `downgrade`, and \
+            `migrate --from --to` for the way to etcd)",
+        ));
+    }
+    let path = data_dir.join("member/snap/db");
+    // A link to another disk stays one.
+    let path = path.canonicalize().map_err(|error| at(&path, error))?;
+    let lock = File::open(&path).map_err(|error| at(&path, error))?;
+    flock(&lock, FlockOperation::NonBlockingLockExclusive)
+        .map_err(|_| at(&path, "it is in use (stop etcd first)"))?;
+    let reader = bolt::Reader::open(&path).map_err(failed)?;
+    let found = match value(&reader, "meta", FIELD)? {
+        Some(text) => Version::parse(&text),
+        None => value(&reader, "meta", "term")?.map(|_| oldest),
+    };
+    let found = found.ok_or_else(|| {
+        at(&path, "it has no known storage version (run etcd 3.5 or later on it first)")
+    })?;
+    if found == wanted {
+        return Ok(format!("the storage version is {version} already"));
+    }
+    let cluster = value(&reader, "cluster", "clusterVersion")?.and_then(|it| Version::parse(&it));
+    if wanted < found && cluster.is_none_or(|cluster| cluster > wanted) && !is_forced {
+        return Err(failed(format!(
+            "the log may hold entries that etcd {version} does not know (run `downgrade enable \
+             {version}` on the cluster first, or give --force)"
+        )));
+    }
+    let value = (wanted > oldest).then(|| wanted.to_string().into_bytes());
+    rewrite(&path, &Edit { bucket: "meta", key: FIELD, value })?.rename(&path)?;
+    Ok(format!("changed the storage version from {} to {version}", found.short()))
+}
+
+fn value(reader: &bolt::Reader, bucket: &str, key: &str) -> Result<Option<String>, Failure> {
+    let pairs = reader.bucket(bucket.as_bytes()).map_err(failed)?.into_iter().flatten();
+    let pairs: Vec<_> = pairs.collect::<Result<_, _>>().map_err(failed)?;
+    let pair = pairs.iter().find(|(name, _)| name == key.as_bytes());
+    Ok(pair.map(|(_, value)| String::from_utf8_lossy(value).into_owned()))
+}

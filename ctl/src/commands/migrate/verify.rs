@@ -1,0 +1,75 @@
+//! Whether the target holds what the source held at the same revision.
+
+use api::Error;
+use api::etcdserverpb::{HashKvRequest, RangeRequest, RangeResponse};
+use api::mvccpb::KeyValue;
+use prost::Message;
+use tokio::{join, try_join};
+
+use super::side::{START_OVER, Side, Stop, ZERO, probe, successor};
+use crate::progress;
+use crate::quote::quoted;
+
+/// Keys of the first page, and of any. Pages are long, as etcd walks its whole index for each.
+const PAGE_KEYS_MIN: usize = 8;
+const PAGE_KEYS_MAX: usize = 20_000;
+
+/// What a page should take, judged by the one before.
+const PAGE_BYTES: usize = 6 << 20;
+
+/// Compares both at the target's revision, and gives that.
+pub async fn position(source: &Side, target: &Side) -> Result<i64, Stop> {
+    let (revision, head) = (target.revision().await?, source.revision().await?);
+    if revision > head {
+        return Err(Stop::diverged(&format!("it is at revision {revision}, the source at {head}")));
+    }
+    read(source, &probe(revision)).await?;
+    if !have_same_hash(source, target, revision).await {
+        compare_keys(source, target, revision).await?;
+    }
+    Ok(revision)
+}
+
+/// The hash covers all history that is kept, so it can only agree when both were compacted alike.
+async fn have_same_hash(source: &Side, target: &Side, revision: i64) -> bool {
+    let request = HashKvRequest { revision };
+    matches!(join!(source.ask(&request), target.ask(&request)), (Ok(one), Ok(other)) if one.hash == other.hash)
+}
+
+async fn compare_keys(source: &Side, target: &Side, revision: i64) -> Result<(), Stop> {
+    let limit = PAGE_KEYS_MIN as i64;
+    let mut page =
+        RangeRequest { key: ZERO, range_end: ZERO, revision, limit, ..Default::default() };
+    let bar = progress::endless("keys compared");
+    loop {
+        let (wanted, found) = try_join!(read(source, &page), read(target, &page))?;
+        if let Some(key) = first_difference(&wanted.kvs, &found.kvs) {
+            return Err(Stop::diverged(&format!(
+                "key {} differs at revision {revision}",
+                quoted(key)
+            )));
+        }
+        let Some(last) = wanted.kvs.last().filter(|_| wanted.more || found.more) else {
+            return Ok(());
+        };
+        let count = wanted.kvs.len();
+        bar.inc(count as u64);
+        let fitting = PAGE_BYTES / wanted.encoded_len().div_ceil(count);
+        page.limit = fitting.min(4 * count).clamp(PAGE_KEYS_MIN, PAGE_KEYS_MAX) as i64;
+        page.key = successor(&last.key);
+    }
+}
+
+fn first_difference<'a>(one: &'a [KeyValue], other: &'a [KeyValue]) -> Option<&'a [u8]> {
+    let same = one.iter().zip(other).take_while(|(a, b)| a == b).count();
+    one.get(same).into_iter().chain(other.get(same)).map(|pair| &pair.key[..]).min()
+}
+
+async fn read(side: &Side, request: &RangeRequest) -> Result<RangeResponse, Stop> {
+    side.ask_unless(request, Error::Compacted).await?.ok_or_else(|| {
+        let (name, revision) = (side.name, request.revision);
+        Stop::fatal(format!(
+            "{name} has compacted revision {revision}, where the target stands ({START_OVER})"
+        ))
+    })
+}

@@ -1,0 +1,35 @@
+//! `quoratectl migrate` between real etcd and ours, in both directions.
+
+#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
+mod contents;
+mod interruptions;
+mod refusals;
+mod round_trip;
+mod secured;
+mod speed;
+mod storage_version;
+mod tool;
+
+use std::process::ExitCode;
+
+use quorate_tests::{Server, Suite, extended};
+
+fn main() -> ExitCode {
+    let mut suite = Suite::new();
+    suite.on_each("a_busy_cluster_moves_to_ours_and_back", round_trip::there_and_back);
+    suite.on_each("a_target_with_tls_gets_users_and_passwords", secured::users);
+    suite.on_ours("the_tool_and_either_side_are_killed", None, interruptions::killed);
+    suite.on_ours(
+        "leases_outlive_a_dead_tool_and_expire_after_the_switch",
+        None,
+        interruptions::leases,
+    );
+    suite.on_ours("what_is_no_copy_is_not_written_to", None, refusals::targets);
+    suite.on_ours("unusable_snapshot_files_are_refused", None, refusals::files);
+    suite.on_each("the_storage_version_of_a_stopped_etcd_is_set", storage_version::up_and_down);
+    for etcd in Server::references() {
+        suite.case(format!("{}::speed", etcd.label()), extended(), || speed::measure(etcd));
+    }
+    suite.main()
+}

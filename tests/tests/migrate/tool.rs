@@ -1,0 +1,127 @@
+//! quoratectl as a process, and the targets that it fills.
+
+use std::fs;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use quorate_tests::{Cluster, Kind, Server, Shape, etcdctl, eventually_within};
+use tempfile::NamedTempFile;
+use tokio::process::{Child, Command};
+
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// A run of a tool; killed with SIGKILL when dropped.
+pub struct Run {
+    child: Child,
+    output: NamedTempFile,
+}
+
+impl Run {
+    /// `migrate` between two clusters; the snapshot is `seed.db` in the directory of the second.
+    pub fn migrate(from: &Cluster, to: &Cluster, flags: &str) -> Self {
+        Self::ctl(
+            to,
+            &format!("migrate --from {} --to {} --snapshot seed.db {flags}", urls(from), urls(to)),
+        )
+    }
+
+    /// Any command, in the directory of a cluster and with its endpoints.
+    pub fn ctl(cluster: &Cluster, line: &str) -> Self {
+        Self::of(&Server::ours().unwrap().path.with_file_name("quoratectl"), cluster, line)
+    }
+
+    fn of(program: &Path, cluster: &Cluster, line: &str) -> Self {
+        let output = NamedTempFile::new().unwrap();
+        let file = || output.as_file().try_clone().unwrap();
+        let mut command = Command::new(program);
+        command.args(line.split_whitespace()).current_dir(cluster.directory());
+        command.env_clear().env("ETCDCTL_ENDPOINTS", urls(cluster));
+        command.env("ETCDCTL_COMMAND_TIMEOUT", "30s");
+        command.stdin(Stdio::null()).stdout(file()).stderr(file()).kill_on_drop(true);
+        Self { child: command.spawn().unwrap(), output }
+    }
+
+    /// Waits until it has printed this.
+    pub async fn says(&mut self, text: &str) {
+        eventually_within(PATIENCE, text, async || {
+            let has_ended = self.child.try_wait().unwrap().is_some();
+            let has_said = self.said().contains(text);
+            assert!(has_said || !has_ended, "ended without saying {text:?}");
+            has_said.then_some(())
+        })
+        .await;
+    }
+
+    /// Waits for its success, and gives what it printed.
+    pub async fn succeeds(mut self) -> String {
+        assert!(self.ends().await, "it failed");
+        self.said()
+    }
+
+    /// Waits for its failure with this text.
+    pub async fn fails(mut self, text: &str) {
+        self.says(text).await;
+        assert!(!self.ends().await, "it succeeded");
+    }
+
+    async fn ends(&mut self) -> bool {
+        tokio::time::timeout(PATIENCE, self.child.wait()).await.unwrap().unwrap().success()
+    }
+
+    fn said(&self) -> String {
+        fs::read_to_string(self.output.path()).unwrap()
+    }
+}
+
+impl Drop for Run {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("---- the tool said\n{}----", self.said());
+        }
+    }
+}
+
+/// Runs commands that are separated by semicolons, and gives what they printed.
+pub async fn ctl(cluster: &Cluster, lines: &str) -> String {
+    let mut said = String::new();
+    for line in lines.split(';') {
+        said += &Run::ctl(cluster, &format!("--dial-timeout 30s {line}")).succeeds().await;
+    }
+    said
+}
+
+/// One member with cheap passwords.
+pub fn single() -> Shape {
+    Shape::of(1).flag("--bcrypt-cost=4")
+}
+
+/// A member that is restored from the source and not started yet, and the run that waits for it.
+pub async fn seeded(source: &Cluster, server: &Server) -> (Cluster, Run) {
+    let target = Cluster::prepare(server, single());
+    let (directory, peer) = (target.members[0].data_dir(), target.members[0].peer_url());
+    let member = format!(
+        "--data-dir {} --name m1 --initial-cluster m1={peer} --initial-advertise-peer-urls {peer}",
+        directory.display()
+    );
+    let is_ours = server.kind == Kind::Ours;
+    let mut run = Run::migrate(source, &target, if is_ours { &member } else { "" });
+    run.says("start the target").await;
+    if !is_ours {
+        let etcdutl = Some(server.path.with_file_name("etcdutl")).filter(|it| it.is_file());
+        let tool = etcdutl.or_else(etcdctl).expect("etcd comes with a tool");
+        Run::of(&tool, &target, &format!("snapshot restore seed.db {member}")).succeeds().await;
+    }
+    (target, run)
+}
+
+/// Starts the first member.
+pub async fn start(cluster: &mut Cluster) {
+    cluster.members[0].start();
+    cluster.all_ready().await;
+}
+
+/// As `--endpoints` takes them.
+pub fn urls(cluster: &Cluster) -> String {
+    cluster.members.iter().map(|member| member.client_url()).collect::<Vec<_>>().join(",")
+}
