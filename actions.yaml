@@ -67,3 +67,45 @@ rollback-release:
     it. The options bin-source and source-sum stay as they are, and the release left behind is not
     taken again until they change.
   additionalProperties: false
+create-backup:
+  description: |
+    Make a backup now, in the bucket of relation s3-credentials or in backup-directory. Clients are
+    served meanwhile.
+  params:
+    incremental:
+      type: boolean
+      default: false
+      description: |
+        Save only what has changed since the last backup.
+  additionalProperties: false
+list-backups:
+  description: |
+    List the full backups and the last incremental one after each, oldest first, with id, revision
+    and time. Works while the cluster is down.
+  additionalProperties: false
+restore:
+  description: |
+    Take the whole application back to a backup; give backup-id, revision or time. Run it on one
+    unit, also when the majority is lost: the others follow by themselves. Every unit keeps its
+    earlier data in a folder beside the new ones.
+  params:
+    backup-id:
+      type: string
+      description: |
+        The id of a backup, as create-backup and list-backups tell it.
+    revision:
+      type: integer
+      minimum: 1
+      description: |
+        The last revision to restore.
+    time:
+      type: string
+      description: |
+        Take the last backup up to this time, in RFC 3339: 2026-03-01T14:30:00Z.
+    line:
+      type: integer
+      minimum: 1
+      description: |
+        Look for revision or time in this line of list-backups instead of the newest. Every new
+        application and every restore begins a line.
+  additionalProperties: false

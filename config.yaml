@@ -86,6 +86,36 @@ options:
       Demand a certificate from every client, once TLS is on. Applications related by client, db and
       proxy get one over the relation, people by action package-client-credentials. A change restarts
       the members one after another.
+  backup-directory:
+    type: string
+    default: ""
+    description: |
+      A directory for backups, instead of relation s3-credentials. It has to exist on every machine,
+      and should be one shared mount: the unit of the raft leader writes to it.
+  backup-full-every:
+    type: string
+    default: 24h
+    description: |
+      Time between full backups, once there is a place for them: a number and s, m, h or d. With 0,
+      backups are made by action create-backup only.
+  backup-incremental-every:
+    type: string
+    default: 5m
+    description: |
+      Time between backups of what has changed: a number and s, m, h or d. The writes of this long
+      are lost when all units are.
+  backup-keep:
+    type: int
+    default: 7
+    description: |
+      How many full backups the schedule keeps, each with the incremental ones after it.
+  backup-user:
+    type: string
+    default: ""
+    description: |
+      Who makes backups while authentication is enabled: a user with role root. Give the URI of a
+      secret with the keys username and password that is granted to this application, or
+      name:password, which everybody who can read the options sees.
   extra-args:
     type: string
     default: ""

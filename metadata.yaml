@@ -41,6 +41,10 @@ requires:
     interface: tls-certificates
     limit: 1
     optional: true
+  s3-credentials:
+    interface: s3
+    limit: 1
+    optional: true
 
 peers:
   cluster:

@@ -8,6 +8,7 @@
 //! Results have a text for people in `output` and flat keys for programs.
 
 mod alarms;
+mod backups;
 mod certificates;
 mod credentials;
 mod health;
@@ -20,6 +21,7 @@ mod run;
 mod space;
 
 pub use alarms::{alarm_disarm, alarm_list};
+pub use backups::{create_backup, list_backups, restore};
 pub use certificates::renew_certificates;
 pub use credentials::package_client_credentials;
 pub use health::health;

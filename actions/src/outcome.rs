@@ -33,6 +33,12 @@ impl From<Error> for Failure {
     }
 }
 
+impl From<juju::Error> for Failure {
+    fn from(error: juju::Error) -> Self {
+        Self::new(error.to_string())
+    }
+}
+
 /// Results from pairs.
 pub(crate) fn results<const N: usize>(pairs: [(&str, String); N]) -> Results {
     pairs.into_iter().map(|(key, text)| (key.to_owned(), text)).collect()

@@ -15,8 +15,7 @@ use crate::refresh::refresh_after_alarm;
 ///
 /// When the revision does not exist yet, and without a majority.
 pub fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
-    let bad = |error: juju::Error| Failure::new(error.to_string());
-    let revision = match parameters.int("revision").map_err(bad)? {
+    let revision = match parameters.int("revision")? {
         None => None,
         Some(revision) => Some(
             u64::try_from(revision)
@@ -25,7 +24,7 @@ pub fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
                 .ok_or_else(|| Failure::new(format!("revision is {revision}: give 1 or more")))?,
         ),
     };
-    let is_physical = parameters.bool("physical").map_err(bad)?.unwrap_or(false);
+    let is_physical = parameters.bool("physical")?.unwrap_or(false);
     let answer = match Agent::new(&unit.paths).compact(revision, is_physical) {
         Err(error) if is_compacted(&error) => {
             let revision = revision.or_else(|| status(unit).ok().map(|status| status.revision));

@@ -6,8 +6,9 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// How much of each output is kept, in bytes; what is beyond is read and dropped.
-const OUTPUT_BYTES_MAX: u64 = 4 * 1024 * 1024;
+/// How much of each output is kept, in bytes; what is beyond is read and dropped. The longest is the
+/// list of backups.
+const OUTPUT_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// How often to ask whether the program has ended.
 const POLL: Duration = Duration::from_millis(5);

@@ -152,7 +152,8 @@ fn newest_beside(path: &Path) -> Option<(u64, PathBuf)> {
     fs::read_dir(path.parent()?).ok()?.flatten().filter_map(archive).max()
 }
 
-fn beside(path: &Path, ending: &str) -> PathBuf {
+/// A path in the same folder, whose name has `ending` added.
+pub(crate) fn beside(path: &Path, ending: &str) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(ending);
     path.with_file_name(name)

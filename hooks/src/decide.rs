@@ -159,9 +159,10 @@ fn has_left(facts: &Facts) -> bool {
 fn seeds(facts: &Facts, peer: &PeerRelation) -> BTreeSet<String> {
     let has_cluster = facts.agent.as_ref().is_some_and(|agent| agent.cluster_id.is_some());
     let departed = peer.departed.values().filter(|_| !has_cluster);
-    let bags = peer.units.values().chain(departed);
+    let bags = peer.units.values().chain(departed).filter(|bag| peer.is_current(bag));
     let told = bags.filter_map(|bag| bag.get("peer-url")).filter(|url| !url.is_empty()).cloned();
-    let pairs = peer.app("cluster").into_iter().flat_map(|texts| texts.split(','));
+    let cluster = peer.app("cluster").filter(|_| peer.is_current(&peer.app));
+    let pairs = cluster.into_iter().flat_map(|texts| texts.split(','));
     let published = pairs.filter_map(|pair| pair.split_once('='));
     let others = published.filter(|(name, _)| *name != facts.paths.unit());
     let mut seeds: BTreeSet<String> = told.chain(others.map(|(_, url)| url.to_owned())).collect();

@@ -9,6 +9,7 @@ use crate::certificates::Security;
 use crate::data_dir::DataDir;
 use crate::options::Options;
 use crate::paths::Paths;
+use crate::restore::Restore;
 use crate::source::Source;
 use crate::storage::Storage;
 use crate::stored_state::{Resource, StoredState};
@@ -111,6 +112,17 @@ impl PeerRelation {
     /// The cluster, once it is formed.
     pub fn cluster_id(&self) -> Option<&str> {
         self.app("cluster-id")
+    }
+
+    /// The same, or the cluster of a restore that the Juju leader has not recorded yet.
+    pub fn current_cluster_id(&self) -> Option<String> {
+        let restored = Restore::missing_in(self, &self.app).map(|restore| restore.cluster_id);
+        restored.or_else(|| self.cluster_id().map(str::to_owned))
+    }
+
+    /// False for a bag that still tells of a cluster which a restore has replaced.
+    pub fn is_current(&self, bag: &BTreeMap<String, String>) -> bool {
+        Restore::missing_in(self, bag).is_none()
     }
 
     /// The unit that founds the cluster.

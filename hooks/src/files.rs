@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 /// A file could not be read or written.
@@ -93,6 +93,29 @@ fn replace_for(path: &Path, text: &str, mode: u32, group: Option<u32>) -> io::Re
     file.sync_all()?;
     fs::rename(&beside, path)?;
     File::open(folder)?.sync_all()
+}
+
+/// Renames a file or a folder, durably.
+///
+/// # Errors
+///
+/// When that cannot be done.
+pub fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
+    let sync = |()| File::open(to.parent().unwrap_or(to))?.sync_all();
+    fs::rename(from, to).and_then(sync).map_err(FileError::of("rename", from))
+}
+
+/// Makes a folder that only its owner enters, unless it is there.
+///
+/// # Errors
+///
+/// When that cannot be done.
+pub fn make_private_folder(path: &Path) -> Result<(), FileError> {
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(path)
+        .map_err(FileError::of("make", path))
 }
 
 /// Removes a file or a whole folder; one that is not there is fine.

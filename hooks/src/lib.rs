@@ -6,7 +6,8 @@
 //! [publishes](publish) what came of it. A hook fails only for surprises; what a person typed and
 //! members that are down end up in the status.
 //!
-//! TLS has a part of its own, [`certificates`], which are reconciled before each decision.
+//! TLS has a part of its own, [`certificates`], which are reconciled before each decision. So have
+//! [`backup`] and [`restore`].
 //!
 //! Must never: found a cluster that nobody committed to, start a member that has left, remove a
 //! member because something did not answer, or delete data.
@@ -16,6 +17,7 @@
 pub mod agent;
 pub mod apply;
 mod archive;
+pub mod backup;
 mod carried;
 pub mod certificates;
 pub mod clock;
@@ -43,6 +45,7 @@ mod removal;
 pub mod report;
 mod resource;
 pub mod restart;
+pub mod restore;
 pub mod rollback;
 mod rollout;
 mod run;

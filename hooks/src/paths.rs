@@ -109,6 +109,36 @@ impl Paths {
         self.root.join("etc/systemd/system").join(self.service())
     }
 
+    /// The quoratectl that the charm carries.
+    pub fn carried_quoratectl(&self) -> PathBuf {
+        self.charm.join("bin/quoratectl")
+    }
+
+    /// The copy of it that makes scheduled backups.
+    pub fn quoratectl(&self) -> PathBuf {
+        self.software().join("quoratectl")
+    }
+
+    /// Name of the service for scheduled backups.
+    pub fn backup_service(&self) -> String {
+        format!("quorate-{}-backup.service", self.unit)
+    }
+
+    /// Its unit file.
+    pub fn backup_unit_file(&self) -> PathBuf {
+        self.unit_file().with_file_name(self.backup_service())
+    }
+
+    /// Its variables, keys and certificates.
+    pub fn backup_settings(&self) -> PathBuf {
+        self.settings().join("backup")
+    }
+
+    /// Where its backups wait while the store is away.
+    pub fn backup_spool(&self) -> PathBuf {
+        self.charm_state().join("backup-spool")
+    }
+
     /// The account the agent runs under.
     pub fn sysusers(&self) -> PathBuf {
         self.root.join("usr/lib/sysusers.d/quorate.conf")

@@ -88,7 +88,8 @@ pub fn reported_members(facts: &Facts) -> BTreeSet<String> {
     let is_member =
         |bag: &&BTreeMap<String, String>| bag.get("state").is_some_and(|state| state == "member");
     let staying = peer.units.iter().filter(|(unit, _)| facts.stays(unit)).map(|(_, bag)| bag);
-    let ids = staying.filter(is_member).filter_map(|bag| bag.get("member-id"));
+    let current = staying.filter(|bag| peer.is_current(bag));
+    let ids = current.filter(is_member).filter_map(|bag| bag.get("member-id"));
     ids.filter(|id| !id.is_empty()).cloned().collect()
 }
 

@@ -10,11 +10,12 @@ use crate::agent::AgentStatus;
 use crate::certificates::TlsOutcome;
 use crate::cos_agent;
 use crate::databag::{self, Endpoint, Entries};
-use crate::decide::{self, Plan};
+use crate::decide::{self, MemberPlan, Plan};
 use crate::error::Error;
 use crate::facts::{Facts, PeerRelation};
 use crate::peer_hooks;
 use crate::report::{self, OtherUnit, Outcome, StatusMessage};
+use crate::restore::{self, Restore};
 use crate::settings::Settings;
 use crate::trial;
 
@@ -44,6 +45,9 @@ pub fn publish(
         let mut entries =
             settings.map(|settings| databag::peer_unit(facts, settings, agent)).unwrap_or_default();
         entries.extend(tls.unit_entries());
+        if let Some(restore) = followed(plan, peer, &peer.own) {
+            entries.insert(restore::KEY, restore.to_json());
+        }
         entries.insert(trial::FAILED, outcome.failed_change.clone().unwrap_or_default());
         entries.extend(peer_hooks::entries(facts, &plan.member_plan, outcome, &shown));
         write(tools, &peer.id, Scope::Unit, &peer.own, &entries)?;
@@ -82,6 +86,12 @@ fn publish_app(
         }
         None => databag::peer_app(facts, decide::formed(facts, peer, agent), agent),
     };
+    if let Some(restore) = followed(plan, peer, &peer.app) {
+        entries.insert(restore::KEY, restore.to_json());
+        entries.insert("cluster-id", restore.cluster_id);
+        // The members of the replaced cluster are no seeds.
+        entries.entry("cluster").or_default();
+    }
     if let Some(genesis) = &plan.genesis {
         entries = Entries::from([
             ("token", genesis.token.clone()),
@@ -90,6 +100,11 @@ fn publish_app(
     }
     entries.extend(certificates.clone());
     write(tools, &peer.id, Scope::App, &peer.app, &entries)
+}
+
+/// The restore that this unit has followed and that `bag` does not have yet.
+fn followed(plan: &Plan, peer: &PeerRelation, bag: &BTreeMap<String, String>) -> Option<Restore> {
+    Restore::missing_in(peer, bag).filter(|_| matches!(plan.member_plan, MemberPlan::Run(_)))
 }
 
 /// What is asked of a provider of certificates.
@@ -125,7 +140,7 @@ fn publish_endpoints(
 }
 
 /// The relation that is about to end, in its last hook.
-fn ending(environment: &Environment) -> Option<&RelationId> {
+pub(crate) fn ending(environment: &Environment) -> Option<&RelationId> {
     let relation = environment.relation.as_ref()?;
     decide::is_broken(&environment.hook).then_some(&relation.id)
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use juju::{Level, Tools, UnitName};
 
+use crate::backup;
 use crate::certificates::credentials::{CredentialStore, OPERATOR};
 use crate::data_dir::{self, DataDir, Owner, disk_usage};
 use crate::error::Error;
@@ -96,13 +97,8 @@ fn clear(paths: &Paths, service: &Service) -> Result<(), Error> {
     if CredentialStore::read(&paths.credential_store())?.active(OPERATOR).is_some() {
         files::remove(&paths.client_archive())?;
     }
-    if paths.unit_file().exists() {
-        service.stop()?;
-        service.disable()?;
-        files::remove(&paths.unit_file())?;
-        service.reload_manager()?;
-        service.forget_failure();
-    }
+    backup::remove_service(paths, service)?;
+    service.uninstall(&paths.unit_file())?;
     let data = DataDir::read(paths.data())?;
     if !data.has_contents {
         files::remove(&data.path)?;

@@ -37,6 +37,8 @@ pub struct Outcome {
     pub archive: Option<PathBuf>,
     /// Name of the change that failed here, if one did; see [`crate::trial`].
     pub failed_change: Option<String>,
+    /// What keeps backups from being made.
+    pub backups: Option<StatusMessage>,
 }
 
 /// The unit's status.
@@ -86,9 +88,12 @@ pub fn unit_status(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -
             (Status::Blocked, format!("service {service} is down: see journalctl -u {service}"))
         }
     };
-    match (shown, &outcome.hint) {
-        ((Status::Active, line), Some(hint)) => (Status::Active, format!("{line}; {hint}")),
-        (shown, _) => shown,
+    match (shown, &outcome.backups, &outcome.hint) {
+        ((Status::Active, line), Some((status, backups)), _) => {
+            (*status, format!("{line}; {backups}"))
+        }
+        ((Status::Active, line), None, Some(hint)) => (Status::Active, format!("{line}; {hint}")),
+        (shown, ..) => shown,
     }
 }
 
@@ -97,8 +102,8 @@ fn problem(facts: &Facts, outcome: &Outcome) -> Option<String> {
         return outcome.problem.clone();
     }
     let agent = outcome.agent.as_ref()?;
-    let known = facts.peer.as_ref().and_then(|peer| peer.cluster_id());
-    match (known, &agent.cluster_id) {
+    let known = facts.peer.as_ref().and_then(|peer| peer.current_cluster_id());
+    match (known.as_deref(), &agent.cluster_id) {
         (Some(known), Some(own)) if known != own && agent.heir_of(known).is_none() => {
             Some(format!(
                 "the data of this unit belong to cluster {own}, the application is cluster {known}: \
@@ -164,11 +169,12 @@ pub fn known_peers(count: usize) -> String {
 /// True when this is a new unit of an application whose cluster went with its last units.
 fn is_cluster_lost(facts: &Facts) -> bool {
     let Some(peer) = &facts.peer else { return false };
-    let (Some(cluster), Some(expected)) = (peer.cluster_id(), facts.expected_units()) else {
+    let (Some(cluster), Some(expected)) = (peer.current_cluster_id(), facts.expected_units())
+    else {
         return false;
     };
     let has_it =
-        |bag: &BTreeMap<String, String>| bag.get("cluster-id").is_some_and(|id| id == cluster);
+        |bag: &BTreeMap<String, String>| bag.get("cluster-id").is_some_and(|id| *id == cluster);
     let are_all_known = expected.iter().all(|unit| {
         *unit == facts.unit || peer.units.get(unit).is_some_and(|bag| bag.contains_key("state"))
     });
@@ -180,7 +186,7 @@ fn cluster_lost(archive: Option<&Path>) -> String {
         archive.map(|folder| format!(", {} has data that were put aside", folder.display()));
     format!(
         "no unit has the data of this cluster{}: juju add-unit --attach-storage with a kept \
-         storage, or deploy the application anew",
+         storage, run action restore, or deploy the application anew",
         aside.unwrap_or_default()
     )
 }

@@ -6,10 +6,11 @@ use juju::{Environment, Hook, Level, Scope, Status, Tools};
 
 use crate::agent::Agent;
 use crate::apply::Charm;
+use crate::backup;
 use crate::certificates::{Certificates, TlsOutcome};
 use crate::clock::wait_for;
 use crate::data_location;
-use crate::decide::decide;
+use crate::decide::{MemberPlan, decide};
 use crate::error::Error;
 use crate::facts::Facts;
 use crate::gather::gather;
@@ -18,6 +19,7 @@ use crate::paths::{Paths, ROOT_VARIABLE};
 use crate::publish::publish;
 use crate::removal;
 use crate::restart;
+use crate::restore;
 use crate::service::Service;
 use crate::settle::settle;
 use crate::storage::Disk;
@@ -118,7 +120,20 @@ fn reconcile_once(unit: &Unit, certificates: &mut Certificates) -> Result<Round,
     let mut facts = gather(environment, tools, paths, &unit.service, &mut stored)?;
     let mut tls = certificates.reconcile(unit, &facts)?;
     facts.security = tls.security.clone();
-    let plan = decide(&facts);
+    let mut plan = decide(&facts);
+    if let MemberPlan::Run(run) = &plan.member_plan
+        && restore::reconcile(unit, &facts, run, &mut stored)?
+    {
+        let fresh = gather(environment, tools, paths, &unit.service, &mut stored)?;
+        // The bags stay as they were read: a restore that came since has not been followed.
+        facts = Facts {
+            security: facts.security,
+            peer: facts.peer,
+            is_juju_leader: facts.is_juju_leader,
+            ..fresh
+        };
+        plan = decide(&facts);
+    }
     let mut charm = Charm {
         tools,
         environment,
@@ -134,6 +149,8 @@ fn reconcile_once(unit: &Unit, certificates: &mut Certificates) -> Result<Round,
     if let Some(phase) = charm.phase(&outcome) {
         certificates.confirm(unit, &mut tls, phase)?;
     }
+    outcome.backups = backup::reconcile(unit, &facts, &outcome, &mut charm.stored.backups)?;
+    charm.state_file.write(&charm.stored)?;
     publish(environment, tools, &facts, &plan, &outcome, &tls)?;
     let is_settled = outcome.problem.is_none() && outcome.pending.is_none();
     let can_continue = is_settled && outcome.settings.is_some() && tls.can_continue(&facts);

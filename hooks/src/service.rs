@@ -5,7 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::command::{self, CommandError};
-use crate::facts;
+use crate::error::Error;
+use crate::{facts, files};
 
 /// How long the service manager may take; stopping a member takes the longest (`TimeoutStopSec`).
 const MANAGER_MAX: Duration = Duration::from_secs(90);
@@ -27,6 +28,12 @@ impl Service {
     #[must_use]
     pub fn with_programs(self, directory: Option<PathBuf>) -> Self {
         Self { programs: directory, ..self }
+    }
+
+    /// Another service of the same machine.
+    #[must_use]
+    pub fn sibling(&self, name: String) -> Self {
+        Self { name, programs: self.programs.clone() }
     }
 
     /// How it stands.
@@ -103,8 +110,24 @@ impl Service {
         command::run_well(self.systemctl(&["disable", &self.name]), MANAGER_MAX).map(drop)
     }
 
+    /// Stops it and removes its unit file, if it has one.
+    ///
+    /// # Errors
+    ///
+    /// As the service manager says, and when the file cannot be removed.
+    pub fn uninstall(&self, unit_file: &Path) -> Result<(), Error> {
+        if unit_file.exists() {
+            self.stop()?;
+            self.disable()?;
+            files::remove(unit_file)?;
+            self.reload_manager()?;
+            self.forget_failure();
+        }
+        Ok(())
+    }
+
     /// Takes it out of the list of services that failed, in which it may stay after it is gone.
-    pub fn forget_failure(&self) {
+    fn forget_failure(&self) {
         // Refused for one that is not in the list.
         drop(command::run(self.systemctl(&["reset-failed", &self.name]), MANAGER_MAX));
     }

@@ -232,7 +232,7 @@ fn tls_variables(
 }
 
 /// An environment file as the service manager reads it: each value quoted, so that spaces stay.
-fn environment_file(about: &str, variables: &Variables) -> String {
+pub(crate) fn environment_file(about: &str, variables: &Variables) -> String {
     let mut text = format!("# Written by the charm. {about}\n");
     for (name, value) in variables {
         let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('$', "\\$");

@@ -8,8 +8,10 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::backup::BackupState;
 use crate::files::{self, FileError};
 use crate::options::Options;
+use crate::restore::Attempt;
 
 /// Mode of the file: root's own.
 const MODE: u32 = 0o600;
@@ -48,6 +50,10 @@ pub struct StoredState {
     pub seeds: BTreeSet<String>,
     /// Since when a member has had no unit, seconds since 1970, by member name.
     pub gone_since_s: BTreeMap<String, u64>,
+    /// Scheduled backups.
+    pub backups: BackupState,
+    /// A restore that this unit began, until a hook has seen whether Juju committed it.
+    pub restore_attempt: Option<Attempt>,
 }
 
 /// Why the unit left.

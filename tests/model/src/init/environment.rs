@@ -49,7 +49,7 @@ fn unquote(value: &str) -> String {
     for quote in ['"', '\''] {
         if let Some(inner) = value.strip_prefix(quote).and_then(|rest| rest.strip_suffix(quote)) {
             return if quote == '"' {
-                inner.replace("\\\"", "\"").replace("\\\\", "\\")
+                inner.replace("\\\"", "\"").replace("\\$", "$").replace("\\\\", "\\")
             } else {
                 inner.into()
             };

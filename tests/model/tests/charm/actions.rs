@@ -271,14 +271,16 @@ fn run(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Outcome {
     outcome
 }
 
-fn done(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Outcome {
+/// Runs an action that has to complete.
+pub fn done(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Outcome {
     let outcome = run(etcd, unit, action, params);
     assert_eq!(outcome.status, "completed", "{action}: {}", outcome.message);
     assert!(!outcome.results["output"].is_empty(), "{action}");
     outcome
 }
 
-fn failed(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Outcome {
+/// Runs an action that has to fail.
+pub fn failed(etcd: &Etcd, unit: &str, action: &str, params: Value) -> Outcome {
     let outcome = run(etcd, unit, action, params);
     assert_eq!(outcome.status, "failed", "{action}: {:?}", outcome.results);
     outcome

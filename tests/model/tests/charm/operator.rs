@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod actions;
+mod backups;
 mod collector;
 #[allow(dead_code, unused_imports, reason = "each suite takes from it what it needs")]
 mod common;
@@ -75,6 +76,15 @@ fn main() -> ExitCode {
     suite.case("actions_with_members_down_say_why_and_what_to_do", actions::members_down);
     suite.case("actions_show_and_take_back_the_alarm_of_a_full_store", actions::alarms);
     suite.case("actions_rollback_release_stays_back", actions::rollback);
+    suite
+        .case("backups_restore_three_units_also_without_a_majority", backups::restore::three_units);
+    suite.case("backups_restore_into_a_fresh_application", backups::restore::fresh_application);
+    suite.case("backups_restore_that_is_killed_is_undone", backups::restore::killed);
+    suite.case(
+        "backups_with_tls_and_authentication",
+        backups::schedule::with_tls_and_authentication,
+    );
+    suite.case_with("backups_go_to_a_related_bucket", backups::s3::minio(), backups::s3::relation);
     suite.case_with("packed_charm_deploys_from_its_own_files", packed::archive(), packed::deploys);
     suite.main()
 }

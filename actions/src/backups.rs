@@ -1,0 +1,140 @@
+//! `create-backup`, `list-backups` and `restore`.
+
+use hooks::Unit;
+use hooks::backup::{Backup, BackupError, Point, Quoratectl};
+use juju::Parameters;
+use serde_json::json;
+
+use crate::outcome::{Failure, Outcome, results, status};
+use crate::refresh::refresh;
+
+/// Most backups in a list: Juju takes results of a limited size.
+const LISTED_MAX: usize = 200;
+
+/// Makes a backup from this unit's member; with `incremental` of what changed since the last one.
+///
+/// # Errors
+///
+/// Without a place for backups, and when member or store refuse.
+pub fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
+    let config = unit.tools.config_get()?;
+    let mut quoratectl = Quoratectl::new(unit, &config)?;
+    let status = status(unit)?;
+    let own = status.members.iter().find(|member| Some(&member.id) == status.member_id.as_ref());
+    let url = own.and_then(|member| member.client_urls.first()).ok_or_else(|| {
+        Failure::new("this unit is no member yet: run the action on another unit")
+    })?;
+    quoratectl.log_in(unit, &config, url)?;
+    let is_incremental = parameters.bool("incremental")?.unwrap_or(false);
+    drop(unit.tools.action_log(&format!("writing a backup to {}", quoratectl.store)));
+    let Backup { id, kind, revision, time, bytes, .. } =
+        quoratectl.create(is_incremental).map_err(Failure::new)?;
+    Ok(results([
+        ("output", format!("{kind} backup {id} in {} has revision {revision}", quoratectl.store)),
+        ("backup-id", id),
+        ("kind", kind),
+        ("revision", revision.to_string()),
+        ("time", time),
+        ("bytes", bytes.to_string()),
+    ]))
+}
+
+/// Lists the backups in the store; needs no member.
+///
+/// # Errors
+///
+/// Without a place for backups, and when the store refuses.
+pub fn list_backups(unit: &Unit, _parameters: &Parameters) -> Outcome {
+    let quoratectl = Quoratectl::new(unit, &unit.tools.config_get()?)?;
+    let backups = quoratectl.list().map_err(Failure::new)?;
+    let listed = listed(&backups);
+    let mut output =
+        format!("{} of {} backups in {}", listed.len(), backups.len(), quoratectl.store);
+    for Backup { id, kind, line, revision, time, bytes, .. } in &listed {
+        output +=
+            &format!("\n{id}, {kind}, line {line}, revision {revision}, {time}, {bytes} bytes");
+    }
+    Ok(results([
+        ("output", output),
+        ("count", backups.len().to_string()),
+        ("backups", json!(listed).to_string()),
+    ]))
+}
+
+/// Full backups, and of the incremental ones after each the last: what is between is reached by
+/// revision or time.
+fn listed(backups: &[Backup]) -> Vec<&Backup> {
+    let mut listed = Vec::new();
+    for chain in backups.chunk_by(|one, next| next.kind != "full" && one.line == next.line) {
+        listed.push(&chain[0]);
+        listed.extend(chain[1..].last());
+    }
+    listed.split_off(listed.len().saturating_sub(LISTED_MAX))
+}
+
+/// Takes the whole application back to `backup-id`, `revision` or `time`.
+///
+/// # Errors
+///
+/// Unless exactly one of them is given, and when that state cannot be restored: the application keeps
+/// its data then.
+pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
+    let point = point(parameters)?;
+    // Asked first: it may be the member of an interrupted restore, which is undone now.
+    let revision_seen = status(unit).map_or(0, |status| status.revision);
+    refresh(unit);
+    let quoratectl = Quoratectl::new(unit, &unit.tools.config_get()?)?;
+    let attempt = hooks::restore::restore(unit, &quoratectl, &point, revision_seen);
+    refresh(unit);
+    let (Backup { id, revision, time, .. }, attempt) =
+        attempt.map_err(|error| Failure::new(format!("nothing was restored: {error}")))?;
+    let (restore, archive) = (attempt.restore, attempt.archive.display().to_string());
+    let output = format!(
+        "restored revision {revision} from backup {id} of {time} as cluster {}, which goes on at \
+         revision {}; the other units join it by themselves; the earlier data of this unit \
+         are in {archive}",
+        restore.cluster_id, restore.revision
+    );
+    Ok(results([
+        ("output", output),
+        ("backup-id", id),
+        ("cluster-id", restore.cluster_id),
+        ("revision", restore.revision.to_string()),
+        ("old-data", archive),
+    ]))
+}
+
+fn point(parameters: &Parameters) -> Result<Point, Failure> {
+    let text = |name| parameters.string(name).map(|text| text.map(|text| text.trim().to_owned()));
+    let line = parameters.int("line")?.map(i64::unsigned_abs);
+    match (text("backup-id")?, parameters.int("revision")?, text("time")?) {
+        (Some(id), None, None) if !id.is_empty() => Ok(Point::Id(id)),
+        (None, Some(revision @ 1..), None) => Ok(Point::Revision(revision.unsigned_abs(), line)),
+        (None, None, Some(time)) if !time.is_empty() => Ok(Point::Time(time, line)),
+        _ => Err(Failure::new(
+            "give one of backup-id, revision and time: action list-backups shows them",
+        )),
+    }
+}
+
+impl From<BackupError> for Failure {
+    fn from(error: BackupError) -> Self {
+        Self::new(error.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_list_keeps_both_ends_of_the_newest_chains() {
+        let backup = |revision: u64| {
+            let kind = if revision.is_multiple_of(10) { "full" } else { "incremental" };
+            Backup { kind: kind.to_owned(), revision, ..Backup::default() }
+        };
+        let backups: Vec<Backup> = (0..=5000).map(backup).collect();
+        let revisions: Vec<u64> = listed(&backups).iter().map(|backup| backup.revision).collect();
+        assert_eq!(revisions[LISTED_MAX - 4..], [4989, 4990, 4999, 5000]);
+    }
+}

@@ -1,0 +1,6 @@
+//! Makes a backup.
+
+#![cfg_attr(not(test), no_std, no_main)]
+
+#[path = "../../../hooks/src/launcher.rs"]
+mod launcher;

@@ -1,0 +1,6 @@
+//! Lists the backups.
+
+#![cfg_attr(not(test), no_std, no_main)]
+
+#[path = "../../../hooks/src/launcher.rs"]
+mod launcher;

@@ -1,0 +1,6 @@
+//! Takes the application back to a backup.
+
+#![cfg_attr(not(test), no_std, no_main)]
+
+#[path = "../../../hooks/src/launcher.rs"]
+mod launcher;

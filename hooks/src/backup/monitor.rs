@@ -1,0 +1,79 @@
+//! Whether scheduled backups arrive. Judged by what is in the store, since a service that runs proves
+//! nothing.
+
+use serde::{Deserialize, Serialize};
+
+use super::options::Schedule;
+use super::quoratectl::{Backup, Quoratectl};
+use crate::agent::AgentStatus;
+use crate::facts::Facts;
+
+/// How long after it is due a backup may arrive, in seconds: a full one has to be uploaded.
+const GRACE_S: u64 = 600;
+
+/// A revision that the member had, and that the store is to have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Awaited {
+    revision: u64,
+    /// Seconds since 1970.
+    since_s: u64,
+}
+
+/// Tries member and store; beside the raft leader also looks for what is due.
+pub(super) fn check(
+    quoratectl: &Quoratectl,
+    schedule: &Schedule,
+    facts: &Facts,
+    agent: &AgentStatus,
+    awaited: &mut Option<Awaited>,
+) -> Result<(), String> {
+    let backups = quoratectl.probe()?;
+    if !agent.is_leader {
+        return Ok(());
+    }
+    *awaited = still_awaited(*awaited, &backups, agent, facts.now_s);
+    let Some(Awaited { revision, since_s }) = *awaited else { return Ok(()) };
+    let waited_s = facts.now_s.saturating_sub(since_s);
+    if waited_s <= schedule.incremental_s.min(schedule.full_s) + GRACE_S {
+        return Ok(());
+    }
+    Err(format!(
+        "none has revision {revision} after {} min: see journalctl -u {}",
+        waited_s / 60,
+        facts.paths.backup_service()
+    ))
+}
+
+/// The oldest revision seen at a check that no backup of this cluster has.
+fn still_awaited(
+    last: Option<Awaited>,
+    backups: &[Backup],
+    agent: &AgentStatus,
+    now_s: u64,
+) -> Option<Awaited> {
+    let cluster = agent.cluster_id.as_deref().map(|id| id.trim_start_matches('0'));
+    let own = backups.iter().filter(|backup| Some(backup.cluster_id.as_str()) == cluster);
+    let saved = own.map(|backup| backup.revision).max();
+    let now = Awaited { revision: agent.revision, since_s: now_s };
+    last.into_iter().chain([now]).find(|awaited| saved < Some(awaited.revision))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_revision_is_awaited_until_a_backup_of_this_cluster_has_it() {
+        let agent =
+            AgentStatus { cluster_id: Some("0a".into()), revision: 9, ..Default::default() };
+        let last = Some(Awaited { revision: 5, since_s: 100 });
+        let after = |cluster: &str, revision| {
+            let backup = Backup { cluster_id: cluster.into(), revision, ..Backup::default() };
+            still_awaited(last, &[backup], &agent, 400)
+        };
+        assert_eq!(after("a", 4), last);
+        assert_eq!(after("b", 50), last);
+        assert_eq!(after("a", 5), Some(Awaited { revision: 9, since_s: 400 }));
+        assert_eq!(after("a", 9), None, "an idle cluster is never late");
+    }
+}

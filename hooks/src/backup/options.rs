@@ -1,0 +1,151 @@
+//! The options `backup-*`, checked. They are apart from the member's: no change of them restarts it.
+
+use std::path::Path;
+
+use juju::{Config, SecretRef, SecretView, Tools};
+
+use crate::option_values::{int, shown, text};
+
+/// Units of an interval, and their seconds.
+const UNITS: [(char, u64); 4] = [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)];
+
+/// Longest interval, in seconds.
+const INTERVAL_S_MAX: u64 = 365 * 86_400;
+
+/// Most that `backup-keep` can be.
+const KEEP_MAX: i64 = 10_000;
+
+/// When backups are made, and how many stay.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Schedule {
+    pub(super) full_s: u64,
+    pub(super) incremental_s: u64,
+    pub(super) keep: i64,
+}
+
+impl Schedule {
+    /// `None` when backups are made on request only.
+    pub(super) fn read(config: &Config) -> Result<Option<Self>, String> {
+        if ["", "0"].contains(&text(config, "backup-full-every", "24h")?.as_str()) {
+            return Ok(None);
+        }
+        let keep = int(config, "backup-keep", 7)?;
+        if !(1..=KEEP_MAX).contains(&keep) {
+            return Err(format!(
+                "option backup-keep is {keep}: give a number from 1 to {KEEP_MAX}"
+            ));
+        }
+        Ok(Some(Self {
+            full_s: interval_s(config, "backup-full-every", "24h")?,
+            incremental_s: interval_s(config, "backup-incremental-every", "5m")?,
+            keep,
+        }))
+    }
+}
+
+fn interval_s(config: &Config, name: &str, default: &str) -> Result<u64, String> {
+    let given = text(config, name, default)?;
+    let seconds =
+        |(unit, unit_s)| given.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(unit_s);
+    UNITS.into_iter().find_map(seconds).filter(|s| (1..=INTERVAL_S_MAX).contains(s)).ok_or_else(
+        || {
+            format!(
+                "option {name} is `{}`: give a time from 1s to 365d, such as 90m or 24h",
+                shown(&given)
+            )
+        },
+    )
+}
+
+/// `backup-directory`. It is never made here: one that is missing may be a mount that is missing.
+pub(super) fn directory(config: &Config) -> Result<Option<String>, String> {
+    let given = text(config, "backup-directory", "")?;
+    // It is written into a unit file.
+    let is_plain = |c: char| c.is_alphanumeric() || "/._-+".contains(c);
+    let remedy = match () {
+        () if given.is_empty() => return Ok(None),
+        () if !given.starts_with('/') || given.contains("..") || !given.chars().all(is_plain) => {
+            "give an absolute path of letters, digits and ._-+"
+        }
+        () if !Path::new(&given).is_dir() => "make or mount that directory on this machine",
+        () => return Ok(Some(given)),
+    };
+    Err(format!("option backup-directory is `{}`: {remedy}", shown(&given)))
+}
+
+/// `backup-user` as `name:password`. No message repeats it.
+pub(super) fn user(config: &Config, tools: &Tools) -> Result<Option<String>, String> {
+    let mut given = text(config, "backup-user", "")?;
+    if given.starts_with("secret:") {
+        given = user_in_secret(&given, tools).ok_or(
+            "option backup-user: give a secret with the keys username and password, and juju \
+             grant-secret it to this application",
+        )?;
+    }
+    if given.is_empty() {
+        return Ok(None);
+    }
+    let has_both =
+        given.split_once(':').is_some_and(|(name, rest)| !name.is_empty() && !rest.is_empty());
+    match has_both && !given.contains(char::is_control) {
+        true => Ok(Some(given)),
+        false => Err("option backup-user: give name:password, or the URI of a secret".to_owned()),
+    }
+}
+
+fn user_in_secret(uri: &str, tools: &Tools) -> Option<String> {
+    let secret = tools.secret_get(&SecretRef::Id(uri.parse().ok()?), SecretView::Peek).ok()?;
+    let line = |key| Some(secret.get(key)?.trim_end_matches(['\r', '\n']));
+    Some(format!("{}:{}", line("username")?, line("password")?))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
+
+    use serde_json::{Map, Value};
+
+    use super::*;
+
+    fn config(name: &str, value: impl Into<Value>) -> Config {
+        Config::from_config(Map::from_iter([(name.to_owned(), value.into())]))
+    }
+
+    #[test]
+    fn a_schedule_is_read_or_its_option_is_named() {
+        let full = |given| Schedule::read(&config("backup-full-every", given));
+        assert_eq!(
+            full("\u{feff}2d\r\n"),
+            Ok(Some(Schedule { full_s: 172_800, incremental_s: 300, keep: 7 }))
+        );
+        assert_eq!(full("0"), Ok(None));
+        for bad in ["24", "h", "-1h", "0s", "366d", "999999999999999999d", "0 3 * * *"] {
+            assert!(full(bad).unwrap_err().starts_with("option backup-full-every is"), "{bad}");
+        }
+        assert!(Schedule::read(&config("backup-keep", 0)).unwrap_err().contains("from 1"));
+    }
+
+    #[test]
+    fn a_directory_is_absolute_and_there() {
+        let refusal = |given| directory(&config("backup-directory", given)).unwrap_err();
+        for bad in ["backups", "s3://bucket", "/a b", "/a\nUser=x", "/%h"] {
+            assert!(refusal(bad).contains("absolute path"), "{bad}");
+        }
+        assert!(refusal("/no/such/place").contains("make or mount"));
+    }
+
+    #[test]
+    fn a_user_comes_from_the_option_or_from_a_secret() {
+        let dir = tempfile::tempdir().unwrap();
+        let user = |given| user(&config("backup-user", given), &Tools::in_directory(dir.path()));
+        assert_eq!(user("root:a:b"), Ok(Some("root:a:b".to_owned())));
+        assert!(!user("hunter2").unwrap_err().contains("hunter2"));
+        let uri = "secret:cs0f2ovmp25c77tq1nk0";
+        assert!(user(uri).unwrap_err().contains("grant-secret"));
+        let tool = dir.path().join("secret-get");
+        fs::write(&tool, "#!/bin/sh\necho '{\"username\":\"u\",\"password\":\"p\"}'\n").unwrap();
+        fs::set_permissions(&tool, fs::Permissions::from_mode(0o755)).unwrap();
+        assert_eq!(user(uri), Ok(Some("u:p".to_owned())));
+    }
+}

@@ -1,0 +1,132 @@
+//! Relation `s3-credentials`: interface `s3` in version 0, as the charm s3-integrator provides it. Both
+//! sides use their application's bag, and the provider answers only once a bucket is asked for.
+
+use std::collections::BTreeMap;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use juju::{Bag, Changes, RelationId, Scope};
+
+use super::BackupError;
+use crate::publish::ending;
+use crate::run::Unit;
+use crate::settings::Variables;
+
+const ENDPOINT: &str = "s3-credentials";
+
+/// A place in a bucket, and how to get there.
+pub(super) struct Bucket {
+    /// `s3://bucket/prefix`.
+    pub(super) url: String,
+    /// Keys, endpoint and region, as `AWS_*`.
+    pub(super) variables: Variables,
+    /// Authorities of the endpoint, PEM.
+    pub(super) authorities: Option<String>,
+}
+
+/// For the Juju leader. A bucket in the provider's own configuration takes precedence.
+pub(super) fn request_bucket(unit: &Unit) -> Result<(), juju::Error> {
+    let (tools, app) = (&unit.tools, unit.environment.unit.app());
+    let Some(id) = relation(unit)? else { return Ok(()) };
+    if !tools.is_leader()?
+        || tools.relation_get(&id, &Bag::App(app.to_owned()))?.contains_key("bucket")
+    {
+        return Ok(());
+    }
+    let request = Changes::from([("bucket".to_owned(), Some(format!("{app}-backups")))]);
+    tools.relation_set(&id, Scope::App, &request)
+}
+
+/// What the provider tells; `None` without the relation.
+pub(super) fn read(unit: &Unit) -> Result<Option<Bucket>, BackupError> {
+    let Some(id) = relation(unit)? else { return Ok(None) };
+    // Juju refuses both for an application that is being removed.
+    let provider = unit.tools.relation_app(&id).ok().flatten();
+    let bag = provider.and_then(|app| unit.tools.relation_get(&id, &Bag::App(app)).ok());
+    parse(&bag.unwrap_or_default()).map(Some)
+}
+
+fn relation(unit: &Unit) -> Result<Option<RelationId>, juju::Error> {
+    let mut ids = unit.tools.relation_ids(ENDPOINT)?.into_iter();
+    Ok(ids.find(|id| Some(id) != ending(&unit.environment)))
+}
+
+fn parse(bag: &BTreeMap<String, String>) -> Result<Bucket, BackupError> {
+    let get = |key: &str| bag.get(key).map(|text| text.trim()).filter(|text| !text.is_empty());
+    let need = |key| get(key).map(str::to_owned).ok_or(BackupError::Incomplete(key));
+    let refused = |what| format!("relation {ENDPOINT}: {what}: correct the related application");
+    let with_scheme = |endpoint: &str| match endpoint.contains("://") {
+        true => endpoint.to_owned(),
+        false => format!("https://{endpoint}"),
+    };
+    let is_virtual = |style| ["host", "virtual"].contains(&style).to_string();
+    let variables = [
+        ("AWS_ACCESS_KEY_ID", Some(need("access-key")?)),
+        ("AWS_SECRET_ACCESS_KEY", Some(need("secret-key")?)),
+        ("AWS_ENDPOINT_URL", get("endpoint").map(|url| with_scheme(url.trim_end_matches('/')))),
+        ("AWS_REGION", get("region").map(str::to_owned)),
+        ("AWS_VIRTUAL_HOSTED_STYLE_REQUEST", get("s3-uri-style").map(is_virtual)),
+    ];
+    let variables: Variables =
+        variables.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
+    let prefix = get("path").unwrap_or_default().trim_matches('/');
+    let url = format!("s3://{}/{prefix}", need("bucket")?.trim_matches('/'));
+    if variables.values().chain([&url]).any(|text| text.contains(char::is_control)) {
+        return Err(refused("a value has more than one line").into());
+    }
+    let authorities = authorities(get("tls-ca-chain").unwrap_or("[]"))
+        .ok_or_else(|| refused("tls-ca-chain is no list of certificates"))?;
+    let authorities = Some(authorities).filter(|pem| !pem.is_empty());
+    Ok(Bucket { url: url.trim_end_matches('/').to_owned(), variables, authorities })
+}
+
+/// A JSON list of certificates in PEM, each as it is or in base64.
+fn authorities(chain: &str) -> Option<String> {
+    let pem = |entry: String| {
+        let decoded =
+            STANDARD.decode(entry.trim()).ok().and_then(|pem| String::from_utf8(pem).ok());
+        let pem = decoded.unwrap_or(entry);
+        pem.contains("-----BEGIN CERTIFICATE-----").then(|| format!("{}\n", pem.trim()))
+    };
+    serde_json::from_str::<Vec<String>>(chain).ok()?.into_iter().map(pem).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parsed(more: &[(&str, &str)]) -> Result<Bucket, String> {
+        let least = [("access-key", "a"), ("secret-key", "s"), ("bucket", "b")];
+        let bag = least.iter().chain(more).map(|(key, text)| (key.to_string(), text.to_string()));
+        parse(&bag.collect()).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn what_a_provider_tells_becomes_url_variables_and_authorities() {
+        assert_eq!(parsed(&[]).unwrap().url, "s3://b");
+        let pem = "-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----";
+        let chain = serde_json::json!([pem, STANDARD.encode(pem)]).to_string();
+        let told = [
+            ("path", "/x/y/"),
+            ("endpoint", "s3.example/"),
+            ("s3-uri-style", "path"),
+            ("tls-ca-chain", &chain),
+        ];
+        let bucket = parsed(&told).unwrap();
+        assert_eq!(bucket.url, "s3://b/x/y");
+        assert_eq!(bucket.variables["AWS_ENDPOINT_URL"], "https://s3.example");
+        assert_eq!(bucket.variables["AWS_VIRTUAL_HOSTED_STYLE_REQUEST"], "false");
+        assert_eq!(bucket.authorities, Some(format!("{pem}\n{pem}\n")));
+    }
+
+    #[test]
+    fn what_is_missing_or_malformed_is_named() {
+        for (told, expected) in [
+            (("secret-key", ""), "waiting for secret-key"),
+            (("region", "a\nX=1"), "more than one line"),
+            (("tls-ca-chain", "[\"x\"]"), "tls-ca-chain"),
+        ] {
+            assert!(parsed(&[told]).err().unwrap().contains(expected), "{told:?}");
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! The provider of S3 tells bucket and keys.
+
+#![cfg_attr(not(test), no_std, no_main)]
+
+#[path = "../launcher.rs"]
+mod launcher;

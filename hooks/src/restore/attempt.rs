@@ -1,0 +1,166 @@
+//! The unit that restores: it builds the new data directory beside the running member, exchanges the
+//! two, and announces the new cluster once that serves.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use juju::{Changes, Scope};
+use serde::{Deserialize, Serialize};
+
+use super::{KEY, Restore, log_put_aside, stop_member, unused_archive};
+use crate::agent::Agent;
+use crate::backup::{Backup, BackupError, Point, Quoratectl};
+use crate::data_dir::{self, DataDir};
+use crate::decide::{MemberPlan, decide};
+use crate::error::Error;
+use crate::facts::{Facts, PeerRelation};
+use crate::files;
+use crate::gather::gather;
+use crate::restart;
+use crate::run::Unit;
+use crate::stored_state::{StateFile, StoredState};
+
+/// How far revisions leap beyond the highest that is known: lost members may have had more.
+const REVISION_BUMP: u64 = 1_000_000_000;
+
+/// How long the restored member may take to load its database.
+const READY_MAX: Duration = Duration::from_secs(900);
+
+/// A restore of this unit's that Juju may not have committed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Attempt {
+    /// What it announces.
+    pub restore: Restore,
+    /// Where the data from before it are.
+    pub archive: PathBuf,
+}
+
+/// Restores `point` on this unit and announces it; revisions go on above `revision_seen`. The unit has to
+/// be reconciled before and after, also after an error: that undoes what was begun.
+///
+/// # Errors
+///
+/// When the unit has no member to replace, the backup cannot be read, or its member does not serve.
+pub fn restore(
+    unit: &Unit,
+    quoratectl: &Quoratectl,
+    point: &Point,
+    revision_seen: u64,
+) -> Result<(Backup, Attempt), BackupError> {
+    let state_file = StateFile::new(&unit.paths.charm_state());
+    let mut stored = state_file.read()?;
+    let facts = gather(&unit.environment, &unit.tools, &unit.paths, &unit.service, &mut stored)?;
+    let (peer, peer_url, data) = member_to_replace(&facts)?;
+    let last = Restore::newest(peer);
+    let highest = revision_seen
+        .max(facts.agent.as_ref().map_or(0, |agent| agent.revision))
+        .max(last.as_ref().map_or(0, |last| last.revision));
+    let bump = REVISION_BUMP + highest.saturating_sub(point.revision_min(&quoratectl.list()?));
+
+    drop(unit.tools.action_log("fetching and verifying the backup"));
+    let staged = staging(&data.path).join("data");
+    files::make_private_folder(&staging(&data.path))?;
+    let backup = quoratectl.restore(point, &staged, peer_url, &facts.fresh_token, bump)?;
+    let cluster_id = DataDir::read(staged.clone())?.cluster_id;
+    let cluster_id = cluster_id.ok_or_else(|| format!("no member in {}", staged.display()))?;
+    let serial = last.map_or(0, |last| last.serial) + 1;
+    let mut attempt = Attempt {
+        restore: Restore { serial, at_s: facts.now_s, cluster_id, revision: 0 },
+        archive: unused_archive(&data, facts.now_s),
+    };
+    stored.restore_attempt = Some(attempt.clone());
+    state_file.write(&stored)?;
+
+    drop(unit.tools.action_log("starting the member with the restored data"));
+    let revision = exchange(unit, &data, &staged, &attempt.archive)?;
+    attempt.restore.revision = revision.ok_or_else(|| {
+        format!(
+            "the restored member did not become ready: see journalctl -u {}",
+            unit.paths.service()
+        )
+    })?;
+    let announcement = Changes::from([(KEY.to_owned(), Some(attempt.restore.to_json()))]);
+    unit.tools.relation_set(&peer.id, Scope::Unit, &announcement)?;
+    Ok((backup, attempt))
+}
+
+/// Undoes an attempt that was not announced, and forgets one that was. True when it was undone.
+pub(super) fn conclude(
+    unit: &Unit,
+    peer: &PeerRelation,
+    data_dir: &Path,
+    stored: &mut StoredState,
+) -> Result<bool, Error> {
+    files::remove(&staging(data_dir))?;
+    let Some(attempt) = &stored.restore_attempt else { return Ok(false) };
+    if is_announced(attempt, peer) {
+        // An action reads its own writes before Juju has committed them.
+        if unit.environment.action.is_none() {
+            stored.restore_attempt = None;
+        }
+        return Ok(false);
+    }
+    stop_member(unit)?;
+    let data = DataDir::read(data_dir.to_owned())?;
+    if data.cluster_id.as_ref() == Some(&attempt.restore.cluster_id) {
+        // Clients may have written to it.
+        let archive = unused_archive(&data, attempt.restore.at_s + 1);
+        log_put_aside(unit, "undoing a restore that did not finish", &data, &archive);
+        files::rename(data_dir, &archive)?;
+    }
+    if attempt.archive.exists() && !data_dir.exists() {
+        files::rename(&attempt.archive, data_dir)?;
+    }
+    stored.restore_attempt = None;
+    StateFile::new(&unit.paths.charm_state()).write(stored)?;
+    Ok(true)
+}
+
+/// True as well when a later restore has made it pointless to go back.
+fn is_announced(attempt: &Attempt, peer: &PeerRelation) -> bool {
+    Restore::newest(peer).is_some_and(|newest| newest >= attempt.restore)
+}
+
+/// The peer relation, the member's peer URL and its directory. The member need not work.
+fn member_to_replace(facts: &Facts) -> Result<(&PeerRelation, &str, DataDir), String> {
+    let data = match decide(facts).member_plan {
+        MemberPlan::Run(run) => run.claim.data,
+        MemberPlan::Wait(line) | MemberPlan::Blocked(line) => return Err(line),
+        MemberPlan::Leave(_) | MemberPlan::StayAway(_) => {
+            return Err("this unit has left the cluster: run the action on another one".to_owned());
+        }
+    };
+    let is_set_up = |peer: &&PeerRelation| {
+        peer.cluster_id().is_some()
+            && facts.stored.running.is_some()
+            && facts.stored.restore_attempt.as_ref().is_none_or(|last| is_announced(last, peer))
+    };
+    let peer = facts.peer.as_ref().filter(is_set_up);
+    peer.and_then(|peer| Some((peer, peer.own.get("peer-url")?.as_str(), data)))
+        .ok_or_else(|| "this unit is not set up yet: see juju status, and try again".to_owned())
+}
+
+/// Runs the member on `staged`; its revision once it is ready.
+fn exchange(
+    unit: &Unit,
+    data: &DataDir,
+    staged: &Path,
+    archive: &Path,
+) -> Result<Option<u64>, Error> {
+    stop_member(unit)?;
+    // There is something to go back to even when the directory was lost.
+    files::make_private_folder(&data.path)?;
+    log_put_aside(unit, "restoring a backup", data, archive);
+    files::rename(&data.path, archive)?;
+    files::rename(staged, &data.path)?;
+    unit.service.make_folders(&unit.paths.data_folders())?;
+    unit.service.start()?;
+    let agent = Agent::new(&unit.paths);
+    let status = restart::wait_ready(&agent, &unit.service, READY_MAX, unit.limits.poll)?;
+    Ok(status.filter(|status| restart::is_ready(Some(status))).map(|status| status.revision))
+}
+
+/// On the disk of the data directory, so that a rename puts it in place.
+fn staging(data_dir: &Path) -> PathBuf {
+    data_dir::beside(data_dir, ".restoring")
+}
