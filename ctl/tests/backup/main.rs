@@ -25,6 +25,7 @@ fn main() -> ExitCode {
     suite.on_ours("mistakes_get_one_line", None, damage::mistakes);
     suite.on_ours("a_full_disk_is_told_before", quorate_tests::cannot_mount(), damage::full_disk);
     suite.on_ours("two_runners_do_no_harm", None, schedule::two_runners);
+    suite.on_ours("equal_periods_give_only_full_backups", None, schedule::only_full);
     suite.on_ours("backups_follow_the_leader", None, schedule::only_leader);
     suite.on_ours("a_full_spool_loses_nothing", None, schedule::full_spool);
     suite.on_ours("a_bucket_that_is_away_loses_nothing", s3::missing(), s3::outage);

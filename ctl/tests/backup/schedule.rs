@@ -29,6 +29,15 @@ pub async fn two_runners(server: Server) {
     site.assert_restorable().await;
 }
 
+pub async fn only_full(server: Server) {
+    let site = Site::start(&server).await;
+    let runner = site.runner(0, "spool", "--full-every 200ms");
+    for words in ["a 1", "a 2", "a 3"] {
+        runner.has("stored full", site.put(words)).await;
+    }
+    assert!(!runner.log().contains("incremental"));
+}
+
 pub async fn only_leader(server: Server) {
     let site = Site::of(Cluster::start_steady(&server, Shape::of(2)).await);
     site.back_up("full");

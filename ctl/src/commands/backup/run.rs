@@ -18,6 +18,8 @@ use crate::target::Target;
 
 /// How often it is looked whether a full backup is due, when there are no incremental ones.
 const FULL_CHECK_EVERY: Duration = Duration::from_secs(60);
+/// A backup ends after the check that began it: with one check a period, every other one would be missed.
+const FULL_CHECKS_MIN: u32 = 10;
 
 /// Backups until it is stopped.
 #[derive(Args, Debug)]
@@ -38,13 +40,13 @@ impl Run {
     /// Ends at once on wrong flags, else only on a signal: a cluster or store that is away is waited for.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let target = context.target().await?;
-        if self.policy.full_every.is_zero() {
-            return Err(Failure::Arguments("--full-every must be above 0".to_owned()));
+        if self.policy.full_every < Duration::from_millis(1) {
+            return Err(Failure::Arguments("--full-every must be at least 1ms".to_owned()));
         } else if self.policy.only_leader && target.endpoints.len() != 1 {
             let text = "--only-leader takes one endpoint: the member beside it (see --endpoints)";
             return Err(Failure::Arguments(text.to_owned()));
         }
-        let has_increments = !self.incremental_every.is_zero();
+        let has_increments = self.increments().is_some();
         let mut runner = Runner::new(self.store.open()?, &self.policy, has_increments)?;
         let mut interrupt = Interrupt::new()?;
         tokio::select! {
@@ -54,9 +56,14 @@ impl Run {
         Ok(())
     }
 
+    /// The time between incremental backups, if any fit between two full ones.
+    fn increments(&self) -> Option<Duration> {
+        Some(self.incremental_every).filter(|it| !it.is_zero() && *it < self.policy.full_every)
+    }
+
     async fn rounds(&self, runner: &mut Runner<'_>, target: &Target) {
-        let every = Some(self.incremental_every).filter(|every| !every.is_zero());
-        let mut ticks = interval(every.unwrap_or(FULL_CHECK_EVERY).min(self.policy.full_every));
+        let check_every = FULL_CHECK_EVERY.min(self.policy.full_every / FULL_CHECKS_MIN);
+        let mut ticks = interval(self.increments().unwrap_or(check_every));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut said = None;
         loop {
