@@ -17,7 +17,12 @@ use quorate_tests::{Server, Suite, extended};
 
 fn main() -> ExitCode {
     let mut suite = Suite::new();
-    suite.on_each("a_busy_cluster_moves_to_ours_and_back", round_trip::there_and_back);
+    let name = "a_busy_cluster_moves_to_ours_and_back";
+    let references = Server::references();
+    suite.on_ours(name, extended().filter(|_| !references.is_empty()), round_trip::there_and_back);
+    for etcd in references.iter().cloned() {
+        suite.case(format!("{}::{name}", etcd.label()), None, || round_trip::there_and_back(etcd));
+    }
     suite.on_each("a_target_with_tls_gets_users_and_passwords", secured::users);
     suite.on_ours("the_tool_and_either_side_are_killed", None, interruptions::killed);
     suite.on_ours(
@@ -28,7 +33,7 @@ fn main() -> ExitCode {
     suite.on_ours("what_is_no_copy_is_not_written_to", None, refusals::targets);
     suite.on_ours("unusable_snapshot_files_are_refused", None, refusals::files);
     suite.on_each("the_storage_version_of_a_stopped_etcd_is_set", storage_version::up_and_down);
-    for etcd in Server::references() {
+    for etcd in references {
         suite.case(format!("{}::speed", etcd.label()), extended(), || speed::measure(etcd));
     }
     suite.main()

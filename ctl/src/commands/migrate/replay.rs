@@ -6,8 +6,10 @@ use std::time::Duration;
 use api::Error;
 use api::etcdserverpb::response_op::Response;
 use api::etcdserverpb::{TxnRequest, TxnResponse, WatchCreateRequest};
-use client::CallError;
-use futures::future::join_all;
+use client::{Answer, CallError};
+use futures::future::{join_all, maybe_done};
+use futures::poll;
+use tokio::task::yield_now;
 use tokio::time::{Instant, timeout_at};
 
 use super::large;
@@ -18,7 +20,7 @@ use crate::failure::plain;
 use crate::watcher::{Watcher, reason};
 
 /// Revisions that are in flight together, and the bytes at which no more are taken from the watch.
-const ROUND_MAX: usize = 128;
+const ROUND_MAX: usize = 512;
 const ROUND_BYTES_MAX: usize = 4 << 20;
 
 /// A round that makes fewer revisions is short.
@@ -145,7 +147,8 @@ impl<'a> Replay<'a> {
         if count >= SHORT_ROUND {
             self.any_order_rounds -= 1;
             let txn = any_order(&plain[..count]);
-            let (count, reached) = send(self.target, std::iter::repeat_n(&txn, count)).await?;
+            let copies = (0..count).map(|_| self.target.session.ask(&txn));
+            let (count, reached) = tally(self.target, join_all(copies).await)?;
             return self.confirm(count, reached);
         }
         let previous = std::iter::once(None).chain(plain.iter().map(Some));
@@ -179,13 +182,31 @@ pub fn moved(revision: i64) -> Stop {
     Stop::Retry(format!("the target is unexpectedly at revision {revision}"))
 }
 
-/// Sends all at once. Gives how many passed their guards, and the target's revision after them.
+/// Sends all in order without waiting for answers, and gives their [`tally`].
 async fn send(
     target: &Side,
     txns: impl IntoIterator<Item = &TxnRequest>,
 ) -> Result<(usize, i64), Stop> {
+    let mut calls = Vec::new();
+    for txn in txns {
+        let mut call = Box::pin(maybe_done(target.session.ask(txn)));
+        let _ = poll!(&mut call);
+        calls.push(call);
+        // The connection writes this call whole. Queued together, heads leave ahead of their bodies, and a
+        // call that waits for its body is overtaken.
+        yield_now().await;
+    }
+    join_all(&mut calls).await;
+    tally(target, calls.iter_mut().filter_map(|call| call.as_mut().take_output()))
+}
+
+/// How many transactions passed their guards, and the target's revision after them.
+fn tally(
+    target: &Side,
+    outcomes: impl IntoIterator<Item = Result<Answer<TxnResponse>, CallError>>,
+) -> Result<(usize, i64), Stop> {
     let (mut passed, mut reached) = (0, 0);
-    for outcome in join_all(txns.into_iter().map(|txn| target.session.ask(txn))).await {
+    for outcome in outcomes {
         match outcome {
             Ok(answer) => {
                 passed += usize::from(has_written(&answer.message));
