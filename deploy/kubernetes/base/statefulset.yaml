@@ -1,0 +1,115 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: quorate
+spec:
+  replicas: 3
+  serviceName: quorate-peers
+  # Started in order, the first pod would wait for a quorum, and the second for the first.
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: quorate
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: quorate
+    spec:
+      serviceAccountName: quorate
+      # A Service named etcd would put ETCD_* variables into the environment.
+      enableServiceLinks: false
+      # A stop takes seconds; on a scale-in, members wait for their turn to leave.
+      terminationGracePeriodSeconds: 90
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: quorate
+      containers:
+        - name: quorate
+          image: quorate:0.1.0
+          command: [/usr/local/bin/boot]
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - name: SCHEME
+              value: http
+            - name: ETCD_NAME
+              value: $(POD_NAME)
+            - name: ETCD_DATA_DIR
+              value: /var/lib/quorate/data
+            - name: ETCD_INITIAL_CLUSTER_TOKEN
+              value: quorate.$(POD_NAMESPACE)
+            - name: ETCD_KUBERNETES_STATEFULSET
+              value: quorate
+            - name: ETCD_WITNESS
+              value: kubernetes:quorate-witness
+            - name: ETCD_QUORUM_LOSS_POLICY
+              value: manual
+            - name: ETCD_LISTEN_CLIENT_URLS
+              value: $(SCHEME)://0.0.0.0:2379
+            - name: ETCD_LISTEN_PEER_URLS
+              value: $(SCHEME)://0.0.0.0:2380
+            - name: ETCD_LISTEN_METRICS_URLS
+              value: http://0.0.0.0:2381
+            - name: ETCD_ADVERTISE_CLIENT_URLS
+              value: $(SCHEME)://$(POD_NAME).quorate-peers.$(POD_NAMESPACE).svc:2379
+            - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
+              value: $(SCHEME)://$(POD_NAME).quorate-peers.$(POD_NAMESPACE).svc:2380
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: peer, containerPort: 2380}
+            - {name: metrics, containerPort: 2381}
+          # /livez depends on no other member: a lost quorum restarts nothing.
+          startupProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 12
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          # No limits: members hold the same data, so all would reach a memory limit together.
+          resources:
+            requests: {cpu: 100m, memory: 128Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/quorate
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 8Gi

@@ -1,0 +1,9 @@
+# A discovery service, for members that no StatefulSet lists; see docs/discovery.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - deployment.yaml
+  - service.yaml
+labels:
+  - pairs:
+      app.kubernetes.io/name: quorate-discovery
