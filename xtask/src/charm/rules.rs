@@ -141,7 +141,10 @@ fn endpoints_have_valid_names_and_each_is_declared_once() {
     let bindings = keys(&section(&metadata, "extra-bindings"));
     assert!(bindings.iter().all(|name| !seen.contains(name)), "{bindings:?}");
     let found: Vec<_> = seen.iter().map(String::as_str).collect();
-    assert_eq!(found, ["certificates", "client", "cluster", "cos-agent", "db", "proxy"]);
+    assert_eq!(
+        found,
+        ["certificates", "client", "cluster", "cos-agent", "db", "proxy", "s3-credentials"]
+    );
 }
 
 #[test]
