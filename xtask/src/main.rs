@@ -4,12 +4,14 @@
 mod bench;
 mod charm;
 mod docs;
+mod image;
 mod layers;
 mod lint;
 mod model;
 mod proto;
 mod reference;
 mod release;
+mod scenarios;
 mod step;
 mod test;
 
@@ -41,6 +43,8 @@ enum Command {
                             QUORATE_EXTENDED=1 cargo xtask test faults\n  \
                             cargo xtask test --repeat 20 --since main~5")]
     Test(test::Options),
+    /// Run all failure scenarios, and write their results into docs/scenarios.md (needs root).
+    Scenarios(scenarios::Options),
     /// Check the layers of the member, formatting, clippy's lints and, where cargo-deny is installed, the dependencies.
     Lint,
     /// Compare this build with etcd on this machine (built as it is shipped; takes a while).
@@ -63,6 +67,12 @@ enum Command {
     ///
     /// The archive and a sum are what the charm's options bin-source and source-sum take.
     Release(release::Options),
+    /// Build the container image: an OCI archive in target/image/.
+    ///
+    /// Needs busybox, and neither Docker nor a registry. The archive has the same bytes whenever it
+    /// is made from the same files. Refused: archives above 25 MB.
+    #[command(after_help = "Example:\n  docker load --input \"$(cargo xtask image)\"")]
+    Image(image::Options),
     /// Deploy the charm on this machine in a stand-in for Juju, and talk to it.
     #[command(after_help = "What the stand-in takes: cargo xtask model -- --help\n\nExamples:\n  \
                             cargo xtask model\n  cargo xtask model up -n 1\n  \
@@ -77,10 +87,12 @@ enum Command {
 fn main() -> ExitCode {
     let result = match Line::parse().command {
         Command::Test(options) => test::run(&options),
+        Command::Scenarios(options) => scenarios::run(&options),
         Command::Lint => lint::run(),
         Command::Bench { args } => bench::run(&args),
         Command::Charm(options) => charm::run(&options),
         Command::Release(options) => release::run(&options),
+        Command::Image(options) => image::run(&options),
         Command::Model(options) => model::run(&options),
         Command::Docs => docs::run(),
         Command::Proto => proto::run(),

@@ -4,7 +4,7 @@
 mod contents;
 mod debian;
 mod programs;
-mod tree;
+pub(crate) mod tree;
 
 use std::fs;
 use std::io::Write;
@@ -76,7 +76,7 @@ pub(crate) fn write_package(
 }
 
 /// Written beside and renamed: a file under its name is complete.
-fn replace(path: &Path, content: &[u8]) -> Result<PathBuf> {
+pub(crate) fn replace(path: &Path, content: &[u8]) -> Result<PathBuf> {
     let mut part = path.as_os_str().to_owned();
     part.push(".part");
     let part = Path::new(&part);
@@ -91,7 +91,7 @@ fn replace(path: &Path, content: &[u8]) -> Result<PathBuf> {
     Ok(path.to_owned())
 }
 
-fn hex<D: Digest>(bytes: &[u8]) -> String {
+pub(crate) fn hex<D: Digest>(bytes: &[u8]) -> String {
     D::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 

@@ -56,32 +56,39 @@ pub(super) fn pack(top: &str, files: &[File], effort: Compression) -> io::Result
     tar.into_inner()?.finish()
 }
 
-fn gzip(effort: Compression) -> flate2::write::GzEncoder<Vec<u8>> {
+/// Its header has neither time nor name.
+pub(crate) fn gzip(effort: Compression) -> flate2::write::GzEncoder<Vec<u8>> {
     GzBuilder::new().mtime(0).write(Vec::new(), effort)
 }
 
 /// The path is written as it is: the crate's own way takes `./` off, with which Debian's begin.
-fn append<W: Write>(
+pub(crate) fn append<W: Write>(
     tar: &mut Builder<W>,
     kind: EntryType,
     mode: u32,
     path: &str,
     content: &[u8],
 ) -> io::Result<()> {
-    let mut header = Header::new_ustar();
+    let mut header = header(kind, mode, content.len() as u64);
     let name = &mut header.as_old_mut().name;
     let Some(place) = name.get_mut(..path.len()) else {
         return Err(io::Error::other(format!("{path} is too long for a tar archive")));
     };
     place.copy_from_slice(path.as_bytes());
+    header.set_cksum();
+    tar.append(&header, content)
+}
+
+/// Of an entry that belongs to root, yet without path and checksum.
+pub(crate) fn header(kind: EntryType, mode: u32, bytes: u64) -> Header {
+    let mut header = Header::new_ustar();
     header.set_entry_type(kind);
-    header.set_size(content.len() as u64);
+    header.set_size(bytes);
     header.set_mode(mode);
     header.set_uid(0);
     header.set_gid(0);
     header.set_mtime(TIME_S);
-    header.set_cksum();
-    tar.append(&header, content)
+    header
 }
 
 #[cfg(test)]

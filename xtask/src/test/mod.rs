@@ -14,9 +14,10 @@ use clap::Args;
 use flate2::Compression;
 
 use crate::charm;
+use crate::image;
 use crate::reference;
 use crate::release;
-use crate::step::{self, cargo, has_cargo, must, target_dir};
+use crate::step::{self, cargo, has_cargo, must, on_path, target_dir};
 
 /// Names the member under test to the product suites.
 const BINARY: &str = "QUORATE_TEST_BINARY";
@@ -24,6 +25,8 @@ const BINARY: &str = "QUORATE_TEST_BINARY";
 const CHARM: &str = "QUORATE_TEST_CHARM";
 /// Names the Debian package under test to the suite that installs it.
 const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
+/// Names the image's archive to the suite that runs it in Docker.
+const IMAGE: &str = "QUORATE_TEST_IMAGE";
 /// The package whose suites deploy the charm.
 const CHARM_SUITES: &str = "quorate-model";
 /// The package whose suites start the member, and install it.
@@ -67,11 +70,12 @@ fn run_once(filter: &[String]) -> Result<ExitCode> {
 }
 
 /// What the suites are to test, and which of them.
-struct Suites {
+pub(crate) struct Suites {
     scope: Option<&'static str>,
     member: OsString,
     charm: Option<OsString>,
     package: Option<OsString>,
+    image: Option<OsString>,
 }
 
 impl Suites {
@@ -81,10 +85,19 @@ impl Suites {
         let charm = deploys_charm(filter).then(unpacked_charm).transpose()?;
         let member = member_process(filter)?;
         let package = installs(filter).then(|| debian_package(&member)).transpose()?;
-        Ok(Self { scope: scope(filter), member, charm, package })
+        let has_docker = ["docker", "busybox"].iter().all(|name| on_path(name).is_some());
+        let image = (installs(filter) && has_docker).then(|| image_archive(&member)).transpose()?;
+        Ok(Self { scope: scope(filter), member, charm, package, image })
     }
 
-    fn nextest(&self) -> Command {
+    /// The same for all crates, without package and image.
+    pub(crate) fn prepare_members_and_charm() -> Result<Self> {
+        reference::provide();
+        let (charm, member) = (Some(unpacked_charm()?), member_process(&[])?);
+        Ok(Self { scope: scope(&[]), member, charm, package: None, image: None })
+    }
+
+    pub(crate) fn nextest(&self) -> Command {
         let mut command = cargo(["nextest", "run", "--locked", "--no-fail-fast"]);
         self.tell(&mut command);
         command
@@ -96,6 +109,9 @@ impl Suites {
         }
         if let Some(package) = &self.package {
             command.env(PACKAGE, package);
+        }
+        if let Some(image) = &self.image {
+            command.env(IMAGE, image);
         }
         command.env(BINARY, &self.member).args(self.scope)
     }
@@ -144,7 +160,15 @@ fn debian_package(member: &OsStr) -> Result<OsString> {
     Ok(release::write_package(&programs, &place, Compression::fast())?.into())
 }
 
-/// Whether the suite that installs it may be among what the filter selects. A member that was named may be
+/// The image the suite runs: the one that was named, else one with the member under test.
+fn image_archive(member: &OsStr) -> Result<OsString> {
+    if let Some(named) = std::env::var_os(IMAGE) {
+        return Ok(named);
+    }
+    Ok(image::write(charm::Profile::Dev, &Path::new(member).with_file_name(""))?.into())
+}
+
+/// Whether the suites of package and image may be among what the filter selects. A member that was named may be
 /// real etcd, of which there is no package here.
 fn installs(filter: &[String]) -> bool {
     let is_selected = filter.iter().any(|word| word.ends_with(PRODUCT_SUITES));

@@ -1,0 +1,76 @@
+//! The container image, made without a container engine or a registry: the same bytes from the same
+//! programs, BusyBox and C library.
+
+mod layer;
+mod oci;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitCode};
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use flate2::Compression;
+
+use crate::charm::{Profile, architecture, member, tool};
+use crate::reference;
+use crate::release::replace;
+use crate::step::{must, root, target_dir};
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+/// The most that the shipped archive may have.
+const ARCHIVE_BYTES_MAX: usize = 25_000_000;
+/// The image's ordinary user, and its group.
+const UID: u64 = 65532;
+
+/// What `cargo xtask image` takes.
+#[derive(Args)]
+pub(crate) struct Options {
+    /// How to build: `dist`, or `dev` for tests: no bound on the size, and no tag.
+    #[arg(long, value_enum, default_value_t = Profile::Dist)]
+    profile: Profile,
+    /// Build nothing: take quorate and quoratectl from this directory.
+    #[arg(long, value_name = "DIRECTORY")]
+    programs: Option<PathBuf>,
+}
+
+pub(crate) fn run(options: &Options) -> Result<ExitCode> {
+    reference::provide_busybox()?;
+    let programs = match &options.programs {
+        Some(directory) => directory.clone(),
+        None => {
+            tool(options.profile)?;
+            member(options.profile)?.with_file_name("")
+        }
+    };
+    println!("{}", write(options.profile, &programs)?.display());
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Writes the archive with the programs of that directory. The one for tests has no tag, so that
+/// loading it takes none from another image.
+pub(crate) fn write(profile: Profile, programs: &Path) -> Result<PathBuf> {
+    let place = target_dir().join("image");
+    let layer = assemble(programs, &place)?;
+    if profile != Profile::Dist {
+        let archive = oci::archive(&layer, None, Compression::none())?;
+        return replace(&place.join("tests.tar"), &archive);
+    }
+    let archive = oci::archive(&layer, Some(VERSION), Compression::best())?;
+    let bytes = archive.len();
+    ensure!(
+        bytes <= ARCHIVE_BYTES_MAX,
+        "the image has {bytes} bytes, more than {ARCHIVE_BYTES_MAX}; are the programs optimised?"
+    );
+    eprintln!("quorate:{VERSION}: {bytes} bytes, {} unpacked", layer.len());
+    replace(&place.join(format!("quorate-{VERSION}-{}.tar", architecture()?)), &archive)
+}
+
+/// The image's only layer, laid out by the script that the Dockerfile runs too.
+fn assemble(programs: &Path, place: &Path) -> Result<Vec<u8>> {
+    fs::create_dir_all(place).with_context(|| format!("cannot make {}", place.display()))?;
+    let scratch = tempfile::tempdir_in(place)?;
+    let tree = scratch.path().join("root");
+    must(Command::new("sh").arg(root().join("deploy/image/assemble.sh")).arg(programs).arg(&tree))?;
+    layer::pack(&tree).with_context(|| format!("cannot pack {}", tree.display()))
+}
