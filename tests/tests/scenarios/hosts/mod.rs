@@ -1,0 +1,77 @@
+//! Faults of processes, networks, clocks and certificates; releases and backups.
+
+mod certificates;
+mod clocks;
+mod partitions;
+mod processes;
+mod restores;
+
+use std::time::Instant;
+
+use crate::kubelet::{Kubelet, Pod, TIME_SCALE};
+use crate::list::List;
+
+/// Longer than a silent member takes to count as dead.
+const PAST_DEAD_AFTER_S: u64 = (300.0 * TIME_SCALE) as u64 + 1;
+
+pub fn register(list: &mut List) {
+    let long = quorate_tests::extended;
+    list.run(1, "a_killed_follower_resumes", processes::follower_killed);
+    list.run(2, "a_killed_leader_resumes", processes::leader_killed);
+    list.run(3, "a_terminated_leader_hands_over", processes::leader_terminated);
+    list.run(4, "a_member_killed_ten_times_stays", processes::killed_in_a_loop);
+    list.note(4, "The test sends the SIGKILL; it sets no memory limit.");
+    list.run(5, "a_stopped_leader_answers_no_stale_read", processes::leader_stopped);
+    for (size, skip) in [(3, None), (5, long())] {
+        let restart = move |kubelet| processes::all_restarted(kubelet, size);
+        list.run_unless(6, &format!("all_{size}_restart"), skip.clone(), restart);
+        let cut_off = move |kubelet| partitions::minority_with_leader(kubelet, size);
+        list.run_unless(41, &format!("the_leader_of_{size}_is_cut_off"), skip, cut_off);
+    }
+    list.run_unless(
+        39,
+        "all_start_again_a_month_later",
+        clocks::cannot_jump(),
+        clocks::weeks_later,
+    );
+    list.run(43, "who_is_heard_by_another_is_not_replaced", partitions::one_way_loss);
+    list.run(44, "a_flapping_link_disturbs_nobody", partitions::flapping);
+    list.run(45, "isolated_members_remove_nobody", partitions::all_isolated);
+    list.run_unless(56, "leases_ignore_the_wall_clock", clocks::cannot_jump(), clocks::jumps);
+    list.note(56, "No warning is logged. TTLs of v2 keys follow the wall clock.");
+    list.run(57, "a_leader_that_wakes_ends_no_lease", clocks::suspended);
+    list.run(60, "an_expired_certificate_removes_nobody", certificates::expired);
+    list.note(60, "Only the charm renews certificates; `quorate boot` loads what it is given.");
+    list.run(65, "a_restored_member_grows_to_five", restores::to_one_then_five);
+    list.run(66, "an_old_member_stays_out_of_a_restored_cluster", restores::beside_an_old_member);
+    list.note(66, "The old member stays unready until it is given an empty disk.");
+    list.cannot_run(69, "agent and store are one process; row 70 kills it");
+    register_other_suites(list);
+}
+
+fn register_other_suites(list: &mut List) {
+    let (charm, backup) = ("quorate-model::charm_operator", "quorate-ctl::backup");
+    for row in [58, 59] {
+        list.shown_by(row, "quorate-tests::tls", "ours::leaf_and_authority_rotate_under_load");
+    }
+    list.shown_by(61, charm, "upgrade_good_release_rolls_and_data_are_intact");
+    list.note(61, "Both releases are this build.");
+    list.shown_by(63, charm, "upgrade_release_that_ends_at_once_is_tried_by_one_unit");
+    let downgrade = "ours::a_downgrade_lowers_the_cluster_version_and_back";
+    list.shown_by(64, "quorate-tests::operations", downgrade);
+    list.shown_by(67, backup, "ours::a_bucket_that_is_away_loses_nothing");
+    list.shown_by(67, backup, "ours::a_full_spool_loses_nothing");
+    list.shown_by(68, backup, "ours::damage_falls_back_and_reports_the_loss");
+}
+
+/// Lets so many seconds pass, in which these pods go on acknowledging writes.
+async fn serve_for(kubelet: &Kubelet, pods: &[Pod], seconds: u64) {
+    let began = Instant::now();
+    while began.elapsed().as_secs() < seconds {
+        kubelet.writes(pods).await;
+    }
+}
+
+async fn serve_past_dead_after(kubelet: &Kubelet, pods: &[Pod]) {
+    serve_for(kubelet, pods, PAST_DEAD_AFTER_S).await;
+}

@@ -1,0 +1,88 @@
+//! Processes that are killed, terminated and stopped.
+
+use quorate_tests::pb;
+
+use super::serve_past_dead_after;
+use crate::kubelet::{Kubelet, Pod, followers, leader, voters, without};
+
+pub async fn follower_killed(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    killed(&kubelet, &pods, &followers(&pods).await[0]).await;
+}
+
+pub async fn leader_killed(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    killed(&kubelet, &pods, &leader(&pods).await).await;
+}
+
+async fn killed(kubelet: &Kubelet, pods: &[Pod], victim: &Pod) {
+    let ids = voters(pods).await;
+    kubelet.start_clock();
+    victim.kill();
+    kubelet.writes(&without(pods, victim)).await;
+    kubelet.record("the others write");
+    kubelet.start_clock();
+    assert_eq!(kubelet.start(pods).await, ids);
+    kubelet.record("back");
+}
+
+pub async fn leader_terminated(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    let (ids, old) = (voters(&pods).await, leader(&pods).await);
+    let (others, term) = (without(&pods, &old), old.header().await.raft_term);
+    kubelet.start_clock();
+    assert_eq!(old.stop().await, 0);
+    let now = others[0].header().await.raft_term.max(others[1].header().await.raft_term);
+    assert!(now > term, "it exited as leader");
+    kubelet.writes(&others).await;
+    assert_eq!(kubelet.start(&pods).await, ids);
+}
+
+/// Each life is longer than the one before, so the kills meet a start at different steps.
+pub async fn killed_in_a_loop(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    let (ids, victim) = (voters(&pods).await, followers(&pods).await.remove(0));
+    let others = without(&pods, &victim);
+    kubelet.start_clock();
+    for life in 0..9 {
+        victim.kill();
+        kubelet.writes(&others).await;
+        victim.start();
+        tokio::time::sleep(std::time::Duration::from_millis(4 << life)).await;
+    }
+    victim.kill();
+    serve_past_dead_after(&kubelet, &others).await;
+    assert_eq!(kubelet.start(&pods).await, ids);
+}
+
+pub async fn leader_stopped(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    let (ids, old) = (voters(&pods).await, leader(&pods).await);
+    let (others, client) = (without(&pods, &old), old.client());
+    let request = pb::RangeRequest { key: "any".into(), ..Default::default() };
+    client.range(request.clone()).await.unwrap();
+    kubelet.start_clock();
+    old.pause();
+    leader(&others).await;
+    kubelet.record("new leader");
+    serve_past_dead_after(&kubelet, &others).await;
+
+    // The read waits in its socket when it wakes.
+    let revision = others[0].header().await.revision;
+    let read = tokio::spawn(async move { client.range(request).await });
+    kubelet.writes(&others).await;
+    old.resume();
+    if let Ok(answer) = read.await.unwrap() {
+        assert!(answer.header.unwrap().revision >= revision, "a stale read");
+    }
+    assert_eq!(kubelet.healthy(&pods).await, ids);
+}
+
+pub async fn all_restarted(kubelet: Kubelet, size: usize) {
+    let pods = kubelet.cluster(size).await;
+    let ids = voters(&pods).await;
+    pods.iter().for_each(Pod::kill);
+    kubelet.start_clock();
+    assert_eq!(kubelet.start(&pods).await, ids);
+    kubelet.record("all back");
+}

@@ -1,0 +1,67 @@
+//! A new cluster out of a snapshot of the old one.
+
+use std::slice::from_ref;
+
+use quorate_tests::pb;
+
+use super::serve_past_dead_after;
+use crate::kubelet::{Kept, Kubelet, Pod, SHARED};
+
+pub async fn to_one_then_five(kubelet: Kubelet) {
+    let old = kubelet.cluster(3).await;
+    let before = restore(&kubelet, &old).await;
+    let mut watch = old[0].client().watch().await.unwrap();
+    let create = pb::WatchCreateRequest {
+        key: "any".into(),
+        start_revision: before.revision,
+        ..Default::default()
+    };
+    watch.send(pb::WatchRequest { ask: Some(pb::WatchAsk::Create(create)) }).await;
+    assert!(watch.expect().await.created);
+    let cancelled = watch.expect().await;
+    assert!(cancelled.canceled && cancelled.compact_revision > before.revision);
+
+    let joiners = ["m3", "m4"].map(|name| kubelet.joiner(name, &old));
+    kubelet.start(&[&old[..], &joiners].concat()).await;
+    kubelet.record("five voters");
+}
+
+/// The restored members have the names, addresses and token that the old one knows.
+pub async fn beside_an_old_member(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    let (old, restored) = pods.split_last().unwrap();
+    let before = restore(&kubelet, restored).await;
+    kubelet.start(restored).await;
+    serve_past_dead_after(&kubelet, restored).await;
+    assert_eq!(old.header().await.cluster_id, before.cluster_id);
+    assert!(!old.is_ready().await && old.members().await.is_none());
+
+    old.kill();
+    old.lose_volume();
+    kubelet.start(&pods).await;
+}
+
+/// Destroys these members, and starts the first on a snapshot. Returns a header from before it.
+async fn restore(kubelet: &Kubelet, pods: &[Pod]) -> pb::Header {
+    let (seed, file) = (&pods[0], format!("{SHARED}/snapshot.db"));
+    let before = seed.header().await;
+    let saved = seed.exec(&["etcdctl", "snapshot", "save", &file]).await;
+    assert!(saved.status.success(), "{saved:?}");
+    kubelet.writes(pods).await;
+    kubelet.start_clock();
+    for pod in pods {
+        pod.kill();
+        pod.lose_volume();
+    }
+    kubelet.expect_new_cluster(Kept::UpTo(before.revision));
+    let script = format!(
+        "etcdutl snapshot restore {file} --data-dir /data --name m0 \
+         --initial-cluster m0=http://m0:2380 --initial-advertise-peer-urls http://m0:2380 \
+         --bump-revision 1000000 --mark-compacted && exec boot"
+    );
+    seed.configure(|spec| spec.command = vec!["sh".into(), "-c".into(), script]);
+    kubelet.start(from_ref(seed)).await;
+    kubelet.record("restored");
+    assert_ne!(seed.header().await.cluster_id, before.cluster_id);
+    before
+}

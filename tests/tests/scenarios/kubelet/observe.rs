@@ -1,0 +1,118 @@
+//! What members say of themselves, and waiting for it.
+
+use std::time::{Duration, Instant};
+
+use quorate_tests::{Client, Page, WebRequest, fetch, pb};
+
+use super::Pod;
+
+/// The deadline of every wait: for a busy machine, and no measure of the product.
+const DEADLINE: Duration = Duration::from_secs(60);
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// After this a member counts as silent.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Looks until `condition` gives a value.
+pub async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
+    let began = Instant::now();
+    loop {
+        if let Some(value) = condition().await {
+            return value;
+        }
+        assert!(began.elapsed() < DEADLINE, "not within {DEADLINE:?}: {what}");
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Requires `condition` at every look for so many seconds.
+pub async fn holds(seconds: u64, what: &str, mut condition: impl AsyncFnMut() -> bool) {
+    let began = Instant::now();
+    while began.elapsed().as_secs() < seconds {
+        assert!(condition().await, "no longer after {:.1?}: {what}", began.elapsed());
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Waits until these pods agree on one of them as leader.
+pub async fn leader(pods: &[Pod]) -> Pod {
+    until(&format!("{pods:?} have a leader"), async || {
+        let mut seen = Vec::new();
+        for pod in pods {
+            let status = pod.status().await?;
+            seen.push((status.header?.member_id, status.leader));
+        }
+        let leads = |(id, _): &(u64, u64)| seen.iter().all(|(_, leader)| leader == id);
+        seen.iter().position(leads).map(|at| pods[at].clone())
+    })
+    .await
+}
+
+/// All but the leader.
+pub async fn followers(pods: &[Pod]) -> Vec<Pod> {
+    without(pods, &leader(pods).await)
+}
+
+pub fn without(pods: &[Pod], one: &Pod) -> Vec<Pod> {
+    pods.iter().filter(|&pod| pod != one).cloned().collect()
+}
+
+/// Waits until the cluster is exactly these pods, each a ready voter. Returns their member ids.
+pub async fn voters(pods: &[Pod]) -> Vec<u64> {
+    until(&format!("{pods:?} are the members, and ready voters"), async || {
+        let mut ids = Vec::new();
+        for pod in pods {
+            pod.is_ready().await.then_some(())?;
+            ids.push(pod.status().await?.header?.member_id);
+        }
+        for pod in pods {
+            let members = pod.members().await?;
+            let all_vote = members.iter().all(|one| !one.is_learner && ids.contains(&one.id));
+            (all_vote && members.len() == pods.len()).then_some(())?;
+        }
+        Some(ids)
+    })
+    .await
+}
+
+impl Pod {
+    /// By its present address.
+    pub fn client_url(&self) -> String {
+        format!("http://{}:{}", self.ip(), self.spec().client_port)
+    }
+
+    pub fn client(&self) -> Client {
+        Client::new(&self.client_url())
+    }
+
+    pub async fn status(&self) -> Option<pb::StatusResponse> {
+        self.client().with_timeout(ANSWER_TIMEOUT).status(pb::Empty {}).await.ok()
+    }
+
+    /// Waits for an answer, for its cluster id, member id, revision and term.
+    pub async fn header(&self) -> pb::Header {
+        until(&format!("{self:?} answers"), async || self.status().await?.header).await
+    }
+
+    /// The linearizable member list: none without a quorum.
+    pub async fn members(&self) -> Option<Vec<pb::Member>> {
+        let request = pb::MemberListRequest { linearizable: true };
+        Some(self.client().with_timeout(ANSWER_TIMEOUT).member_list(request).await.ok()?.members)
+    }
+
+    /// A page of its metrics port.
+    pub async fn get(&self, path: &str) -> Option<Page> {
+        let address = format!("{}:{}", self.ip(), self.spec().metrics_port);
+        let page = fetch(WebRequest::get(&address, path));
+        tokio::time::timeout(ANSWER_TIMEOUT, page).await.ok()?.ok()
+    }
+
+    pub async fn is_ready(&self) -> bool {
+        self.is_running() && self.get("/readyz").await.is_some_and(|page| page.status == 200)
+    }
+
+    /// The value of a series, named with its labels if it has any.
+    pub async fn metric(&self, series: &str) -> Option<f64> {
+        let page = self.get("/metrics").await?.body;
+        page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
+    }
+}

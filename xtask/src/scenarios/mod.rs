@@ -1,0 +1,97 @@
+//! The whole list of failure scenarios, and its table in docs/scenarios.md.
+//!
+//! The suite `scenarios` owns the list. It writes that, and the figures of each case, to a directory.
+
+mod table;
+
+use std::fs;
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use serde::de::DeserializeOwned;
+
+use crate::step::{self, has_cargo, must, root, target_dir};
+use crate::test::Suites;
+use table::{List, Outcome};
+
+const PAGE: &str = "docs/scenarios.md";
+/// What follows this line of the page is written here.
+const MARKER: &str = "<!-- Written by `cargo xtask scenarios` from here on. -->\n";
+const LISTING: &str = "binary(=scenarios) & test(=every_row_has_a_test_or_a_reason)";
+
+#[derive(Args)]
+pub(crate) struct Options {
+    /// Run only these rows, and rewrite only their lines of the table.
+    #[arg(value_name = "ROW")]
+    rows: Vec<u8>,
+}
+
+pub(crate) fn run(options: &Options) -> Result<ExitCode> {
+    ensure!(has_cargo("nextest"), "this needs nextest: cargo install --locked cargo-nextest");
+    let suites = Suites::prepare_members_and_charm()?;
+    let results = tempfile::tempdir_in(target_dir())?;
+    let nextest = |filter: &str| {
+        let mut command = suites.nextest();
+        command.env("QUORATE_EXTENDED", "1").env("QUORATE_SCENARIO_RESULTS", results.path());
+        command.args(["--profile", "scenarios", "-E", filter]);
+        command
+    };
+    must(&mut nextest(LISTING))?;
+    let mut list: List = read(results.path(), "list")?;
+    list.select(&options.rows)?;
+    let tests =
+        list.entries.iter().filter_map(|entry| entry.binary.as_ref().zip(entry.test.as_ref()));
+    let filters = tests.map(|(binary, test)| format!(" | binary_id(={binary}) & test(={test})"));
+    let report = root().join("target/nextest/scenarios/junit.xml");
+    fs::remove_file(&report).context("the report of the runner")?;
+    let code = step::run(&mut nextest(&format!("{LISTING}{}", filters.collect::<String>())))?;
+    let report = fs::read_to_string(report).context("the runner wrote no report")?;
+    add_outcomes(&mut list, &report, results.path())?;
+    write_page(&list)?;
+    let mut missing = list.entries.iter().filter(|entry| entry.is_missing());
+    if let Some(entry) = missing.next() {
+        anyhow::bail!("a test of row {} was skipped or has another name now", entry.row);
+    }
+    Ok(code)
+}
+
+fn add_outcomes(list: &mut List, report: &str, results: &Path) -> Result<()> {
+    let report = roxmltree::Document::parse(report).context("the report of the runner")?;
+    for entry in &mut list.entries {
+        let Some(test) = entry.test.as_deref() else { continue };
+        let names = (entry.binary.as_deref(), Some(test));
+        let mut cases = report.descendants();
+        let case =
+            cases.find(|case| (case.attribute("classname"), case.attribute("name")) == names);
+        let has = |tag| case.is_some_and(|case| case.children().any(|node| node.has_tag_name(tag)));
+        if has("failure") || has("error") {
+            entry.outcome = Outcome::Failed;
+        } else if case.is_some() && !has("skipped") {
+            // Tests of other suites leave no figures.
+            entry.outcome = Outcome::Passed(read(results, test).ok());
+        }
+    }
+    Ok(())
+}
+
+fn write_page(list: &List) -> Result<()> {
+    let page = fs::read_to_string(root().join(PAGE)).context(PAGE)?;
+    let (text, before) =
+        page.split_once(MARKER).with_context(|| format!("{PAGE} lacks {}", MARKER.trim()))?;
+    let cores = std::thread::available_parallelism()?;
+    let processors = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    let model = processors.lines().find_map(|line| line.strip_prefix("model name\t: "));
+    let machine = format!("{cores} cores ({})", model.unwrap_or(std::env::consts::ARCH));
+    let tables = list.tables(before);
+    fs::write(root().join(PAGE), format!("{text}{MARKER}\nMeasured on {machine}.\n{tables}"))?;
+    eprintln!("wrote {PAGE}");
+    Ok(())
+}
+
+fn read<T: DeserializeOwned>(results: &Path, name: &str) -> Result<T> {
+    let path = results.join(format!("{name}.json"));
+    let text = fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(serde_json::from_slice(&text)?)
+}

@@ -1,0 +1,166 @@
+//! The list with its outcomes, as Markdown.
+
+use anyhow::{Result, ensure};
+use serde::Deserialize;
+
+const HEADER: &str = "| row | fault | end state | target | result |\n|---|---|---|---|---|\n";
+
+#[derive(Deserialize)]
+pub(super) struct List {
+    rows: Vec<Row>,
+    pub entries: Vec<Entry>,
+    notes: Vec<(u8, String)>,
+}
+
+#[derive(Deserialize)]
+struct Row {
+    row: u8,
+    section: String,
+    /// Fault, end state and bound.
+    cells: [String; 3],
+    is_in_ci: bool,
+}
+
+/// A test of a row, or the reason why there is none.
+#[derive(Deserialize)]
+pub(super) struct Entry {
+    pub row: u8,
+    pub binary: Option<String>,
+    pub test: Option<String>,
+    reason: Option<String>,
+    #[serde(skip)]
+    pub outcome: Outcome,
+}
+
+#[derive(Default)]
+pub(super) enum Outcome {
+    #[default]
+    NotRun,
+    Failed,
+    Passed(Option<Figures>),
+}
+
+#[derive(Deserialize)]
+pub(super) struct Figures {
+    gap_s: Option<f64>,
+    times_s: Vec<(String, f64)>,
+}
+
+impl List {
+    /// Keeps the entries of these rows; with none named, all.
+    pub fn select(&mut self, rows: &[u8]) -> Result<()> {
+        for &row in rows {
+            let is_known = self.rows.iter().any(|known| known.row == row);
+            ensure!(is_known, "there is no row {row}: they go from 1 to {}", self.rows.len());
+        }
+        self.entries.retain(|entry| rows.is_empty() || rows.contains(&entry.row));
+        Ok(())
+    }
+
+    /// A row that was not selected keeps the line it has in `before`.
+    pub fn tables(&self, before: &str) -> String {
+        let sections = self.rows.chunk_by(|one, next| one.section == next.section);
+        let table = |rows: &[Row]| {
+            let lines: String = rows.iter().map(|row| self.line(row, before) + "\n").collect();
+            format!("\n### {}\n\n{HEADER}{lines}", rows[0].section)
+        };
+        sections.map(table).collect()
+    }
+
+    fn line(&self, row: &Row, before: &str) -> String {
+        let number = format!("| {}{} |", row.row, if row.is_in_ci { " CI" } else { "" });
+        let entries: Vec<_> = self.entries.iter().filter(|entry| entry.row == row.row).collect();
+        let mut parts = results(&entries);
+        if entries.is_empty() {
+            match before.lines().find(|line| line.starts_with(&number)) {
+                Some(line) => return line.to_owned(),
+                None => parts.push("Not run.".to_owned()),
+            }
+        }
+        let notes = self.notes.iter().filter(|(of, _)| *of == row.row);
+        parts.extend(notes.map(|(_, note)| format!("{}.", note.trim_end_matches('.'))));
+        format!("{number} {} | {} |", row.cells.join(" | "), parts.join(" "))
+    }
+}
+
+impl Entry {
+    /// Whether it did not run, and the list knows no reason.
+    pub fn is_missing(&self) -> bool {
+        matches!(self.outcome, Outcome::NotRun) && self.reason.is_none()
+    }
+}
+
+/// Failures first. The cases with figures are one sentence, with the worst of each.
+fn results(entries: &[&Entry]) -> Vec<String> {
+    let (mut failures, mut others, mut measured) = (Vec::new(), Vec::new(), Vec::new());
+    for entry in entries {
+        let test = entry.test.as_deref().unwrap_or_default();
+        match (&entry.outcome, &entry.reason) {
+            (Outcome::Failed, _) => failures.push(format!("**Failed:** `{test}`.")),
+            (Outcome::Passed(Some(figures)), _) => measured.push(figures),
+            (Outcome::Passed(None), _) => others.push(format!("Passed in `{test}`.")),
+            (Outcome::NotRun, Some(reason)) => others.push(format!("Not run: {reason}.")),
+            (Outcome::NotRun, None) => others.push(format!("Not run: `{test}`.")),
+        }
+    }
+    let passed = match measured.len() {
+        0 => None,
+        1 => Some(format!("Passed{}.", worst(&measured))),
+        cases => Some(format!("{cases} cases passed{}.", worst(&measured))),
+    };
+    others.dedup();
+    failures.into_iter().chain(passed).chain(others).collect()
+}
+
+fn worst(cases: &[&Figures]) -> String {
+    let times = cases.iter().flat_map(|case| &case.times_s).map(|(what, s)| (what.as_str(), *s));
+    let gaps = cases.iter().filter_map(|case| Some(("gap", case.gap_s?)));
+    let mut worst: Vec<(&str, f64)> = Vec::new();
+    for (what, seconds) in times.chain(gaps) {
+        match worst.iter_mut().find(|(known, _)| *known == what) {
+            Some((_, longest)) => *longest = longest.max(seconds),
+            None => worst.push((what, seconds)),
+        }
+    }
+    let parts: Vec<_> = worst.iter().map(|(what, s)| format!("{what} {s:.1} s")).collect();
+    if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_what_ran_and_passed_is_called_passed() {
+        let rows = [1, 2, 3, 4].map(
+            |row| json!({"row": row, "section": "S", "cells": ["f", "e", "b"], "is_in_ci": row == 1}),
+        );
+        let entries = [(1, "a"), (1, "b"), (2, "other"), (2, "bad"), (3, "gone"), (4, "a")]
+            .map(|(row, test)| json!({"row": row, "binary": "suite", "test": test}));
+        let list = json!({"rows": rows, "entries": entries, "notes": [[1, "Note"]]});
+        let mut list: List = serde_json::from_value(list).unwrap();
+        assert!(list.select(&[5]).is_err());
+        list.select(&[1, 2, 3]).unwrap();
+        let results = tempfile::tempdir().unwrap();
+        for (file, gap_s, back_s) in [("a.json", 0.5, 1.0), ("b.json", 0.2, 2.0)] {
+            let figures = json!({"gap_s": gap_s, "times_s": [["back", back_s]]});
+            std::fs::write(results.path().join(file), figures.to_string()).unwrap();
+        }
+        let report = r#"<testsuite>
+            <testcase name="a" classname="suite"/> <testcase name="b" classname="suite"/>
+            <testcase name="other" classname="suite"/> <testcase name="gone" classname="another"/>
+            <testcase name="bad" classname="suite"><failure/></testcase> </testsuite>"#;
+        super::super::add_outcomes(&mut list, report, results.path()).unwrap();
+        assert_eq!(
+            list.tables("| 3 | old |\n| 4 | old |").lines().skip(5).collect::<Vec<_>>(),
+            [
+                "| 1 CI | f | e | b | 2 cases passed: back 2.0 s, gap 0.5 s. Note. |",
+                "| 2 | f | e | b | **Failed:** `bad`. Passed in `other`. |",
+                "| 3 | f | e | b | Not run: `gone`. |",
+                "| 4 | old |",
+            ]
+        );
+    }
+}
