@@ -22,7 +22,11 @@ fn end_with_any_panic() {
 
 fn main() -> ExitCode {
     end_with_any_panic();
-    match Request::from_process() {
+    let mut request = Request::from_process();
+    if let Ok(Request::Start(config)) = &mut request {
+        agent::process::user::give_up_root(config);
+    }
+    match request {
         Ok(Request::Print(text)) => {
             // A reader who has seen enough closes the pipe; that is no failure.
             let _ = io::stdout().write_all(text.as_bytes());
@@ -55,10 +59,14 @@ fn main() -> ExitCode {
             }
         },
         Ok(Request::Recover(config, options)) => agent::roles::recover::run(&config, &options),
+        Ok(Request::Start(config)) if config.boot.is_on => agent::roles::boot::run(*config),
+        Ok(Request::Start(config)) if config.web.discovery => {
+            agent::roles::boot::run_discovery(*config)
+        }
         Ok(Request::Start(config)) => agent::roles::member::run(*config),
-        Err(error) => {
+        Err((error, code)) => {
             eprintln!("quorate: {error}");
-            ExitCode::from(error.exit_code())
+            ExitCode::from(code)
         }
     }
 }

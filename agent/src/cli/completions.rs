@@ -30,6 +30,7 @@ fn command() -> Command {
     Command::new("quorate")
         .disable_help_subcommand(true)
         .args(offered())
+        .subcommand(Command::new("boot").about("Run a member that operates itself").args(offered()))
         .subcommand(check.args(offered()))
         .subcommand(admin::definition().name("admin"))
         .subcommand(recover::definition().name("recover").args(offered()))

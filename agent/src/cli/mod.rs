@@ -13,6 +13,7 @@ use std::ffi::OsString;
 use crate::admin;
 use crate::config::words::{self, Invocation};
 use crate::config::{self, Config, ConfigError, Parsed, ReadFile, read_text};
+use crate::roles::boot::{self, environment::Entry};
 use crate::roles::proxy::{self, gateway, grpc};
 use crate::roles::recover;
 
@@ -44,14 +45,25 @@ impl Request {
     /// Reads the arguments and environment of this process, and the files they name.
     ///
     /// # Errors
-    /// Those of [`parse`]. [`ConfigError::exit_code`] is etcd's.
-    pub fn from_process() -> Result<Self, ConfigError> {
-        let args = std::env::args_os().skip(1).map(|arg| utf8(arg, "an argument"));
+    /// Those of [`parse`], each with its exit code: etcd's, but for `quorate boot`.
+    pub fn from_process() -> Result<Self, (ConfigError, u8)> {
+        let mut args = std::env::args_os();
+        let role = args.next().and_then(|program| words::of_program(program.to_str()?));
+        let args: Vec<OsString> = role.map(OsString::from).into_iter().chain(args).collect();
+        let is_boot = args.first().is_some_and(|word| word == "boot");
+        Self::from_args(args).map_err(|error| {
+            let code = if is_boot { boot::EXIT_SETTINGS } else { error.exit_code() };
+            (error, code)
+        })
+    }
+
+    fn from_args(args: Vec<OsString>) -> Result<Self, ConfigError> {
+        let args = args.into_iter().map(|arg| utf8(arg, "an argument"));
         let args: Vec<String> = args.collect::<Result<_, _>>()?;
         let environment = std::env::vars_os().filter_map(|(name, value)| {
-            let name = name.into_string().ok().filter(|name| name.starts_with("ETCD_"))?;
+            let name = name.into_string().ok()?;
             let value = utf8(value, &format!("environment variable {name}"));
-            Some(value.map(|value| (name, value)))
+            (value.is_ok() || name.starts_with("ETCD_")).then(|| value.map(|value| (name, value)))
         });
         let environment: Vec<(String, String)> = environment.collect::<Result<_, _>>()?;
         parse(&args, &environment, &|path| read_text(path, FILE_BYTES_MAX))
@@ -77,7 +89,10 @@ pub fn parse(
     let (flags, request): (_, fn(Box<Config>) -> Request) = match words::read(args)? {
         Invocation::Start(flags) => (flags, Request::Start),
         Invocation::Check(flags) => (flags, Request::Check),
-        Invocation::Discovery(flags) => (flags, discovery_service),
+        Invocation::Discovery(flags) => {
+            return entered(Entry::Discovery, flags, environment, read_file);
+        }
+        Invocation::Boot(flags) => return entered(Entry::Boot, flags, environment, read_file),
         Invocation::Admin(args) => return admin_request(args, environment),
         Invocation::Recover(args) => return recover_request(args, environment, read_file),
         Invocation::Gateway(args) => return Ok(started(gateway::parse(args)?, Request::Gateway)),
@@ -93,7 +108,10 @@ pub fn parse(
     };
     Ok(match config::load(flags, environment, read_file)? {
         Parsed::Print(text) => Request::Print(text),
-        Parsed::Config(config) => request(config),
+        Parsed::Config(mut config) => {
+            config.without_boot()?;
+            request(config)
+        }
     })
 }
 
@@ -112,10 +130,26 @@ fn recover_request(
     })
 }
 
-/// A member that gives out tokens as well.
-fn discovery_service(mut config: Box<Config>) -> Request {
-    config.web.discovery = true;
-    Request::Start(config)
+/// A member that operates itself, or one that gives out tokens as well: the entry points of a container.
+fn entered(
+    entry: Entry,
+    flags: &[String],
+    environment: &[(String, String)],
+    read_file: ReadFile<'_>,
+) -> Result<Request, ConfigError> {
+    let (flags, environment) = boot::environment::prepare(entry, flags, environment)?;
+    let mut config = match config::load(&flags, &environment, read_file)? {
+        Parsed::Print(text) => return Ok(Request::Print(text)),
+        Parsed::Config(config) => config,
+    };
+    match entry {
+        Entry::Boot => config.for_boot()?,
+        Entry::Discovery => {
+            config.web.discovery = true;
+            config.without_boot()?;
+        }
+    }
+    Ok(Request::Start(config))
 }
 
 fn started<T>(parsed: proxy::Parsed<T>, request: fn(T) -> Request) -> Request {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use raft::BootstrapPolicy;
 
 use super::auth::auth;
+use super::boot::boot;
 use super::certificates::certificates;
 use super::discovery::discovery;
 use super::error::ConfigError;
@@ -28,7 +29,7 @@ const BATCH_ROWS_DEFAULT: usize = 10_000;
 const PROXY_REFRESH_MIN: Duration = Duration::from_millis(100);
 const HOUR_NS: u64 = 3_600_000_000_000;
 
-const TCP: [Scheme; 2] = [Scheme::Http, Scheme::Https];
+pub(super) const TCP: [Scheme; 2] = [Scheme::Http, Scheme::Https];
 const ANY: [Scheme; 4] = [Scheme::Http, Scheme::Https, Scheme::Unix, Scheme::Unixs];
 
 /// Lists that may be empty; every other one has a default.
@@ -72,10 +73,14 @@ pub(super) fn build(
         force_new_cluster: get.bool("force-new-cluster")?,
         bootstrap_policy: match get.text("bootstrap-policy")?.as_str() {
             "majority" => BootstrapPolicy::Majority,
+            "witness" => BootstrapPolicy::Witness,
+            "force" => BootstrapPolicy::Force,
+            "never" => BootstrapPolicy::Never,
             _ => BootstrapPolicy::Unanimous,
         },
         cluster_token: get.text("initial-cluster-token")?,
         join: join_seeds(&get)?,
+        boot: boot(&get)?,
         admin_socket: get.path("admin-socket")?.map(paths::of_socket),
         strict_reconfig_check: get.bool("strict-reconfig-check")?,
         timing: timing(&get)?,
@@ -436,7 +441,11 @@ impl Getter<'_> {
     }
 
     /// Addresses that somebody connects to; maybe none.
-    fn reachable(&self, name: &str, accepted: &[Scheme]) -> Result<Vec<Url>, ConfigError> {
+    pub(super) fn reachable(
+        &self,
+        name: &str,
+        accepted: &[Scheme],
+    ) -> Result<Vec<Url>, ConfigError> {
         let urls = self.urls(name)?;
         self.check_schemes(name, &urls, accepted)?;
         if let Some(url) = urls.iter().find(|url| url.host().is_empty()) {

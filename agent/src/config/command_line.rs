@@ -135,6 +135,7 @@ pub(crate) fn command() -> Command {
         .long_about(ABOUT)
         .override_usage(
             "quorate [flags]\n       quorate check [flags]\n       quorate admin [command]\n       \
+             quorate boot [flags]\n       \
              quorate recover [flags]\n       quorate discovery [flags]\n       quorate gateway start [flags]\n       \
              quorate grpc-proxy start [flags]",
         )
@@ -249,7 +250,8 @@ With the word check in front, the settings are read and checked and nothing is s
 admin asks a running member over its admin socket: quorate admin --help. quorate recover is the way
 out when a majority of the members is lost: quorate recover --help. quorate discovery is a member
 that helps the founders of other clusters find one another. quorate gateway and quorate
-grpc-proxy pass connections and calls on to members: quorate gateway --help.
+grpc-proxy pass connections and calls on to members: quorate gateway --help. quorate boot is a
+member that founds, joins and rejoins its cluster by itself, for containers.
 
 Each flag --some-flag is also the variable ETCD_SOME_FLAG and the file key some-flag. Giving a
 flag and its variable at once is an error. With a configuration file, flags and variables are

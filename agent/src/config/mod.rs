@@ -8,6 +8,7 @@
 //! otherwise a setting comes from a flag or from a variable, and both at once is an error.
 
 mod auth;
+mod boot;
 mod bootstrap;
 mod build;
 mod certificates;
@@ -39,6 +40,7 @@ use std::io;
 use std::path::Path;
 
 pub use self::auth::{AuthSettings, JwtSettings, TokenSettings};
+pub use self::boot::{Boot, WitnessPlace};
 pub use self::certificates::{Certificates, KeyPair, Shown, Side};
 pub use self::command_line::{help, version};
 pub use self::discovery::{Discovery, DiscoveryKeys};

@@ -6,6 +6,7 @@ use std::time::Duration;
 use raft::BootstrapPolicy;
 
 use super::auth::AuthSettings;
+use super::boot::Boot;
 use super::certificates::Certificates;
 use super::discovery::Discovery;
 use super::url::Url;
@@ -43,6 +44,8 @@ pub struct Config {
     pub cluster_token: String,
     /// Where to ask for membership; `None` is plain etcd: nothing joins by itself.
     pub join: Option<JoinSeeds>,
+    /// How it operates itself.
+    pub boot: Boot,
     /// Where `quorate admin` finds this process; `None` is nowhere.
     pub admin_socket: Option<PathBuf>,
     /// Refuse membership changes that would cost the quorum.

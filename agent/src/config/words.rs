@@ -10,6 +10,8 @@ use super::value;
 pub enum Invocation<'a> {
     /// To run a member with these flags.
     Start(&'a [String]),
+    /// To run a member that operates itself, with these flags.
+    Boot(&'a [String]),
     /// To say whether a member could run with these flags.
     Check(&'a [String]),
     /// To ask a running member.
@@ -32,6 +34,7 @@ pub enum Invocation<'a> {
     AdminHelp,
 }
 
+const BOOT: &str = "boot";
 const CHECK: &str = "check";
 const ADMIN: &str = "admin";
 const RECOVER: &str = "recover";
@@ -92,9 +95,10 @@ pub fn read(args: &[String]) -> Result<Invocation<'_>, ConfigError> {
     let next = rest.first().map(|word| word.to_lowercase());
     Ok(match (word.to_lowercase().as_str(), next.as_deref()) {
         (HELP, Some(ADMIN)) | (ADMIN, Some(HELP)) => Invocation::AdminHelp,
-        (HELP, _) | (CHECK, Some(HELP)) => Invocation::Help,
+        (HELP, _) | (CHECK | BOOT, Some(HELP)) => Invocation::Help,
         (VERSION, _) => Invocation::Version,
         (ADMIN, _) => Invocation::Admin(rest),
+        (BOOT, _) => Invocation::Boot(rest),
         (RECOVER, _) => Invocation::Recover(rest),
         (GATEWAY, _) => Invocation::Gateway(rest),
         (GRPC_PROXY, _) => Invocation::GrpcProxy(rest),
@@ -108,6 +112,11 @@ pub fn read(args: &[String]) -> Result<Invocation<'_>, ConfigError> {
         _ if is_start(word) => Invocation::Start(rest),
         _ => return Err(unknown(word, rest)),
     })
+}
+
+/// The first word that the program's name stands for, when it is called by that of a role.
+pub fn of_program(path: &str) -> Option<&'static str> {
+    [BOOT, DISCOVERY].into_iter().find(|role| path.rsplit('/').next() == Some(role))
 }
 
 /// Whether the word asks for what happens anyway. It may be the path of a program.
@@ -150,7 +159,7 @@ fn remedy(word: &str, rest: &[String]) -> Option<String> {
     }
     let meant = closest(
         name,
-        [CHECK, ADMIN, RECOVER, DISCOVERY, GATEWAY, GRPC_PROXY, SNAPSHOT, VERSION, HELP]
+        [BOOT, CHECK, ADMIN, RECOVER, DISCOVERY, GATEWAY, GRPC_PROXY, SNAPSHOT, VERSION, HELP]
             .into_iter()
             .chain(START),
     )?;

@@ -1,5 +1,7 @@
 //! What a process can be.
 
+pub mod boot;
+mod discovery_token;
 mod logged;
 pub mod member;
 pub mod proxy;

@@ -57,7 +57,7 @@ impl TestMember {
         let directory = TempDir::new().expect("a directory for the test");
         let config = config(&directory.path().join("data"), flags);
         let (lifecycle, _leave_requests) = Lifecycle::new(&config.name);
-        let started = member::start(config, threads(), lifecycle.clone()).await;
+        let started = member::start(config, threads(), lifecycle.clone(), None).await;
         let Ok(Started::Serving(running)) = started else { panic!("the member does not start") };
         let address = running.addresses()[0];
         let member = Self { running, lifecycle, _leave_requests, address, _directory: directory };

@@ -60,7 +60,7 @@ async fn a_port_in_use_is_named() {
     let url = format!("--listen-client-urls=http://{}", member.address);
     let taken = config(&directory.path().join("data"), &[&url]);
     let (lifecycle, _leave_requests) = Lifecycle::new(&taken.name);
-    let Err(error) = start(taken, super::client::threads(), lifecycle).await else {
+    let Err(error) = start(taken, super::client::threads(), lifecycle, None).await else {
         panic!("two members on one port")
     };
     let error = error.to_string();

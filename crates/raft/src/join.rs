@@ -6,43 +6,62 @@
 //! - [`directory`]: what state the directory is in, a pure function of what was found there.
 //! - [`mod@decide`]: what to do, a pure function of that state and of the answers.
 //! - [`mod@probe`]: asking the seeds, and making the claim.
+//! - [`mod@facts`]: gathering what is decided on.
+//! - [`mod@claiming`], [`mod@witnessed`], [`mod@recovering`]: carrying decisions out.
+//! - [`mod@vigil`], [`mod@loss`]: what makes a running member come here again.
 
+mod boot;
+mod claiming;
 mod comeback;
 mod decide;
 mod directory;
+mod facts;
+mod loss;
+mod patience;
 mod probe;
+mod recovering;
+mod vigil;
+mod witnessed;
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::future::BoxFuture;
 use rand::RngExt;
-use storage::{DataDir, DataDirError, Identity, KnownCluster};
+use storage::{DataDir, DataDirError, Incarnation, KnownCluster, Standing};
 use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use self::decide::{Action, Situation, decide};
-use self::directory::{DirectoryState, state_of};
-use self::probe::{Answer, claim_at, probe};
+pub use self::boot::{Backup, Backups, BootSettings, Finding};
+use self::decide::{Action, decide};
+use self::patience::Patience;
+pub use self::vigil::QUORUM_LOST;
+pub(crate) use self::vigil::Vigil;
 use crate::config::Config;
-use crate::controller::{Claim, ClaimAnswer, ClaimKind};
+use crate::fail_point::fail_point;
 use crate::founding::{Agreement, Founding};
 use crate::machine::blocking;
-use crate::peer::{Dialer, Founder, Reception};
+use crate::peer::{Dialer, Reception};
 use crate::recovery;
-use crate::start::{StartError, check_may_found, founder_identity, founders_of, peers};
+use crate::refusal::StartFault;
+use crate::start::{StartError, check_may_found};
 
 /// The first pause between two rounds; it doubles up to [`PAUSE_MAX`].
 const PAUSE_FIRST: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+
+/// The longest pause under `boot`, unscaled: the others may be waiting for this one.
+const BOOT_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The shortest pause a leader may ask for.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 
 /// How long another process may keep the directory: the one before this may be ending.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
+const BOOT_LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
 /// How long founders are asked before the seeds are looked at again.
@@ -60,6 +79,10 @@ pub struct JoinSettings {
     pub client_urls: Vec<String>,
     /// Peer URLs of members, as far as known.
     pub seeds: SeedSource,
+    /// What ended its last attempt to run.
+    pub finding: Option<Finding>,
+    /// What it has under `quorate boot`.
+    pub boot: Option<BootSettings>,
 }
 
 impl fmt::Debug for JoinSettings {
@@ -99,7 +122,8 @@ pub enum JoinProgress {
 /// exists. Returns at once for a valid one. Otherwise it takes as long as it takes; dropped, it goes on
 /// from there the next time.
 ///
-/// After [`JoinProgress::Left`] it returns as well, and the node must not be started.
+/// After [`JoinProgress::Left`] it returns as well, and the node must not be started; under `boot` it
+/// waits until the member is wanted again.
 ///
 /// # Errors
 /// When the directory cannot be used, this member has lost the data it had, or the seeds belong to
@@ -117,6 +141,9 @@ async fn join_or_found(
 ) -> Result<(), StartError> {
     let reception = Reception::new();
     let joining = async {
+        if config.join.as_ref().is_some_and(|join| join.boot.is_some()) {
+            blocking(|| DataDir::finish_replacement(&config.data_dir))?;
+        }
         recovery::check_parent(config).await?;
         if config.force_new_cluster {
             recovery::check_lost(config).await?;
@@ -142,7 +169,18 @@ async fn join_by(
     reception: &Reception,
 ) -> Result<(), StartError> {
     let dialer = config.dialer();
-    Joiner { config, settings, progress, dialer, reception }.join().await
+    Joiner {
+        config,
+        settings,
+        progress,
+        dialer,
+        reception,
+        patience: Patience::default(),
+        successor: None,
+        refused_since: None,
+    }
+    .join()
+    .await
 }
 
 /// Founds a cluster with all the others, if the directory is empty and is to do so. True when there is
@@ -191,6 +229,7 @@ fn about(pause: Duration) -> Duration {
 enum Round {
     Done,
     AtOnce,
+    Idle,
     After { reason: String, hint: Option<Duration> },
 }
 
@@ -207,74 +246,84 @@ struct Joiner<'a> {
     dialer: Dialer,
     /// Where the other founders are answered meanwhile.
     reception: &'a Reception,
+    patience: Patience,
+    /// The incarnation that takes the place of corrupt data.
+    successor: Option<Incarnation>,
+    /// When a claim was first refused.
+    refused_since: Option<Instant>,
 }
 
 impl Joiner<'_> {
-    async fn join(&self) -> Result<(), StartError> {
+    async fn join(&mut self) -> Result<(), StartError> {
+        self.recover_if_due().await?;
         let mut founding = Founding::new(self.config);
-        let mut pause = PAUSE_FIRST;
+        let (first, longest) = match self.settings.boot {
+            Some(_) => {
+                (PAUSE_MIN, self.config.upkeep.timers.scaled(BOOT_PAUSE_MAX).max(3 * PAUSE_MIN))
+            }
+            None => (PAUSE_FIRST, PAUSE_MAX),
+        };
+        let mut pause = first;
         loop {
+            if self.settings.boot.iter().any(|it| it.is_outdated.swap(false, Ordering::AcqRel)) {
+                return Err(StartError::Outdated);
+            }
+            self.patience.next_round();
             match self.round(&mut founding).await? {
                 Round::Done => return Ok(()),
-                Round::AtOnce => pause = PAUSE_FIRST,
+                Round::AtOnce => pause = first,
+                Round::Idle => tokio::time::sleep(about(longest)).await,
                 Round::After { reason, hint } => {
-                    self.tell(JoinProgress::Waiting { reason });
+                    self.wait(reason);
                     let wait = hint.unwrap_or(pause).clamp(PAUSE_MIN, PAUSE_MAX);
                     tokio::time::sleep(about(wait)).await;
-                    pause = if hint.is_some() { PAUSE_FIRST } else { (2 * pause).min(PAUSE_MAX) };
+                    pause = if hint.is_some() { first } else { (2 * pause).min(longest) };
                 }
             }
         }
     }
 
-    async fn round(&self, founding: &mut Founding<'_>) -> Result<Round, StartError> {
+    async fn round(&mut self, founding: &mut Founding<'_>) -> Result<Round, StartError> {
         let directory = self.open().await?;
-        let state = state_of(directory.identity().as_ref());
-        let heir = blocking(|| directory.heir())?;
-        let may_found = !self.config.join_existing && heir.is_none();
-        let mut seeds = blocking(|| (self.settings.seeds)());
-        seeds.extend(heir.into_iter().flat_map(|heir| heir.peer_urls));
-        let answers = if matches!(state, DirectoryState::New) {
-            // One of the founders may know of a cluster that no seed leads to.
-            let founders = if may_found { peers(self.config) } else { Vec::new() };
-            let asked: Vec<String> = seeds.iter().cloned().chain(founders).collect();
-            let own = if may_found { self.as_founder(&directory)? } else { None };
-            probe(&self.dialer, &asked, &self.config.advertise_peer_urls, own.as_ref()).await
-        } else {
-            Vec::new()
-        };
-        let action = decide(&Situation {
-            state,
-            may_found,
-            founder: founder_identity(self.config),
-            is_lone: self.config.initial_cluster.len() == 1,
-            has_seeds: !seeds.is_empty(),
-            past: blocking(|| directory.past())?,
-            answers: &answers,
-        });
-        match action {
+        if blocking(|| recovery::is_stand_in(&directory))? {
+            return self.archive(directory);
+        }
+        let facts = self.gather(&directory).await?;
+        match decide(&facts.situation(self.config)) {
             Action::Resume => Ok(Round::Done),
             Action::Found => self.found(&directory, founding).await,
+            Action::Propose(ready) => Ok(self.propose(&facts, ready).await),
+            Action::Begin(member) => self.begin_as(&directory, &facts, member),
+            Action::Reseed => self.reseed(directory, &facts).await,
             Action::StayAway => {
                 self.tell(JoinProgress::Left);
-                Ok(Round::Done)
+                Ok(if facts.boot.is_some() { Round::Idle } else { Round::Done })
+            }
+            Action::Retire => {
+                blocking(|| directory.retire(Standing::Removed))?;
+                Ok(Round::AtOnce)
             }
             Action::Archive => self.archive(directory),
-            Action::Claim { cluster } => self.claim(&directory, cluster, &answers).await,
+            Action::Claim { cluster } => self.claim(directory, cluster, &facts.answers).await,
             Action::Wait(reason) => Ok(Round::after(reason)),
             Action::Refuse { found, own } => Err(StartError::OtherCluster { found, own }),
+            Action::UsedToken(reason) => self.refuse_token(reason),
+            Action::Foreign(what) => {
+                let what = format!("{what}; mount the right volume, or correct the settings");
+                Err(DataDirError::Foreign { path: self.config.data_dir.clone(), what }.into())
+            }
+            Action::GiveUp => Err(self.beyond_repair()),
         }
     }
 
-    /// What it says of itself to others that may have founded its cluster without it.
-    fn as_founder(&self, directory: &DataDir) -> Result<Option<Founder>, StartError> {
-        let (cluster, member) = founder_identity(self.config);
-        let is_listed = founders_of(self.config).any(|(id, ..)| id == member);
-        if self.config.join_existing || !is_listed || blocking(|| directory.past())?.is_some() {
-            return Ok(None);
-        }
-        let incarnation = blocking(|| directory.founder())?;
-        Ok(Some(Founder { cluster, member: member.0, incarnation }))
+    fn beyond_repair(&self) -> StartError {
+        let damage = match &self.settings.finding {
+            Some(Finding::Corrupt(damage)) => damage,
+            _ => "the data are corrupt",
+        };
+        let reason =
+            format!("{damage}; there is no other member to rebuild it from: restore a backup");
+        StartError::Refused { fault: StartFault::Corrupt, reason }
     }
 
     async fn found(
@@ -285,7 +334,14 @@ impl Joiner<'_> {
         blocking(|| check_may_found(self.config, directory))?;
         let wait = |reason| drop(self.progress.send_replace(JoinProgress::Waiting { reason }));
         let reason = match founding.agree(directory, self.reception, FOUNDING_ROUND, wait).await? {
-            Agreement::Reached => return Ok(Round::Done),
+            Agreement::Reached => {
+                if self.settings.boot.as_ref().is_some_and(|boot| boot.witness.is_none()) {
+                    tracing::warn!(
+                        "founds a new, empty cluster; without --witness the loss of all disks looks the same"
+                    );
+                }
+                return Ok(Round::Done);
+            }
             Agreement::Missing(reason) => reason,
             // The next round claims its place there.
             Agreement::Recovered { at, .. } => format!("{at} has recovered the cluster"),
@@ -296,7 +352,9 @@ impl Joiner<'_> {
 
     /// Opens the directory, waiting a little for a process that is ending.
     async fn open(&self) -> Result<DataDir, StartError> {
-        let deadline = Instant::now() + LOCK_TIMEOUT;
+        let of_boot = self.config.upkeep.timers.scaled(BOOT_LOCK_TIMEOUT);
+        let deadline =
+            Instant::now() + if self.settings.boot.is_some() { of_boot } else { LOCK_TIMEOUT };
         loop {
             match blocking(|| DataDir::open(&self.config.data_dir)) {
                 Err(DataDirError::InUse { .. }) if Instant::now() < deadline => {
@@ -312,81 +370,34 @@ impl Joiner<'_> {
         let archive = blocking(|| directory.archive(now_s()))?;
         let archive = archive.display();
         tracing::warn!(%archive, "the data of a member that is no more are put aside");
+        fail_point("claimant:archived");
         Ok(Round::AtOnce)
     }
 
-    /// Asks those that answered, one after the other, until the leader has been heard.
-    async fn claim(
-        &self,
-        directory: &DataDir,
-        cluster: u64,
-        answers: &[Answer],
-    ) -> Result<Round, StartError> {
-        // Whoever claims founds nothing any more.
-        self.reception.present(None);
-        let claim = Claim {
-            name: self.settings.name.clone(),
-            peer_urls: self.config.advertise_peer_urls.clone(),
-            client_urls: self.settings.client_urls.clone(),
-            // Durable before anybody hears of it.
-            incarnation: blocking(|| directory.claimant())?,
-            kind: self.kind(answers),
-        };
-        let mut last = "nobody answers the claim".to_owned();
-        for answer in answers.iter().filter(|answer| answer.found.cluster == cluster) {
-            let reason = format!("claims membership of cluster {cluster:x} at {}", answer.address);
-            self.tell(JoinProgress::Claiming { reason });
-            match claim_at(&self.dialer, &answer.address, &claim).await {
-                Ok(ClaimAnswer::Granted { cluster: granted, member, members }) => {
-                    if granted == cluster {
-                        tracing::info!(members = members.len(), "the claim is granted");
-                        return self.granted(directory, cluster, MemberId(member));
-                    }
-                    last = format!("the claim was granted by another cluster, {granted:x}");
-                }
-                Ok(ClaimAnswer::Wait { reason, after_ms }) => {
-                    let hint = Some(Duration::from_millis(after_ms));
-                    return Ok(Round::After { reason, hint });
-                }
-                // It may change: the namesake stops, or a place becomes free.
-                Ok(ClaimAnswer::Refuse { reason }) => {
-                    return Ok(Round::after(format!("the claim is refused: {reason}")));
-                }
-                Err(error) => {
-                    last = format!("{} does not answer the claim: {error}", answer.address)
-                }
-            }
-        }
-        Ok(Round::after(last))
-    }
-
-    /// What it is to the members that answered.
-    fn kind(&self, answers: &[Answer]) -> ClaimKind {
-        let is_known = answers
-            .iter()
-            .flat_map(|answer| &answer.found.members)
-            .flat_map(|member| &member.peer_urls)
-            .any(|url| self.config.advertise_peer_urls.contains(url));
-        if is_known { ClaimKind::ReplaceSelf } else { ClaimKind::Join }
-    }
-
-    fn granted(
+    fn identify(
         &self,
         directory: &DataDir,
         cluster: u64,
         member: MemberId,
-    ) -> Result<Round, StartError> {
-        let Identity { cluster_id: cluster, member_id: member, .. } =
-            blocking(|| directory.create_identity(cluster, member))?;
+    ) -> Result<(), StartError> {
+        blocking(|| directory.create_identity(cluster, member))?;
         self.tell(JoinProgress::Granted { cluster, member });
-        Ok(Round::Done)
+        Ok(())
+    }
+
+    fn wait(&self, reason: String) {
+        self.tell(JoinProgress::Waiting { reason });
     }
 
     fn tell(&self, progress: JoinProgress) {
         self.progress.send_if_modified(|known| {
             let is_news = *known != progress;
             if is_news {
-                tracing::info!(?progress, "joining");
+                if let JoinProgress::Waiting { reason } | JoinProgress::Claiming { reason } =
+                    &progress
+                {
+                    tracing::info!(reason, "joining");
+                }
                 *known = progress;
             }
             is_news

@@ -16,6 +16,7 @@ mod config;
 mod controller;
 mod departure;
 mod durations;
+mod fail_point;
 mod founding;
 mod handover;
 #[cfg(test)]
@@ -29,14 +30,17 @@ mod known_to_all;
 mod leadership;
 mod log;
 mod machine;
+mod marker;
 mod members;
 mod node;
 mod observers;
+mod owner;
 mod peer;
 mod proposal;
 mod proposals;
 mod read_index;
 mod recovery;
+mod refusal;
 mod restored;
 mod snapshot_trigger;
 mod start;
@@ -45,31 +49,43 @@ mod suffrage;
 #[cfg(test)]
 mod suite;
 mod tasks;
+mod timers;
 mod types;
+mod upkeep;
 mod url;
 mod waiters;
 mod watchdog;
+mod witness;
 
 pub use check::check;
 pub use config::{Config, DiskSettings, PeerListener};
 pub use controller::{LeaveError, Operation, OperationKind, RemovalReason, RemoveError, Tombstone};
 pub use durations::{DurationCounts, DurationHistogram};
+pub use fail_point::fail_point;
 pub use founding::BootstrapPolicy;
 pub use hooks::{Answer, Hooks};
 pub use ids::founder_id;
-pub use join::{JoinProgress, JoinSettings, SeedSource, join};
+pub use join::{
+    Backup, Backups, BootSettings, Finding, JoinProgress, JoinSettings, QUORUM_LOST, SeedSource,
+    join,
+};
 pub use leadership::Leadership;
 pub use machine::FrozenState;
 pub use members::MemberInfo;
 pub use node::{Node, Status};
 pub use observers::{Observer, Observers};
-pub use peer::{PeerSocket, PeerStats, REMOVED, SUPERSEDED, TransferStats};
+pub use peer::{PeerSocket, PeerStats, REMOVED, ROLLED_BACK, SUPERSEDED, TransferStats};
 pub use recovery::{
     Findings, Other, RecoverError, Recovered, Situation, Survivor, Testimony, finish_interrupted,
 };
+pub use refusal::{StartFault, tells_of_corruption};
 pub use restored::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
 pub use start::StartError;
 pub use suffrage::Suffrage;
+pub use timers::Timers;
+pub use upkeep::{Platform, Upkeep};
+pub use url::each_address;
+pub use witness::{Witness, WitnessReading};
 
 /// Call numbers from here on are this crate's own; the agent uses lower ones.
 pub const RESERVED_METHODS: u8 = peer::Method::FIRST;

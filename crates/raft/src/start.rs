@@ -5,19 +5,24 @@ use std::io;
 use std::sync::Arc;
 
 use storage::{
-    Backend, BackendOptions, DataDir, Identity, Incarnation, Log, LogOptions, ShortOfRoom, Standing,
+    Backend, BackendOptions, BootRecord, DataDir, Identity, Incarnation, Log, LogOptions,
+    ShortOfRoom, Standing,
 };
-use store::{MemberId, SharedStore};
+use store::{History, MemberId, SharedStore};
 use thiserror::Error;
 
 use crate::config::Config;
+use crate::founding::BootstrapPolicy;
 use crate::hooks::Hooks;
 use crate::ids::{cluster_id, founder_id};
 use crate::log::{LogStore, Pulse};
 use crate::machine::{ClusterMembership, MachineState, stored_membership};
+use crate::marker::Marker;
 use crate::members::{MemberInfo, listed};
+use crate::owner::Owner;
 use crate::peer::{DiscoverError, Discovered, DiscoveredMember, discover};
 use crate::recovery;
+use crate::refusal::{GuardedHistory, StartFault};
 use crate::snapshot_trigger::SnapshotTrigger;
 use crate::types::Peer;
 use crate::url::PeerAddress;
@@ -123,6 +128,17 @@ pub enum StartError {
     /// The cluster is not lost, and this member was to start as if it were.
     #[error("--force-new-cluster would make a second cluster: {0}")]
     NotLost(String),
+    /// A member that operates itself cannot go on without a person.
+    #[error("{reason}")]
+    Refused {
+        /// What kind of trouble it is.
+        fault: StartFault,
+        /// What is wrong and what to do.
+        reason: String,
+    },
+    /// Joining is to begin again with a new configuration.
+    #[error("the founders have changed")]
+    Outdated,
     /// The settings contradict each other.
     #[error("raft settings: {0}")]
     Settings(String),
@@ -155,6 +171,9 @@ impl Opened {
             None => (new_identity(config, &data_dir).await?, true),
         };
         match identity.standing {
+            Standing::Member if recovery::is_stand_in(&data_dir)? => {
+                return Err(StartError::Removed);
+            }
             Standing::Member => {}
             Standing::Removed => return Err(StartError::Removed),
             Standing::Left => return Err(StartError::Left),
@@ -179,10 +198,11 @@ impl Opened {
             ..BackendOptions::new(data_dir.database_directory())
         })?;
         data_dir.check_agreement(&log_state, &backend)?;
-        let store = Arc::new(SharedStore::new(
-            backend.load(config.store.clone())?,
-            Arc::new(backend.clone()),
-        ));
+        let history: Arc<dyn History> = match config.join {
+            Some(_) => Arc::new(GuardedHistory { backend: backend.clone(), hooks: hooks.clone() }),
+            None => Arc::new(backend.clone()),
+        };
+        let store = Arc::new(SharedStore::new(backend.load(config.store.clone())?, history));
         snapshot_trigger.reset(backend.position().map_or(0, |position| position.index));
         let membership = stored_membership(backend.membership())?;
         if membership.is_buried(identity.member_id.0) {
@@ -191,11 +211,18 @@ impl Opened {
         }
         let members = listed(&membership.stored, &store.read(|store| store.members()));
         check_name(config, identity.member_id, &members)?;
+        if let Some(boot) = config.join.as_ref().and_then(|join| join.boot.as_ref()) {
+            Owner::record(&data_dir, &config.name, boot.token.as_ref());
+        }
         let log_state = match config.force_new_cluster {
             true => recovery::become_only_member(config, &identity, &log, log_state, &membership)?,
             false => log_state,
         };
-        let founders = founders(config, &identity, &membership, log_state.last.is_some());
+        let founders = match log_state.last.is_none() && membership == ClusterMembership::default()
+        {
+            true => witnessed(&data_dir, &identity)?.or_else(|| founders(config, &identity)),
+            false => None,
+        };
         // The others would take it for the member that it was before it lost its disk, or for a new one.
         if !may_found && founders.as_ref().is_some_and(|founders| founders.len() > 1) {
             return Err(StartError::NotAFounder { path: config.data_dir.clone() });
@@ -255,6 +282,11 @@ pub(crate) fn check_listed(config: &Config) -> Result<(), StartError> {
 /// Whether this directory, which belongs to no member, may found a cluster if the others agree.
 pub(crate) fn check_may_found(config: &Config, data_dir: &DataDir) -> Result<(), StartError> {
     check_listed(config)?;
+    if config.bootstrap_policy == BootstrapPolicy::Never {
+        let fault =
+            "the data directory is empty and --bootstrap-policy is never; give --join-seeds";
+        return Err(StartError::Bootstrap(fault.to_owned()));
+    }
     match data_dir.past()? {
         Some(_) => Err(StartError::HasPast { path: config.data_dir.clone() }),
         None => Ok(()),
@@ -343,13 +375,8 @@ fn is_any_of(urls: &[String], others: &[String]) -> bool {
 
 /// The first membership, when nothing of raft is on disk yet and this member is one of the
 /// founders. One that crashed between its identity and its first entry comes here again.
-fn founders(
-    config: &Config,
-    identity: &Identity,
-    membership: &ClusterMembership,
-    has_log: bool,
-) -> Option<BTreeMap<u64, Peer>> {
-    if config.join_existing || has_log || *membership != ClusterMembership::default() {
+fn founders(config: &Config, identity: &Identity) -> Option<BTreeMap<u64, Peer>> {
+    if config.join_existing {
         return None;
     }
     // All founders must write the same, and none knows the others' incarnations. A lone one does.
@@ -363,6 +390,17 @@ fn founders(
     let ids: Vec<MemberId> = founders.keys().map(|id| MemberId(*id)).collect();
     (cluster_id(&ids) == identity.cluster_id && founders.contains_key(&identity.member_id.0))
         .then_some(founders)
+}
+
+/// As [`founders`], when a witness has agreed on them.
+fn witnessed(
+    data_dir: &DataDir,
+    identity: &Identity,
+) -> Result<Option<BTreeMap<u64, Peer>>, StartError> {
+    let Some(line) = data_dir.boot_record(BootRecord::Genesis)? else { return Ok(None) };
+    let marker: Marker = serde_json::from_str(&line).map_err(io::Error::other)?;
+    Ok(Some(marker.first_membership())
+        .filter(|founders| founders.contains_key(&identity.member_id.0)))
 }
 
 /// The ids this member has as a founder.

@@ -29,8 +29,8 @@ pub use backend::{
     FlushDone, Health, StoredState, WholeDatabase, WholeRow,
 };
 pub use data_dir::{
-    ARCHIVES_KEPT, DataDir, DataDirError, Identity, Incarnation, KnownCluster, Past, PinMismatch,
-    Replacement, StagedDir, Standing,
+    ARCHIVES_KEPT, BootRecord, DataDir, DataDirError, Identity, Incarnation, KnownCluster, Note,
+    Past, PinMismatch, Replacement, StagedDir, Standing,
 };
 pub use export::{Export, ExportedAuth, ExportedRow};
 pub use log::{

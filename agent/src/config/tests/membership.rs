@@ -106,3 +106,18 @@ fn the_admin_command_finds_the_socket_where_the_member_does() {
     let expected = "which member? name its socket with --socket or ETCD_ADMIN_SOCKET";
     assert_eq!((line.as_str(), code), (expected, 2));
 }
+
+#[test]
+fn a_witness_decides_the_founding_under_boot_and_is_not_silently_ignored_without() {
+    let policy = |flags: &[&str]| match run(&[&["boot"], flags].concat(), &[], &[]) {
+        Ok(Request::Start(config)) => Some(config.bootstrap_policy),
+        _ => None,
+    };
+    let witness = "--witness=file:/shared/w";
+    assert_eq!(policy(&[]), Some(raft::BootstrapPolicy::Unanimous));
+    assert_eq!(policy(&[witness]), Some(raft::BootstrapPolicy::Witness));
+    assert_eq!(policy(&[witness, "--bootstrap-policy=never"]), Some(raft::BootstrapPolicy::Never));
+    assert_eq!(policy(&["--bootstrap-policy=force"]), None);
+    let warnings = of_args(&[witness]).warnings;
+    assert!(warnings.iter().any(|line| line.contains("--witness is ignored")), "{warnings:?}");
+}

@@ -2,28 +2,36 @@
 
 pub(super) mod bind;
 mod check;
-mod discovery;
+pub(super) mod discovery;
 mod importing;
-mod joining;
+pub(super) mod joining;
 mod listeners;
+mod probes;
 mod publish;
 mod readiness;
+mod restart;
 mod seeds;
 mod serving;
 pub(super) mod settings;
 mod start;
 mod starting;
+mod supervisor;
 
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use raft::StartError;
+use raft::{StartError, StartFault};
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 
 use self::discovery::CompleteCluster;
+use self::probes::Probes;
+use self::restart::Restart;
 use self::serving::End;
 use self::starting::Starting;
+pub use self::supervisor::Supervisor;
 use crate::admin;
 use crate::config::{Config, ProxyMode};
 use crate::member::certificates::Certificates;
@@ -38,6 +46,9 @@ use transport::threads::{self, ConnectionThreads};
 
 /// Threads that serve clients, at least: one may be busy with a long answer.
 const THREADS_MIN: usize = 2;
+
+/// How much of its grace period a member that goes for good spends on leaving; after that the leader removes it.
+const LEAVE_MAX: Duration = Duration::from_secs(20);
 
 /// Looks for everything that would stop a start. Returns what would not, but should be known.
 ///
@@ -54,8 +65,8 @@ pub fn run(config: Config) -> ExitCode {
     if config.proxy.mode != ProxyMode::Off {
         return proxy::http::run(&config);
     }
-    logged::run(&config.log, || {
-        let outcome = run_logged(config.clone());
+    restarting(&config, || {
+        let outcome = run_logged(config.clone(), None);
         let complete = outcome.as_ref().err().and_then(|error| error.downcast_ref());
         match complete.filter(|_| config.falls_back_to_proxy) {
             Some(CompleteCluster { place, seeds, .. }) => {
@@ -70,19 +81,34 @@ pub fn run(config: Config) -> ExitCode {
     })
 }
 
-fn run_logged(config: Config) -> anyhow::Result<()> {
+/// Runs `life` with its log open, and begins the process again when that is what it has ended for.
+pub(super) fn restarting(config: &Config, life: impl FnOnce() -> anyhow::Result<()>) -> ExitCode {
+    let (began, mut restart) = (Instant::now(), None);
+    let status = logged::run(&config.log, || {
+        let Err(error) = life() else { return Ok(()) };
+        let reason = restart.insert(error.downcast::<Restart>()?);
+        tracing::warn!(%reason, "looks at its data directory again");
+        Ok(())
+    });
+    restart.map_or(status, |restart| restart.exec(began.elapsed(), settings::timers(config)))
+}
+
+pub(super) fn run_logged(
+    config: Config,
+    supervisor: Option<Arc<dyn Supervisor>>,
+) -> anyhow::Result<()> {
     if config.memory_lock {
         crate::process::mlock::lock()?;
     }
     let runtime = threads::runtime().context("cannot start the threads of the member")?;
-    let outcome = runtime.block_on(live(config));
+    let outcome = runtime.block_on(live(config, supervisor));
     // What still runs then belongs to connections that did not end in time.
     runtime.shutdown_background();
     outcome
 }
 
 /// The admin socket is there from the first moment to the last.
-async fn live(config: Config) -> anyhow::Result<()> {
+async fn live(config: Config, supervisor: Option<Arc<dyn Supervisor>>) -> anyhow::Result<()> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
     }
@@ -92,7 +118,9 @@ async fn live(config: Config) -> anyhow::Result<()> {
         Some(path) => Some(admin::Server::open(path, lifecycle.clone()).await?),
         None => None,
     };
-    let serving = serve_and_leave(config, &lifecycle, leave_requests);
+    let _attending: JoinSet<()> =
+        supervisor.iter().map(|it| it.attend(lifecycle.clone())).collect();
+    let serving = serve_and_leave(config, &lifecycle, leave_requests, supervisor);
     let outcome = systemd::while_shown(lifecycle.stages(), serving).await;
     if let Some(admin) = admin {
         admin.close().await;
@@ -104,13 +132,19 @@ async fn serve_and_leave(
     config: Config,
     lifecycle: &Arc<Lifecycle>,
     mut leave_requests: mpsc::Receiver<LeaveRequest>,
+    supervisor: Option<Arc<dyn Supervisor>>,
 ) -> anyhow::Result<()> {
     let mut signals = Signals::receive().context("cannot receive signals")?;
     let cores = std::thread::available_parallelism().map_or(THREADS_MIN, usize::from);
     let threads = ConnectionThreads::start(cores.max(THREADS_MIN) - 1)
         .context("cannot start the threads of the member")?;
     let operates_itself = config.join.is_some();
-    let mut starting = Starting::begin(start::start(config, threads, lifecycle.clone()));
+    let mut starting = Starting::begin(start::start(
+        config.clone(),
+        threads,
+        lifecycle.clone(),
+        supervisor.clone(),
+    ));
     let started = tokio::select! {
         signal = signals.next() => {
             tracing::info!(signal, "stopped before it served");
@@ -129,28 +163,19 @@ async fn serve_and_leave(
             tracing::warn!("{error:#}");
             return Ok(());
         }
-        Err(error) => {
-            lifecycle.enter(State::Refused, format!("{error:#}"));
-            return Err(error);
-        }
+        Err(error) => return refuse(error, &config, lifecycle, signals).await,
     };
     match serving::serve(&running, lifecycle, &mut leave_requests, &mut signals).await {
-        // As etcd ends: there is no use in starting it again. One that operates itself is to be started
-        // again, for then it asks for a new place.
-        End::Fatal(reason) if reason == raft::REMOVED && !operates_itself => {
-            tracing::warn!("{reason}");
-            Ok(())
-        }
-        // To be started again: then it asks the cluster for a place.
-        End::Fatal(reason) if reason == raft::SUPERSEDED => bail!("{reason}"),
-        // The state of this member cannot be trusted to be flushed in order: the log has it.
-        End::Fatal(reason) => {
-            bail!("cannot go on: {reason}; restart the member, or replace it if this comes back")
-        }
+        End::Fatal(reason) => end_with(&reason, &config),
         End::Signal(signal) => {
             tracing::info!(signal, "stopping");
             systemd::stopping();
             signals.exit_on_the_next();
+            if let Some(supervisor) = supervisor
+                && supervisor.is_going_for_good().await
+            {
+                leave_for_good(&running).await;
+            }
             running.stop().await;
             tracing::info!("stopped");
             Ok(())
@@ -159,9 +184,60 @@ async fn serve_and_leave(
             running.stop().await;
             lifecycle.enter(State::Left, "");
             order.answer(Ok(()));
+            let _probes = Probes::reopen(&config, lifecycle).await;
             idle(lifecycle, leave_requests, signals).await;
             Ok(())
         }
+    }
+}
+
+/// The member did not start.
+async fn refuse(
+    error: anyhow::Error,
+    config: &Config,
+    lifecycle: &Arc<Lifecycle>,
+    mut signals: Signals,
+) -> anyhow::Result<()> {
+    if let Some(restart) = config.join.as_ref().and(Restart::after_start(&error, config.boot.is_on))
+    {
+        return Err(restart.into());
+    }
+    lifecycle.enter(State::Refused, format!("{error:#}"));
+    if config.boot.is_on && !config.boot.exits_on_refusal {
+        tracing::error!("{error:#}");
+        let _probes = Probes::reopen(config, lifecycle).await;
+        signals.next().await;
+    }
+    Err(error)
+}
+
+/// The member cannot go on. Its state cannot be trusted to be flushed in order: the log has it.
+fn end_with(reason: &str, config: &Config) -> anyhow::Result<()> {
+    if let Some(restart) = config.join.as_ref().and(Restart::after_end(reason, config.boot.is_on)) {
+        return Err(restart.into());
+    }
+    match reason {
+        // As etcd ends: there is no use in starting it again.
+        raft::REMOVED if config.join.is_none() => {
+            tracing::warn!("{reason}");
+            Ok(())
+        }
+        // To be started again: then it asks the cluster for a place.
+        raft::SUPERSEDED | raft::ROLLED_BACK => bail!("{reason}"),
+        _ => {
+            let reason = format!(
+                "cannot go on: {reason}; restart the member, or replace it if this comes back"
+            );
+            Err(StartError::Refused { fault: StartFault::Io, reason }.into())
+        }
+    }
+}
+
+async fn leave_for_good(running: &Running) {
+    match tokio::time::timeout(LEAVE_MAX, running.leave()).await {
+        Ok(Ok(())) => tracing::info!("has left the cluster, which is scaled in"),
+        Ok(Err(error)) => tracing::warn!(%error, "could not leave the cluster"),
+        Err(_) => tracing::warn!("could not leave the cluster in time"),
     }
 }
 

@@ -70,6 +70,7 @@ pub fn raft(
     observers: raft::Observers,
 ) -> raft::Config {
     let founders = config.founding_members.iter();
+    let platform = raft::Platform { desired_size: config.boot.cluster_size, ..Default::default() };
     raft::Config {
         name: config.name.clone(),
         data_dir: config.data_dir.clone(),
@@ -86,6 +87,8 @@ pub fn raft(
             name: config.name.clone(),
             client_urls: texts(&config.urls.advertise_client),
             seeds: seeds::source(seeds),
+            finding: super::restart::finding(),
+            boot: None,
         }),
         heartbeat_interval: Duration::from_millis(config.timing.heartbeat_ms),
         election_timeout: Duration::from_millis(config.timing.election_ms),
@@ -102,12 +105,22 @@ pub fn raft(
             },
         },
         max_learners: config.limits.learners_max,
+        upkeep: raft::Upkeep {
+            timers: timers(config),
+            platform: tokio::sync::watch::channel(platform).1,
+            is_paused: config.boot.is_paused,
+        },
         store: store::Options {
             value_bytes_max: config.tuning.value_cache_bytes,
             max_txn_ops: config.limits.txn_ops_max,
         },
         observers,
     }
+}
+
+/// The timers of the membership controller.
+pub fn timers(config: &Config) -> raft::Timers {
+    raft::Timers::new(config.boot.dead_after, config.boot.scaled_second.as_secs_f64())
 }
 
 /// URLs as their owners wrote them.

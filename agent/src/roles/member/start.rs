@@ -12,7 +12,9 @@ use tokio::task::JoinSet;
 
 use super::joining::{self, Joined};
 use super::listeners::Sockets;
-use super::{discovery, importing, publish, readiness, settings};
+use super::probes::Probes;
+use super::supervisor::Supervisor;
+use super::{discovery, importing, publish, readiness, restart, settings};
 use crate::background::{
     cluster_version, compaction, corruption, disk_full, latency_samples, leader_log, lease_expiry,
     quota_alarm, stale_alarms, v2_expiry,
@@ -68,12 +70,17 @@ pub async fn start(
     mut config: Config,
     threads: ConnectionThreads,
     lifecycle: Arc<Lifecycle>,
+    supervisor: Option<Arc<dyn Supervisor>>,
 ) -> anyhow::Result<Started> {
     // Sockets first: a port in use must not leave a trace in the data directory.
     let Sockets { clients, peers, certificates } = Sockets::open(&config).await?;
     lifecycle.set_certificates(certificates.clone());
+    let probes = Probes::on(&clients, &config, &lifecycle).context("cannot answer probes")?;
+    back_off(&config, &lifecycle).await;
     importing::import(&config, &lifecycle).await?;
-    discovery::find_founders(&mut config, &lifecycle).await?;
+    if supervisor.is_none() {
+        discovery::find_founders(&mut config, &lifecycle).await?;
+    }
 
     let authenticator = Authenticator::new(&config.auth).context("--auth-token")?;
     let authenticator = Arc::new(authenticator);
@@ -89,9 +96,13 @@ pub async fn start(
     };
     let (fatal_sender, fatal) = watch::channel(None);
     let hooks = Arc::new(AgentHooks::new(parts.clone(), fatal_sender.clone()));
-    let raft =
+    let mut raft =
         settings::raft(&config, peers, certificates.outgoing(), parts.metrics.disk.observers());
-    if joining::join(&raft, &lifecycle).await? == Joined::Left {
+    let joined = match &supervisor {
+        Some(supervisor) => supervisor.join(&mut raft, &lifecycle).await?,
+        None => joining::join(&raft, &lifecycle).await?,
+    };
+    if joined == Joined::Left {
         return Ok(Started::Left);
     }
     lifecycle.enter(State::Starting, "");
@@ -126,7 +137,7 @@ pub async fn start(
     spawn_duties(&mut tasks, &member, &config);
     let (routes, stop) = (Routes(member.clone()), member.stop.subscribe());
     let acceptor = Acceptor::new(routes, settings::http2(&config), stop, Arc::new(threads));
-    let (opens, opened) = watch::channel(false);
+    let (opens, opened) = watch::channel(Open::Nothing);
     let mut acceptors = JoinSet::new();
     let addresses = clients.iter().filter_map(|(_, listener)| listener.socket.address()).collect();
     for (port, listener) in clients {
@@ -134,8 +145,18 @@ pub async fn start(
         acceptors.spawn(accept(acceptor.clone(), listener, port, opened.clone()));
     }
     tasks.spawn(look_on_hangup(certificates));
-    tasks.spawn(announce(member.clone(), lifecycle.clone(), config, opens));
+    tasks.spawn(announce(member.clone(), lifecycle.clone(), config, opens, probes));
     Ok(Started::Serving(Running { member, lifecycle, fatal, acceptors, tasks, addresses }))
+}
+
+async fn back_off(config: &Config, lifecycle: &Lifecycle) {
+    let pause = restart::pause(settings::timers(config));
+    if !pause.is_zero() {
+        let reason = format!("has begun again several times in a row, and waits {pause:.0?}");
+        tracing::warn!("{reason}");
+        lifecycle.enter(State::Joining, reason);
+        tokio::time::sleep(pause).await;
+    }
 }
 
 fn spawn_duties(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) {
@@ -168,16 +189,25 @@ async fn look_on_hangup(certificates: Arc<Certificates>) {
     }
 }
 
+/// What the member answers so far.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Open {
+    Nothing,
+    Metrics,
+    All,
+}
+
 /// Serves a socket from when the member may serve clients; those that connect earlier wait. Metrics and
-/// health have nothing to wait for.
+/// health wait only for the end of a quarantine.
 async fn accept(
     acceptor: Acceptor<Routes>,
     listener: Listener,
     port: Port,
-    mut opened: watch::Receiver<bool>,
+    mut opened: watch::Receiver<Open>,
 ) {
+    let needed = if port == Port::Metrics { Open::Metrics } else { Open::All };
     // The other end is gone when the member stops before.
-    if port == Port::Metrics || opened.wait_for(|is_open| *is_open).await.is_ok() {
+    if opened.wait_for(|open| *open >= needed).await.is_ok() {
         acceptor.run(listener, port).await;
     }
 }
@@ -187,18 +217,25 @@ async fn announce(
     member: Arc<Member>,
     lifecycle: Arc<Lifecycle>,
     config: Config,
-    opens: watch::Sender<bool>,
+    opens: watch::Sender<Open>,
+    probes: Probes,
 ) {
     let mut stop = member.stop.subscribe();
     let client_urls = settings::texts(&config.urls.advertise_client);
     let mut publishing = pin!(publish::publish(member.clone(), config.name, client_urls));
     let open = || {
         tracing::info!("{READY}");
-        opens.send_replace(true);
+        opens.send_replace(Open::All);
+    };
+    let readiness = async {
+        member.node.leave_quarantine().await;
+        drop(probes);
+        opens.send_replace(Open::Metrics);
+        readiness::wait(&member.node, publishing.as_mut()).await
     };
     let is_ready = systemd::while_starting(async {
         tokio::select! {
-            is_ready = readiness::wait(&member.node, publishing.as_mut()) => Some(is_ready),
+            is_ready = readiness => Some(is_ready),
             _ = stop.wait_for(|stop| *stop) => None,
         }
     });

@@ -50,7 +50,7 @@ async fn look(client: &WebClient, url: &str, cluster: u64) -> Result<(), String>
 }
 
 /// What the member shows to clients is good for a client as well, as a rule.
-fn files(config: &Config) -> ClientFiles {
+pub fn files(config: &Config) -> ClientFiles {
     let Some(side) = &config.certificates.client else { return ClientFiles::default() };
     let pair = match &side.shown {
         Some(Shown::Files(pair)) => Some((pair.cert.clone(), pair.key.clone())),

@@ -4,7 +4,7 @@
 //! does is `raft::Survivor`'s.
 
 mod command;
-mod endpoints;
+pub(super) mod endpoints;
 mod report;
 
 use std::io::{self, BufRead, IsTerminal, Write};

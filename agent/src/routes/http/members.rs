@@ -19,6 +19,9 @@ pub const PATH: &str = "/members";
 
 const CLUSTER_ID: HeaderName = HeaderName::from_static("x-etcd-cluster-id");
 
+/// The header with the real peer URLs, for a newcomer that was told only client URLs.
+pub const PEER_URLS: HeaderName = HeaderName::from_static("x-quorate-peer-urls");
+
 /// A member with etcd's names.
 #[derive(Serialize)]
 struct Listed<'a> {
@@ -32,11 +35,17 @@ struct Listed<'a> {
 
 /// The members that clients can reach.
 pub fn answer(member: &Member) -> Response<Answer> {
-    let body = list(&member.node.members());
+    let members = member.node.members();
+    let body = list(&members);
     let mut response = reply::with(StatusCode::OK, "application/json", body);
     let cluster = format!("{:016x}", member.node.cluster_id());
     let cluster = HeaderValue::try_from(cluster).expect("digits are a header's value");
     response.headers_mut().insert(CLUSTER_ID, cluster);
+    let mut peer_urls = member.node.announced_peer_urls();
+    peer_urls.extend(members.into_iter().flat_map(|it| it.peer_urls));
+    if let Ok(peer_urls) = HeaderValue::try_from(peer_urls.join(",")) {
+        response.headers_mut().insert(PEER_URLS, peer_urls);
+    }
     response
 }
 

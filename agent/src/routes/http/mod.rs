@@ -5,7 +5,7 @@ mod clean_path;
 mod debug;
 pub mod drain_body;
 mod health;
-mod members;
+pub mod members;
 pub mod metrics;
 mod probes;
 mod query;

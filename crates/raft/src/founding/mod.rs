@@ -47,6 +47,12 @@ pub enum BootstrapPolicy {
     /// Whoever answers at the first question, as in etcd; a majority elects a leader then. When a
     /// majority of the disks is lost at once it makes a second, empty cluster.
     Majority,
+    /// A majority of the founders, and a witness that knows of no cluster.
+    Witness,
+    /// As [`Self::Witness`]; and once, when all are empty, in the place of the cluster that it knows.
+    Force,
+    /// It founds none.
+    Never,
 }
 
 /// What asking came to.

@@ -20,6 +20,8 @@ pub(super) fn settings(config: &Config) -> JoinSettings {
         name: config.name.clone(),
         client_urls: Vec::new(),
         seeds: Arc::new(move || seeds.clone()),
+        finding: None,
+        boot: None,
     }
 }
 

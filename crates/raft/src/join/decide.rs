@@ -1,15 +1,30 @@
-//! What a directory is to do next: a pure function of its state and of what the seeds answered.
+//! What a directory is to do next: a pure function of its state and of what peers, witness and platform say.
 //!
-//! The rules, the first that fits: a valid directory resumes and asks nobody; one of a member that
-//! is no more is put aside; a new one claims from a cluster that answers; nobody's answer is never
-//! taken for nobody's existence, so without an answer only a founder begins, and only one that was
-//! told to (`new`).
+//! The first rule that fits counts; their numbers are those of docs/self-healing.md. Nobody's answer is never
+//! taken for nobody's existence.
+//!
+//! - [`mod@used`]: a directory that has or had a member, rules 2 to 11.
+//! - here: an empty one and a cluster that answers, rules 12 to 15.
+//! - [`mod@genesis`]: an empty one and no such cluster, rules 16 to 20.
+
+mod genesis;
+#[cfg(test)]
+mod rule_tests;
+#[cfg(test)]
+mod tests;
+mod used;
+
+use std::collections::BTreeSet;
 
 use storage::Past;
 use store::MemberId;
 
 use super::directory::DirectoryState;
 use super::probe::Answer;
+use crate::founding::BootstrapPolicy;
+use crate::marker::{Agent, Marker};
+use crate::owner::Owner;
+use crate::upkeep::Platform;
 
 /// What is decided on.
 pub(super) struct Situation<'a> {
@@ -23,7 +38,69 @@ pub(super) struct Situation<'a> {
     pub(super) has_seeds: bool,
     /// What the directory was before, or wanted to become.
     pub(super) past: Option<Past>,
+    /// The cluster and the member that the directory belongs to.
+    pub(super) own: Option<(u64, MemberId)>,
     pub(super) answers: &'a [Answer],
+    pub(super) boot: Option<&'a Surroundings>,
+}
+
+/// What `quorate boot` knows besides.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Surroundings {
+    pub(super) agent: Agent,
+    pub(super) token: Option<String>,
+    /// Who the directory last ran as.
+    pub(super) owner: Owner,
+    /// Its incarnation, when it may be a founder.
+    pub(super) offer: Option<[u8; 16]>,
+    pub(super) founders: Vec<Agent>,
+    /// Why it is none of them, or they are not known.
+    pub(super) fault: Option<String>,
+    pub(super) policy: BootstrapPolicy,
+    pub(super) memory: Memory,
+    pub(super) platform: Platform,
+    /// `--quorum-loss-policy auto`.
+    pub(super) recovers: bool,
+    pub(super) has_backup: bool,
+}
+
+/// What witness and backups remember.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) enum Memory {
+    /// There is no witness, and no backup.
+    #[default]
+    None,
+    /// They cannot tell now; why.
+    Unknown(String),
+    /// The witness knows of no cluster.
+    Absent { is_durable: bool },
+    /// There is a cluster, or was.
+    Formed(Marker),
+}
+
+impl Memory {
+    pub(super) fn marker(&self) -> Option<&Marker> {
+        match self {
+            Self::Formed(marker) => Some(marker),
+            _ => None,
+        }
+    }
+}
+
+impl Situation<'_> {
+    fn marker(&self) -> Option<&Marker> {
+        self.boot?.memory.marker()
+    }
+
+    /// Whether another cluster goes on for that one.
+    fn is_over(&self, cluster: u64) -> bool {
+        self.answers.iter().any(|it| it.found.lineage.goes_on_for(cluster))
+            || self.marker().is_some_and(|marker| marker.supersedes(cluster))
+    }
+
+    fn quorate(&self, cluster: u64) -> Option<&Answer> {
+        self.answers.iter().find(|it| it.found.cluster == cluster && it.has_quorum())
+    }
 }
 
 /// What to do.
@@ -31,8 +108,22 @@ pub(super) struct Situation<'a> {
 pub(super) enum Action {
     /// Start as the member it is.
     Resume,
-    /// Start as a founder.
+    /// Found a cluster once the other founders agree.
     Found,
+    /// Ask the witness for a cluster of these, with their incarnations.
+    Propose(Vec<(Agent, [u8; 16])>),
+    /// Start as this founder of the witness's cluster.
+    Begin(MemberId),
+    /// Go on alone for a cluster that has lost all of its disks.
+    Reseed,
+    /// Note that the member was removed, then look again.
+    Retire,
+    /// The directory is somebody else's; how that shows.
+    Foreign(String),
+    /// The token is that of a cluster which never had this member, and does not answer.
+    UsedToken(String),
+    /// The data are corrupt and there is no other copy.
+    GiveUp,
     /// Claim membership of this cluster.
     Claim { cluster: u64 },
     /// Put aside what is there, then look again.
@@ -48,16 +139,17 @@ pub(super) enum Action {
 /// Decides.
 pub(super) fn decide(now: &Situation<'_>) -> Action {
     match now.state {
-        DirectoryState::Valid => Action::Resume,
-        DirectoryState::Removed => Action::Archive,
-        DirectoryState::Left if now.has_seeds => Action::Archive,
-        DirectoryState::Left => Action::StayAway,
+        DirectoryState::Valid | DirectoryState::Corrupt => used::of_member(now),
+        DirectoryState::Removed | DirectoryState::Left => used::of_former_member(now),
         DirectoryState::New => begin(now),
     }
 }
 
 /// A directory that belongs to no member.
 fn begin(now: &Situation<'_>) -> Action {
+    if let Some(member) = genesis::agreed_place(now) {
+        return Action::Begin(member);
+    }
     // A member that knows no members yet has not founded its cluster and can admit nobody.
     let mut clusters: Vec<u64> = now
         .answers
@@ -68,29 +160,17 @@ fn begin(now: &Situation<'_>) -> Action {
     clusters.sort_unstable();
     clusters.dedup();
     // Members of a cluster that was recovered without them have not heard of it yet.
-    let is_over = |cluster| now.answers.iter().any(|it| it.found.lineage.goes_on_for(cluster));
-    clusters.retain(|cluster| !is_over(*cluster));
+    clusters.retain(|cluster| !now.is_over(*cluster));
     match clusters[..] {
-        [] if !now.may_found => Action::Wait(nobody(now)),
-        [] if now.past.is_some() => Action::Wait(format!(
-            "{}; this directory had or claimed a membership before and founds no cluster: to found \
-             one, choose an empty data directory",
-            nobody(now)
-        )),
-        [] => match now.answers.iter().find(|answer| is_of_a_cluster(now, answer)) {
-            Some(answer) => Action::Wait(format!(
-                "{} belongs to cluster {:x} and cannot tell its members yet, so no cluster is founded",
-                answer.address, answer.found.cluster
-            )),
-            None => Action::Found,
-        },
+        [] => genesis::decide(now),
         [found] => match now
             .past
             .and_then(|past| past.cluster)
-            .filter(|own| *own != found && !is_over(*own))
+            .filter(|own| *own != found && !now.is_over(*own))
         {
             Some(own) => Action::Refuse { found, own },
             None if now.may_found && is_awaited_founder(now, found) => Action::Found,
+            None if now.boot.is_some() && now.quorate(found).is_none() => no_quorum(now, found),
             None => Action::Claim { cluster: found },
         },
         [one, other, ..] => Action::Wait(format!(
@@ -99,10 +179,20 @@ fn begin(now: &Situation<'_>) -> Action {
     }
 }
 
-/// One that knows no members yet is another founder that starts just now, or was admitted to a
-/// cluster that exists, perhaps to the one that this founder founded before it lost its disk.
-fn is_of_a_cluster(now: &Situation<'_>, answer: &Answer) -> bool {
-    now.is_lone || answer.found.cluster != now.founder.0
+fn no_quorum(now: &Situation<'_>, cluster: u64) -> Action {
+    let running = || {
+        now.answers.iter().filter(|it| it.found.cluster == cluster && !it.found.members.is_empty())
+    };
+    let all = running().map(|it| it.found.members.len()).max().unwrap_or_default();
+    let up: BTreeSet<_> = running().map(|it| it.found.speaker.map(|it| it.member)).collect();
+    let remedy = match now.boot.is_some_and(|boot| boot.recovers) {
+        true => "it recovers by itself when all have answered for --quorum-loss-after",
+        false => "if the others are lost for good, stop one that has data and run quorate recover",
+    };
+    Action::Wait(format!(
+        "cluster {cluster:x} has no quorum: {} of {all} members are up with data; {remedy}",
+        up.len()
+    ))
 }
 
 /// The others have founded the cluster already and wait for this founder's first start. One that
@@ -115,195 +205,4 @@ fn is_awaited_founder(now: &Situation<'_>, found: u64) -> bool {
         && now.past.is_none()
         && now.answers.iter().any(is_awaited)
         && !now.answers.iter().any(knows_better)
-}
-
-fn nobody(now: &Situation<'_>) -> String {
-    if now.has_seeds {
-        "no member of the cluster answers at the seeds yet; check that one runs and that \
-         --join-seeds has its peer URL"
-            .to_owned()
-    } else {
-        "there are no seeds yet; name peer URLs of members with --join-seeds".to_owned()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::machine::Lineage;
-    use crate::peer::{Discovered, DiscoveredMember};
-    use crate::url::PeerAddress;
-
-    const FOUNDER: (u64, MemberId) = (0xc, MemberId(1));
-
-    fn answer(cluster: u64, members: &[(u64, bool)]) -> Answer {
-        let member = |&(id, is_pinned)| DiscoveredMember { id, peer_urls: Vec::new(), is_pinned };
-        Answer {
-            address: PeerAddress::parse("http://127.0.0.1:1").expect("valid"),
-            found: Discovered {
-                cluster,
-                members: members.iter().map(member).collect(),
-                removed: Vec::new(),
-                speaker: None,
-                lineage: Lineage::default(),
-            },
-        }
-    }
-
-    fn decided(state: DirectoryState, may_found: bool, answers: &[Answer]) -> Action {
-        let has_seeds = true;
-        decide(&Situation {
-            state,
-            may_found,
-            founder: FOUNDER,
-            is_lone: false,
-            has_seeds,
-            past: None,
-            answers,
-        })
-    }
-
-    #[test]
-    fn a_valid_directory_resumes_whatever_anybody_says() {
-        for answers in [vec![], vec![answer(9, &[(2, true)])]] {
-            assert_eq!(decided(DirectoryState::Valid, true, &answers), Action::Resume);
-            assert_eq!(decided(DirectoryState::Valid, false, &answers), Action::Resume);
-        }
-    }
-
-    #[test]
-    fn without_an_answer_only_a_founder_begins() {
-        for answers in [vec![], vec![answer(FOUNDER.0, &[])]] {
-            assert_eq!(decided(DirectoryState::New, true, &answers), Action::Found);
-            assert!(matches!(decided(DirectoryState::New, false, &answers), Action::Wait(_)));
-        }
-    }
-
-    #[test]
-    fn a_cluster_that_answers_is_joined_even_by_one_that_may_found() {
-        let answers = [answer(9, &[(2, true)]), answer(9, &[(2, true)])];
-        for may_found in [false, true] {
-            let claim = Action::Claim { cluster: 9 };
-            assert_eq!(decided(DirectoryState::New, may_found, &answers), claim);
-        }
-    }
-
-    #[test]
-    fn a_founder_starts_late_as_itself_but_on_a_lost_disk_as_a_claimant() {
-        let late = [answer(FOUNDER.0, &[(1, false), (2, true)])];
-        assert_eq!(decided(DirectoryState::New, true, &late), Action::Found);
-        let lost = [answer(FOUNDER.0, &[(1, true), (2, true)])];
-        assert_eq!(decided(DirectoryState::New, true, &lost), Action::Claim { cluster: 0xc });
-        assert_eq!(decided(DirectoryState::New, false, &late), Action::Claim { cluster: 0xc });
-    }
-
-    #[test]
-    fn a_founder_that_somebody_has_met_or_removed_is_not_awaited_whatever_others_say() {
-        let behind = answer(FOUNDER.0, &[(1, false), (2, true)]);
-        for better in [&[(1, true), (2, true)][..], &[(2, true), (3, true)]] {
-            let answers = [behind.clone(), answer(FOUNDER.0, better)];
-            let claim = Action::Claim { cluster: FOUNDER.0 };
-            assert_eq!(decided(DirectoryState::New, true, &answers), claim);
-        }
-    }
-
-    #[test]
-    fn a_member_that_knows_no_members_yet_is_a_sign_of_a_cluster_all_the_same() {
-        let founding = |is_lone, cluster| {
-            decide(&Situation {
-                state: DirectoryState::New,
-                may_found: true,
-                founder: FOUNDER,
-                is_lone,
-                has_seeds: true,
-                past: None,
-                answers: &[answer(cluster, &[])],
-            })
-        };
-        assert_eq!(founding(false, FOUNDER.0), Action::Found, "its fellow founder");
-        // Only this one could have admitted it, before its disk was lost.
-        assert!(matches!(founding(true, FOUNDER.0), Action::Wait(_)));
-        assert!(matches!(founding(false, 9), Action::Wait(_)));
-    }
-
-    #[test]
-    fn a_directory_with_a_past_founds_nothing_although_it_was_told_to() {
-        for cluster in [None, Some(FOUNDER.0)] {
-            let now = |answers| {
-                decide(&Situation {
-                    state: DirectoryState::New,
-                    may_found: true,
-                    founder: FOUNDER,
-                    is_lone: true,
-                    has_seeds: false,
-                    past: Some(Past { cluster }),
-                    answers,
-                })
-            };
-            assert!(matches!(now(&[]), Action::Wait(_)));
-            let awaited = [answer(FOUNDER.0, &[(1, false), (2, true)])];
-            assert_eq!(now(&awaited), Action::Claim { cluster: FOUNDER.0 });
-        }
-    }
-
-    #[test]
-    fn seeds_of_different_clusters_decide_nothing() {
-        let answers = [answer(8, &[(2, true)]), answer(9, &[(2, true)])];
-        assert!(matches!(decided(DirectoryState::New, true, &answers), Action::Wait(_)));
-    }
-
-    #[test]
-    fn one_that_was_archived_joins_its_own_cluster_or_none() {
-        let again = |answers: &[Answer]| {
-            decide(&Situation {
-                state: DirectoryState::New,
-                may_found: true,
-                founder: FOUNDER,
-                is_lone: false,
-                has_seeds: true,
-                past: Some(Past { cluster: Some(9) }),
-                answers,
-            })
-        };
-        assert_eq!(again(&[answer(9, &[(2, true)])]), Action::Claim { cluster: 9 });
-        let refused = Action::Refuse { found: 8, own: 9 };
-        assert_eq!(again(&[answer(8, &[(2, true)])]), refused);
-        // It must not found a second cluster in the place of the first.
-        assert!(matches!(again(&[]), Action::Wait(_)));
-    }
-
-    #[test]
-    fn one_of_a_cluster_that_was_recovered_joins_that_whoever_still_runs_the_old_one() {
-        let mut recovered = answer(9, &[(1, true)]);
-        recovered.found.lineage = Lineage::default().after(8, std::iter::empty());
-        let answers = [answer(8, &[(2, true)]), recovered];
-        let again = Situation {
-            state: DirectoryState::New,
-            may_found: false,
-            founder: FOUNDER,
-            is_lone: false,
-            has_seeds: true,
-            past: Some(Past { cluster: Some(8) }),
-            answers: &answers,
-        };
-        assert_eq!(decide(&again), Action::Claim { cluster: 9 });
-    }
-
-    #[test]
-    fn what_is_no_more_is_put_aside_and_one_that_left_stays_away_without_seeds() {
-        let removed = DirectoryState::Removed;
-        assert_eq!(decided(removed, false, &[]), Action::Archive);
-        let left = DirectoryState::Left;
-        assert_eq!(decided(left, false, &[]), Action::Archive);
-        let alone = Situation {
-            state: left,
-            may_found: true,
-            founder: FOUNDER,
-            is_lone: true,
-            has_seeds: false,
-            past: None,
-            answers: &[],
-        };
-        assert_eq!(decide(&alone), Action::StayAway);
-    }
 }

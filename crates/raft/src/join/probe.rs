@@ -7,14 +7,15 @@ use futures::future::join_all;
 
 use crate::codec::Wire;
 use crate::controller::{Claim, ClaimAnswer};
-use crate::peer::{Dialer, Discovered, Founder, Kind, ask, discover_as};
+use crate::marker::Agent;
+use crate::peer::{Dialer, Discovered, Founder, Holding, Kind, Presence, Running, ask, survey};
 use crate::url::PeerAddress;
 
 /// Seeds asked in one round.
 const SEEDS_MAX: usize = 64;
 
 /// One round, however slow some are. Each connection and each answer has a limit of its own.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a claim may take: it goes to the leader and through the log a few times.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(15);
@@ -25,6 +26,40 @@ pub(super) struct Answer {
     /// Where it was asked.
     pub(super) address: PeerAddress,
     pub(super) found: Discovered,
+    /// Earlier releases do not tell, nor do founders that were started without `boot`.
+    pub(super) presence: Option<Presence>,
+}
+
+impl Answer {
+    pub(super) fn agent(&self) -> Option<&Agent> {
+        self.presence.as_ref().map(|presence| &presence.agent)
+    }
+
+    pub(super) fn holding(&self) -> Option<&Holding> {
+        self.presence.as_ref().map(|presence| &presence.holding)
+    }
+
+    pub(super) fn running(&self) -> Option<&Running> {
+        match self.holding() {
+            Some(Holding::Running(running)) => Some(running),
+            _ => None,
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        matches!(self.holding(), Some(Holding::Empty { .. }))
+    }
+
+    /// Whether it has data of a cluster, usable or not.
+    pub(super) fn has_data(&self) -> bool {
+        !self.found.members.is_empty()
+            || matches!(self.holding(), Some(Holding::Starting | Holding::Corrupt))
+    }
+
+    /// Whether a claim is worth making there. A member that does not say is taken to have one.
+    pub(super) fn has_quorum(&self) -> bool {
+        !self.found.members.is_empty() && self.running().is_none_or(|it| it.has_quorum)
+    }
 }
 
 /// Asks all seeds at once, as `founder` if this is one; those that answered in time, in the order of the
@@ -34,6 +69,7 @@ pub(super) async fn probe(
     seeds: &[String],
     own: &[String],
     founder: Option<&Founder>,
+    limit: Duration,
 ) -> Vec<Answer> {
     let mut addresses: Vec<PeerAddress> = Vec::new();
     for address in
@@ -44,17 +80,19 @@ pub(super) async fn probe(
         }
     }
     let asked = addresses.into_iter().map(|address| async move {
-        let asking =
-            tokio::time::timeout(PROBE_TIMEOUT, discover_as(dialer, &address, founder)).await;
+        let asking = tokio::time::timeout(limit, survey(dialer, &address, founder)).await;
         match asking.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
-            Ok(found) => Some(Answer { address, found }),
+            Ok((found, presence)) => Some(Answer { address, found, presence }),
             Err(error) => {
                 tracing::debug!(%address, %error, "a seed does not answer");
                 None
             }
         }
     });
-    join_all(asked).await.into_iter().flatten().collect()
+    // Another spelling of its own address leads back to the asker.
+    let is_other =
+        |it: &Answer| it.running().is_some() || it.agent().is_none_or(|it| it.peer_urls != own);
+    join_all(asked).await.into_iter().flatten().filter(is_other).collect()
 }
 
 /// Makes the claim at one member, which passes it to the leader.

@@ -13,6 +13,7 @@ use tokio::io::AsyncWriteExt;
 use super::dial::Dialer;
 use super::frame::{self, Frame, Kind, PREFACE};
 use super::message::Hello;
+use super::presence::{Presence, TAG};
 use crate::codec::{DecodeError, Wire};
 use crate::machine::Lineage;
 use crate::node::Shared;
@@ -198,8 +199,13 @@ impl Discovered {
     }
 }
 
-/// Answers for a member that runs. `question` is a [`Founder`], or empty.
-pub(super) fn answer(shared: &Shared, mut question: Bytes) -> Discovered {
+/// Answers for a member that runs. `question` is a [`Founder`], or empty; either may ask for a [`Presence`].
+pub(super) fn answer(shared: &Shared, question: Bytes) -> Bytes {
+    let found = describe(shared, question.clone());
+    if question.ends_with(TAG) { Presence::of(shared).before(&found) } else { found.to_bytes() }
+}
+
+fn describe(shared: &Shared, mut question: Bytes) -> Discovered {
     let founder = Founder::parse(&mut question).ok();
     let members = newest_membership(shared);
     let word = founder.map_or(Word::None, |founder| word_to(shared, &members, &founder));
@@ -298,6 +304,21 @@ pub(crate) async fn discover_as(
     let question = founder.map(Founder::to_bytes).unwrap_or_default();
     let mut payload = ask(dialer, address, Kind::Discover, question, ANSWER_TIMEOUT).await?;
     Discovered::parse(&mut payload).map_err(io::Error::other)
+}
+
+/// As [`discover_as`], and what the other one holds, unless it is of a release that does not say.
+///
+/// # Errors
+/// As [`discover_at`].
+pub(crate) async fn survey(
+    dialer: &Dialer,
+    address: &PeerAddress,
+    founder: Option<&Founder>,
+) -> io::Result<(Discovered, Option<Presence>)> {
+    let question = [&founder.map(Founder::to_bytes).unwrap_or_default()[..], TAG].concat();
+    let mut payload = ask(dialer, address, Kind::Discover, question.into(), ANSWER_TIMEOUT).await?;
+    let presence = Presence::take(&mut payload).map_err(io::Error::other)?;
+    Ok((Discovered::parse(&mut payload).map_err(io::Error::other)?, presence))
 }
 
 /// Asks a single question on a connection of its own, for which the asker needs no identity.

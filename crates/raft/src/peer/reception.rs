@@ -1,5 +1,5 @@
-//! The peer port of a founder whose directory is empty: it answers the others' question who it is, and
-//! nothing else, until the cluster begins.
+//! The peer port of a process whose raft does not run yet: it answers the others' question who it is, and
+//! nothing else.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -18,6 +18,7 @@ use tokio::sync::{Notify, watch};
 
 use super::discover::{Discovered, Founder, Speaker, Word};
 use super::frame::{self, Frame, Kind, PREFACE};
+use super::presence::{Presence, TAG};
 use super::server::{Entrance, first_frame};
 use crate::codec::Wire;
 use crate::config::PeerListener;
@@ -35,9 +36,17 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Founders remembered; there are fewer, unless somebody makes them up.
 const VISITORS_MAX: usize = 64;
 
+/// What there is to say.
+#[derive(Clone, Default)]
+struct Shown {
+    founder: Option<Founder>,
+    /// With the cluster that its data are of; 0 without any.
+    presence: Option<(u64, Presence)>,
+}
+
 /// Answers as long as there is something to say.
 pub(crate) struct Reception {
-    presence: watch::Sender<Option<Founder>>,
+    shown: watch::Sender<Shown>,
     /// The founders that have asked, with their directories.
     visitors: Mutex<HashMap<u64, Incarnation>>,
     /// One that had not asked before, or with another directory, is there.
@@ -48,12 +57,17 @@ impl Reception {
     /// One that says nothing yet: connections wait.
     pub(crate) fn new() -> Self {
         let (visitors, newcomer) = (Mutex::default(), Notify::new());
-        Self { presence: watch::Sender::new(None), visitors, newcomer }
+        Self { shown: watch::Sender::default(), visitors, newcomer }
     }
 
     /// From now on it answers that `founder` is here and has nothing; `None` ends that.
     pub(crate) fn present(&self, founder: Option<Founder>) {
-        self.presence.send_replace(founder);
+        self.shown.send_modify(|shown| shown.founder = founder);
+    }
+
+    /// From now on it tells those who ask what it holds, and of which cluster.
+    pub(crate) fn show(&self, cluster: u64, presence: Presence) {
+        self.shown.send_modify(|shown| shown.presence = Some((cluster, presence)));
     }
 
     /// Returns when a founder has asked that had not been heard of.
@@ -71,19 +85,17 @@ impl Reception {
         let entrance = Entrance::new(listener.door.clone(), listener.checks_origin);
         let openings = Openings::new(CONNECTIONS_MAX);
         let mut conversations = FuturesUnordered::new();
-        let mut presence = self.presence.subscribe();
+        let mut shown = self.shown.subscribe();
         loop {
             // The sender lives as long as this.
-            let Ok(founder) = presence.wait_for(Option::is_some).await.map(|founder| *founder)
-            else {
+            if shown.wait_for(|it| it.founder.is_some() || it.presence.is_some()).await.is_err() {
                 return;
-            };
-            let Some(founder) = founder else { continue };
+            }
             tokio::select! {
                 accepted = listener.socket.accept() => match accepted {
                     Ok((stream, _)) => {
                         let place = openings.enter().await;
-                        conversations.push(self.converse(&entrance, stream, place, founder));
+                        conversations.push(self.converse(&entrance, stream, place));
                     }
                     Err(error) => {
                         tracing::debug!(%error, "accepting a peer connection failed");
@@ -95,7 +107,7 @@ impl Reception {
                         tracing::debug!(%error, "a question of a peer ended");
                     }
                 }
-                _ = presence.changed() => {}
+                _ = shown.changed() => {}
             }
         }
     }
@@ -105,19 +117,13 @@ impl Reception {
         entrance: &Entrance,
         stream: TcpStream,
         place: Opening,
-        founder: Founder,
     ) -> io::Result<()> {
-        let answered = place.wait_for(self.answer(entrance, stream, founder));
+        let answered = place.wait_for(self.answer(entrance, stream));
         let answered = tokio::time::timeout(CONVERSATION_TIMEOUT, answered).await;
         answered.ok().flatten().unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    async fn answer(
-        &self,
-        entrance: &Entrance,
-        stream: TcpStream,
-        founder: Founder,
-    ) -> io::Result<()> {
+    async fn answer(&self, entrance: &Entrance, stream: TcpStream) -> io::Result<()> {
         let mut stream = entrance.enter(stream).await?;
         let mut preface = [0; PREFACE.len()];
         stream.read_exact(&mut preface).await?;
@@ -132,15 +138,21 @@ impl Reception {
         if let Ok(visitor) = Founder::parse(&mut asked.payload.clone()) {
             self.hear(&visitor);
         }
-        let word = Word::Nothing(founder.incarnation);
-        let found = Discovered {
-            cluster: founder.cluster,
+        let Shown { founder, presence } = self.shown.borrow().clone();
+        let found = |cluster| Discovered {
+            cluster,
             members: Vec::new(),
             removed: Vec::new(),
-            speaker: Some(Speaker { member: founder.member, word }),
+            speaker: founder
+                .map(|it| Speaker { member: it.member, word: Word::Nothing(it.incarnation) }),
             lineage: Lineage::default(),
         };
-        frame::write(&mut stream, &Frame::new(Kind::Reply, asked.number, found.to_bytes())).await
+        let answer = match (presence.filter(|_| asked.payload.ends_with(TAG)), founder) {
+            (Some((cluster, presence)), _) => presence.before(&found(cluster)),
+            (None, Some(founder)) => found(founder.cluster).to_bytes(),
+            (None, None) => return Err(io::Error::other("it founds no cluster")),
+        };
+        frame::write(&mut stream, &Frame::new(Kind::Reply, asked.number, answer)).await
     }
 
     fn hear(&self, visitor: &Founder) {

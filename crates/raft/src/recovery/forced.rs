@@ -62,7 +62,7 @@ pub(crate) fn become_only_member(
     let own = identity.member_id.0;
     let read = |from, to| log.read(from, to, READ_BYTES_MAX);
     let position = applied.stored.log_id().map(to_position);
-    let newest = newest_membership(applied.clone(), position, &[], read).map_err(stored)?;
+    let newest = newest_membership(applied.clone(), position, &[], read)?;
     let is_alone = newest.stored.nodes().all(|(id, _)| *id == own);
     let Some(last) = state.last.filter(|_| !is_alone) else { return Ok(state) };
     if newest.is_buried(own) {
@@ -89,10 +89,12 @@ pub(crate) fn become_only_member(
     Ok(LogState { vote: Some(vote), committed: Some(position), last: Some(position), ..state })
 }
 
-fn stored(error: RecoverError) -> StartError {
-    match error {
-        RecoverError::DataDir(error) => error.into(),
-        RecoverError::Backend(error) => error.into(),
-        other => StartError::Stored(std::io::Error::other(other)),
+impl From<RecoverError> for StartError {
+    fn from(error: RecoverError) -> Self {
+        match error {
+            RecoverError::DataDir(error) => error.into(),
+            RecoverError::Backend(error) => error.into(),
+            other => StartError::Stored(std::io::Error::other(other)),
+        }
     }
 }

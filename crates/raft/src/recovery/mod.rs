@@ -20,6 +20,7 @@ mod first_start;
 mod forced;
 mod others;
 mod rebuild;
+mod stand_in;
 mod survivor;
 
 use std::io;
@@ -31,6 +32,7 @@ pub(crate) use first_start::check_parent;
 pub(crate) use forced::{become_only_member, check_lost};
 pub use others::{Other, Situation, Testimony};
 pub use rebuild::{Recovered, finish_interrupted};
+pub(crate) use stand_in::{is_stand_in, stand_in};
 pub use survivor::{Findings, Survivor};
 
 /// Why a directory is not recovered, in one line for a person.

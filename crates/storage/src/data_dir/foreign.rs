@@ -41,6 +41,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
         is_harmless(name)
             || [LOCK, PINS, LOG, DATABASE, HEIR].contains(&name.as_str())
             || [Purpose::Claim, Purpose::Founding].iter().any(|drawn| drawn.file() == name)
+            || super::BootRecord::EARLY.iter().any(|record| record.file() == name)
             || name.ends_with(super::sealed::UNFINISHED_SUFFIX)
     };
     let unknown = names(path)?

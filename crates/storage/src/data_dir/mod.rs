@@ -6,9 +6,11 @@
 //! member/pins         incarnations of peers; docs/formats/identity.md
 //! member/claim        the incarnation a claim is made with; docs/formats/identity.md
 //! member/founder      the incarnation a founder offers itself with; docs/formats/identity.md
+//! member/acknowledged, addresses  what it has learnt of its peers; notes.rs
 //! member/wal/         the raft log, or a link to where it is; log_place.rs
 //! member/snap/        the database
 //! member/heir, parent the clusters after and before a recovery; docs/formats/identity.md
+//! member/owner, genesis, reseed, quarantine  of `quorate boot`; record.rs
 //! member.old-*/       what a removed member left; archive.rs
 //! member.etcd-*/      what an etcd member had here; staged.rs
 //! unfinished/         a member that is being made out of other data; staged.rs
@@ -23,7 +25,9 @@ mod identity;
 mod inspect;
 mod kin;
 mod log_place;
+mod notes;
 mod pins;
+mod record;
 mod replacement;
 mod sealed;
 mod staged;
@@ -44,7 +48,9 @@ use claim::Purpose;
 pub use error::{DataDirError, PinMismatch};
 pub use identity::{Identity, Incarnation, Standing};
 pub use kin::KnownCluster;
+pub use notes::Note;
 use pins::Pins;
+pub use record::BootRecord;
 pub use replacement::Replacement;
 pub use staged::StagedDir;
 

@@ -39,7 +39,7 @@ impl Own {
         Self {
             id: raft::founder_id(&urls, token).to_string(),
             text: parts.join(","),
-            may_resume: config.bootstrap_policy == BootstrapPolicy::Unanimous,
+            may_resume: config.bootstrap_policy != BootstrapPolicy::Majority,
         }
     }
 }
@@ -63,10 +63,21 @@ impl Progress {
 /// # Errors
 /// One line that says what a person has to do; [`CompleteCluster`] when others have founded the cluster.
 pub async fn find_founders(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow::Result<()> {
-    let Some(discovery) = config.discovery.clone() else { return Ok(()) };
-    if config.cluster_state == ClusterState::Existing || has_data(config)? {
-        return Ok(());
+    let is_new = config.cluster_state == ClusterState::New;
+    if config.discovery.is_some() && is_new && !has_data(config)? {
+        discover(config, lifecycle).await?;
+        let names: Vec<&str> = config.founding_members.iter().map(|it| it.name.as_str()).collect();
+        tracing::info!(members = names.join(","), "found the founders of the cluster");
     }
+    Ok(())
+}
+
+/// As [`find_founders`], whatever the data directory holds.
+///
+/// # Errors
+/// As [`find_founders`].
+pub async fn discover(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow::Result<()> {
+    let Some(discovery) = config.discovery.clone() else { return Ok(()) };
     let progress = Progress(lifecycle.clone());
     let found = match discovery {
         Discovery::Registry { url, proxy } => {
@@ -88,8 +99,6 @@ pub async fn find_founders(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> a
             found
         }
     };
-    let names: Vec<&str> = found.iter().map(|member| member.name.as_str()).collect();
-    tracing::info!(members = names.join(","), "found the founders of the cluster");
     config.founding_members = found;
     Ok(())
 }
@@ -115,7 +124,11 @@ pub async fn find_members(config: &Config) -> anyhow::Result<Vec<String>> {
     Ok(urls.map(|url| url.as_str().to_owned()).collect())
 }
 
-fn has_data(config: &Config) -> anyhow::Result<bool> {
+/// Whether the data directory is that of a member.
+///
+/// # Errors
+/// When it cannot be looked at.
+pub fn has_data(config: &Config) -> anyhow::Result<bool> {
     let directory = DataDir::inspect(&config.data_dir, config.wal_dir.as_deref())?;
     Ok(directory.as_ref().and_then(DataDir::identity).is_some())
 }

@@ -1,0 +1,162 @@
+//! The flags of a member that operates itself.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use raft::BootstrapPolicy;
+
+use super::build::{Getter, TCP};
+use super::error::ConfigError;
+use super::types::{Config, JoinSeeds};
+use super::url::Url;
+
+/// Flags that mean nothing without `quorate boot`.
+const OF_BOOT_ALONE: [&str; 6] = [
+    "other-peers-client-urls",
+    "witness",
+    "kubernetes-statefulset",
+    "quorum-loss-policy",
+    "quorum-loss-after",
+    "restore-from",
+];
+
+/// A machine that restarts is not to be taken for dead.
+const DEAD_AFTER_MIN: Duration = Duration::from_secs(60);
+
+/// How a member operates itself.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Boot {
+    /// The process is `quorate boot`.
+    pub is_on: bool,
+    /// Client URLs of other members, which tell their peer URLs.
+    pub other_peers_client_urls: Vec<Url>,
+    /// How many members there are to be.
+    pub cluster_size: Option<usize>,
+    /// `--witness`; one that `--discovery` implies is not here.
+    pub witness: Option<WitnessPlace>,
+    /// The StatefulSet of this pod.
+    pub kubernetes_statefulset: Option<String>,
+    /// Where the pod's token, authority and namespace are.
+    pub kubernetes_service_account_dir: PathBuf,
+    /// `--initial-cluster` is given.
+    pub has_initial_cluster: bool,
+    /// `--initial-cluster-token`, when it is given.
+    pub token: Option<String>,
+    /// After how long a lost majority is recovered from; `None` leaves that to a person.
+    pub recovers_after: Option<Duration>,
+    /// The store of the cluster's backups.
+    pub restore_from: Option<String>,
+    /// Silence after which a member's place may go to another.
+    pub dead_after: Duration,
+    /// The controller changes nothing.
+    pub is_paused: bool,
+    /// How long a second of the controller's timers lasts.
+    pub scaled_second: Duration,
+    /// A refusal ends the process.
+    pub exits_on_refusal: bool,
+    has_policy: bool,
+    given: Vec<&'static str>,
+}
+
+/// Where a witness is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WitnessPlace {
+    /// A file on a volume that all members share.
+    File(PathBuf),
+    /// The ConfigMap of this name.
+    Kubernetes(String),
+    /// The token of a discovery service at this URL.
+    Discovery(String),
+}
+
+impl Config {
+    /// Makes it that of `quorate boot`.
+    ///
+    /// # Errors
+    /// When a setting does not go with that.
+    pub fn for_boot(&mut self) -> Result<(), ConfigError> {
+        self.boot.is_on = true;
+        self.falls_back_to_proxy = false;
+        self.join.get_or_insert(JoinSeeds { urls: Vec::new(), file: None });
+        let has_registry = matches!(self.discovery, Some(super::Discovery::Registry { .. }));
+        let has_witness = has_registry || self.boot.witness.is_some();
+        if has_witness && !self.boot.has_policy {
+            self.bootstrap_policy = BootstrapPolicy::Witness;
+        }
+        if self.needs_witness() && !has_witness {
+            let line = "--bootstrap-policy witness and force need --witness or --discovery";
+            return Err(ConfigError::Rule(line.to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Makes it that of a member that is started without `boot`.
+    ///
+    /// # Errors
+    /// When it relies on a witness, which would not be asked.
+    pub fn without_boot(&mut self) -> Result<(), ConfigError> {
+        if self.needs_witness() {
+            let line = "--bootstrap-policy witness and force are for quorate boot: start that";
+            return Err(ConfigError::Rule(line.to_owned()));
+        }
+        let ignored = |flag| format!("--{flag} is ignored: only quorate boot uses it");
+        self.warnings.extend(self.boot.given.iter().map(ignored));
+        Ok(())
+    }
+
+    fn needs_witness(&self) -> bool {
+        matches!(self.bootstrap_policy, BootstrapPolicy::Witness | BootstrapPolicy::Force)
+    }
+}
+
+pub(super) fn boot(get: &Getter<'_>) -> Result<Boot, ConfigError> {
+    let given = |flag| get.settings.text(flag).filter(|it| !it.is_empty()).map(str::to_owned);
+    let dead_after = get.duration("agent-dead-after")?;
+    if dead_after < DEAD_AFTER_MIN {
+        return Err(get.settings.invalid("agent-dead-after", "expected 1m or more".to_owned()));
+    }
+    let is_auto = get.text("quorum-loss-policy")? == "auto";
+    Ok(Boot {
+        is_on: false,
+        other_peers_client_urls: get.reachable("other-peers-client-urls", &TCP)?,
+        cluster_size: Some(get.size("cluster-size")?).filter(|size| *size > 0),
+        witness: witness(get)?,
+        kubernetes_statefulset: given("kubernetes-statefulset"),
+        kubernetes_service_account_dir: get.text("kubernetes-service-account-dir")?.into(),
+        has_initial_cluster: given("initial-cluster").is_some(),
+        token: given("initial-cluster-token"),
+        recovers_after: is_auto.then_some(get.positive_duration("quorum-loss-after")?),
+        restore_from: given("restore-from"),
+        dead_after,
+        is_paused: get.bool("agent-pause")?,
+        scaled_second: scaled_second(get)?,
+        exits_on_refusal: get.bool("agent-exit-on-refuse")?,
+        has_policy: given("bootstrap-policy").is_some(),
+        given: OF_BOOT_ALONE.into_iter().filter(|flag| given(flag).is_some()).collect(),
+    })
+}
+
+fn witness(get: &Getter<'_>) -> Result<Option<WitnessPlace>, ConfigError> {
+    let text = get.text("witness")?;
+    let text = text.trim();
+    Ok(Some(match text.split_once(':').filter(|(_, rest)| !rest.is_empty()) {
+        None if text.is_empty() => return Ok(None),
+        Some(("file", path)) => WitnessPlace::File(path.strip_prefix("//").unwrap_or(path).into()),
+        Some(("kubernetes", name)) => WitnessPlace::Kubernetes(name.to_owned()),
+        Some(("http" | "https", rest)) if rest.trim_matches('/').contains('/') => {
+            WitnessPlace::Discovery(text.trim_end_matches('/').to_owned())
+        }
+        _ => {
+            let expected = "expected file:PATH, kubernetes:CONFIGMAP or a discovery token's URL";
+            return Err(get.settings.invalid("witness", expected.to_owned()));
+        }
+    }))
+}
+
+fn scaled_second(get: &Getter<'_>) -> Result<Duration, ConfigError> {
+    let scale = get.text("agent-time-scale")?.trim().parse::<f64>().ok();
+    let expected = || "expected a number from 0.001 to 100".to_owned();
+    let scale = scale.filter(|scale| (0.001..=100.0).contains(scale));
+    let scale = scale.ok_or_else(|| get.settings.invalid("agent-time-scale", expected()))?;
+    Ok(Duration::from_secs_f64(scale))
+}

@@ -1,0 +1,57 @@
+//! `--restore-from`: a store of backups, by way of `quoratectl`, which alone speaks to object stores.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use raft::{Backup, Backups};
+use serde::Deserialize;
+
+const PROGRAM: &str = "quoratectl";
+
+/// The store at this path or URL.
+pub struct BackupStore(pub String);
+
+#[derive(Deserialize)]
+struct Listed {
+    cluster_id: String,
+    revision: i64,
+}
+
+impl Backups for BackupStore {
+    fn newest(&self) -> Result<Option<Backup>, String> {
+        let list = output(self.command("list").args(["-w", "json"]))?;
+        let list: Vec<Listed> = serde_json::from_slice(&list).map_err(|error| error.to_string())?;
+        let Some(newest) = list.last() else { return Ok(None) };
+        let cluster =
+            u64::from_str_radix(&newest.cluster_id, 16).map_err(|error| error.to_string())?;
+        Ok(Some(Backup { cluster, revision: newest.revision }))
+    }
+
+    fn restore(&self, data_dir: &Path) -> Result<(), String> {
+        let report =
+            output(self.command("restore").args(["-w", "json", "--data-dir"]).arg(data_dir))?;
+        tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
+        Ok(())
+    }
+}
+
+impl BackupStore {
+    /// The program beside this one, else that on the path.
+    fn command(&self, verb: &str) -> Command {
+        let beside = std::env::current_exe().ok().map(|own| own.with_file_name(PROGRAM));
+        let mut command =
+            Command::new(beside.filter(|it| it.exists()).unwrap_or_else(|| PathBuf::from(PROGRAM)));
+        command.args(["backup", verb, "--from", &self.0]).stdin(Stdio::null());
+        command.env_remove("ETCDCTL_WRITE_OUT").env_remove("ETCDCTL_API");
+        command
+    }
+}
+
+fn output(command: &mut Command) -> Result<Vec<u8>, String> {
+    let output = command.output().map_err(|error| format!("cannot run {PROGRAM}: {error}"))?;
+    if output.status.success() {
+        return Ok(output.stdout);
+    }
+    let said = String::from_utf8_lossy(&output.stderr);
+    Err(said.lines().last().map_or_else(|| output.status.to_string(), str::to_owned))
+}

@@ -1,0 +1,69 @@
+//! `quorate boot`: a member that operates itself, made to be process 1 of a container.
+//!
+//! What is to become of a data directory is decided in `raft::join`. This role tells it what the
+//! surroundings say, and turns refusals into exit codes.
+
+mod backups;
+mod client_seeds;
+pub mod deis;
+pub mod environment;
+mod kubernetes;
+mod platform;
+mod registration;
+mod supervisor;
+mod witness;
+
+use std::process::ExitCode;
+use std::sync::Arc;
+
+use raft::{StartError, StartFault};
+
+use self::supervisor::Boot;
+use super::member;
+use crate::config::{Config, ProxyMode};
+
+/// Exit codes, those of sysexits.h.
+const EXIT_DATA: u8 = 65;
+const EXIT_IO: u8 = 74;
+const EXIT_LOCKED: u8 = 75;
+/// The exit code for settings that cannot be right.
+pub const EXIT_SETTINGS: u8 = 78;
+
+/// Runs a member until it is told to stop, or refuses in one line.
+pub fn run(config: Config) -> ExitCode {
+    if config.proxy.mode != ProxyMode::Off {
+        return member::run(config);
+    }
+    let mut code = EXIT_SETTINGS;
+    let status = member::restarting(&config, || {
+        let boot = Arc::new(Boot::open(&config)?);
+        member::run_logged(config.clone(), Some(boot))
+            .inspect_err(|error| code = exit_code(error, &config))
+    });
+    if status == ExitCode::SUCCESS { status } else { code.into() }
+}
+
+/// Runs a discovery service, with the token that its surroundings name.
+pub fn run_discovery(config: Config) -> ExitCode {
+    if let Err(error) = deis::make_token(&config) {
+        eprintln!("quorate: {error:#}");
+        return EXIT_SETTINGS.into();
+    }
+    member::run(config)
+}
+
+fn exit_code(error: &anyhow::Error, config: &Config) -> u8 {
+    // Whatever comes before the member's own look at the directory may have stumbled over it: a second process
+    // finds its ports taken, too.
+    let of_directory = || {
+        let found = storage::DataDir::inspect(&config.data_dir, config.wal_dir.as_deref());
+        found.err().map_or(StartFault::Settings, |error| (&error).into())
+    };
+    match error.downcast_ref().map_or_else(|| Some(of_directory()), StartError::fault) {
+        Some(StartFault::Foreign | StartFault::Corrupt) => EXIT_DATA,
+        Some(StartFault::Io) => EXIT_IO,
+        Some(StartFault::Locked) => EXIT_LOCKED,
+        Some(StartFault::Settings) => EXIT_SETTINGS,
+        None => 1,
+    }
+}

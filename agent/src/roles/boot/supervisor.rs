@@ -1,0 +1,219 @@
+//! Tells a member that is joining who the founders and the seeds are, as they become known.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use raft::{Backups, BootSettings, Finding, StartError};
+
+use super::backups::BackupStore;
+use super::client_seeds::ClientSeeds;
+use super::platform::Platform;
+use crate::config::{Config, Discovery};
+use crate::member::lifecycle::Lifecycle;
+use crate::roles::member::discovery::{self, CompleteCluster};
+use crate::roles::member::joining::{self, Joined};
+use crate::roles::member::{Supervisor, settings};
+
+/// The pause between two looks, unscaled, and at least.
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+const LOOK_EVERY_MIN: Duration = Duration::from_millis(300);
+
+pub struct Boot {
+    config: Config,
+    platform: Arc<Platform>,
+    client_seeds: Arc<Option<ClientSeeds>>,
+    founders: Arc<Mutex<Founders>>,
+    is_outdated: Arc<AtomicBool>,
+}
+
+/// The initial cluster, as far as it is known.
+#[derive(Clone, PartialEq, Eq)]
+struct Founders {
+    members: Vec<(String, Vec<String>)>,
+    token: String,
+    /// Why this member founds nothing with them.
+    fault: Option<String>,
+    /// Their peer URLs, or those of founders whose names are not known.
+    seeds: Vec<String>,
+}
+
+impl Founders {
+    fn of(config: &Config) -> Self {
+        let members = config.founding_members.iter();
+        let members: Vec<_> =
+            members.map(|it| (it.name.clone(), settings::texts(&it.peer_urls))).collect();
+        let others = members.iter().filter(|(name, _)| *name != config.name);
+        Self {
+            seeds: others.flat_map(|(_, urls)| urls.clone()).collect(),
+            members,
+            token: config.cluster_token.clone(),
+            fault: config.check_bootstrap().err().map(|fault| fault.to_string()),
+        }
+    }
+
+    fn unknown(config: &Config, reason: impl ToString) -> Self {
+        Self { fault: Some(reason.to_string()), ..Self::of(config) }
+    }
+}
+
+impl Boot {
+    /// Asks nobody yet.
+    pub fn open(config: &Config) -> anyhow::Result<Self> {
+        let founders = match config.founding_members.len() > 1 {
+            true => Founders::of(config),
+            false => Founders::unknown(config, "the founders are not known yet"),
+        };
+        Ok(Self {
+            config: config.clone(),
+            platform: Platform::open(config)?,
+            client_seeds: Arc::new(ClientSeeds::open(config)?),
+            founders: Arc::new(Mutex::new(founders)),
+            is_outdated: Arc::default(),
+        })
+    }
+
+    fn complete(&self, raft: &mut raft::Config) {
+        let boot = &self.config.boot;
+        raft.upkeep.platform = self.platform.facts();
+        let join = raft.join.as_mut().expect("boot joins by itself");
+        let (given, platform) = (join.seeds.clone(), self.platform.clone());
+        let (clients, founders) = (self.client_seeds.clone(), self.founders.clone());
+        join.seeds = Arc::new(move || {
+            let told = clients.iter().flat_map(ClientSeeds::peer_urls).collect();
+            let mut seeds =
+                [given(), platform.seeds(), told, founders.lock().seeds.clone()].concat();
+            seeds.sort();
+            seeds.dedup();
+            seeds
+        });
+        join.boot = Some(BootSettings {
+            token: boot.token.clone(),
+            witness: self.platform.witness(),
+            backups: boot
+                .restore_from
+                .clone()
+                .map(|at| Arc::new(BackupStore(at)) as Arc<dyn Backups>),
+            recovers_after: boot.recovers_after.filter(|_| !boot.is_paused),
+            is_outdated: self.is_outdated.clone(),
+        });
+    }
+
+    async fn join_with_latest(
+        &self,
+        raft: &mut raft::Config,
+        lifecycle: &Lifecycle,
+    ) -> anyhow::Result<Joined> {
+        loop {
+            let Founders { members, token, fault, .. } = self.founders.lock().clone();
+            (raft.initial_cluster, raft.initial_cluster_token) = (members, token);
+            raft.bootstrap_fault = fault;
+            match joining::join(raft, lifecycle).await {
+                Err(error) if matches!(error.downcast_ref(), Some(StartError::Outdated)) => {}
+                outcome => return outcome,
+            }
+            // A recovery comes before the first round.
+            if let Some(join) = &mut raft.join {
+                join.finding.take_if(|finding| *finding == Finding::QuorumLost);
+            }
+        }
+    }
+
+    async fn keep_looking(&self, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Infallible {
+        let pause = settings::timers(&self.config).scaled(LOOK_EVERY).max(LOOK_EVERY_MIN);
+        loop {
+            if let Some(seeds) = self.client_seeds.as_ref() {
+                seeds.refresh().await;
+            }
+            let found = self.find_founders(has_data, lifecycle).await;
+            if std::mem::replace(&mut *self.founders.lock(), found.clone()) != found {
+                self.is_outdated.store(true, Ordering::Release);
+            }
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    async fn find_founders(&self, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Founders {
+        let mut config = self.config.clone();
+        match config.discovery.clone() {
+            // It must not register as a founder.
+            Some(Discovery::Registry { .. }) if has_data => {
+                return Founders::unknown(&config, HAD_DATA);
+            }
+            Some(Discovery::Registry { url, .. }) => config.cluster_token = url,
+            Some(_) => return discovered(config, has_data, lifecycle).await,
+            None => {}
+        }
+        match self.platform.founders().await {
+            Ok(Some(members)) => config.founding_members = members,
+            Ok(None) if self.is_mere_joiner() => {
+                let reason =
+                    "it is one of several, and has neither --initial-cluster nor --witness";
+                return Founders::unknown(&config, reason);
+            }
+            Ok(None) => {}
+            Err(reason) => return Founders::unknown(&config, reason),
+        }
+        Founders::of(&config)
+    }
+
+    /// Members that only know of one another would each found a cluster of one.
+    fn is_mere_joiner(&self) -> bool {
+        let (boot, join) = (&self.config.boot, &self.config.join);
+        let has_seeds = join.iter().any(|seeds| !seeds.urls.is_empty() || seeds.file.is_some());
+        let has_others = has_seeds || self.client_seeds.is_some() || boot.cluster_size > Some(1);
+        has_others && !boot.has_initial_cluster && boot.witness.is_none()
+    }
+}
+
+const HAD_DATA: &str = "it has been a member before";
+
+/// By the keys of another cluster or the records of a domain, as a plain member finds them.
+async fn discovered(mut config: Config, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Founders {
+    if has_data {
+        let seeds = discovery::find_members(&config).await.unwrap_or_default();
+        return Founders { seeds, ..Founders::unknown(&config, HAD_DATA) };
+    }
+    let Err(error) = discovery::discover(&mut config, lifecycle).await else {
+        return Founders::of(&config);
+    };
+    let seeds = error.downcast_ref().map(|complete: &CompleteCluster| complete.seeds.clone());
+    Founders { seeds: seeds.unwrap_or_default(), ..Founders::unknown(&config, error) }
+}
+
+impl Supervisor for Boot {
+    fn attend(&self, lifecycle: Arc<Lifecycle>) -> BoxFuture<'static, ()> {
+        let platform = self.platform.clone().follow(lifecycle.clone());
+        let seeds = self.client_seeds.clone();
+        Box::pin(async move {
+            match seeds.as_ref() {
+                Some(seeds) => tokio::join!(platform, seeds.follow(&lifecycle)).0,
+                None => platform.await,
+            }
+        })
+    }
+
+    fn join<'a>(
+        &'a self,
+        raft: &'a mut raft::Config,
+        lifecycle: &'a Arc<Lifecycle>,
+    ) -> BoxFuture<'a, anyhow::Result<Joined>> {
+        self.complete(raft);
+        // What keeps the directory from being looked at, joining reports.
+        let has_data = discovery::has_data(&self.config).unwrap_or(true);
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                never = self.keep_looking(has_data, lifecycle) => match never {},
+                joined = self.join_with_latest(raft, lifecycle) => joined,
+            }
+        })
+    }
+
+    fn is_going_for_good(&self) -> BoxFuture<'_, bool> {
+        Box::pin(self.platform.is_going_for_good())
+    }
+}

@@ -1,0 +1,97 @@
+//! `/livez` and `/readyz` while there is no member to answer them: a process that waits must not be killed.
+
+use std::os::fd::AsFd;
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::{Request, Response, StatusCode};
+use hyper::body::Incoming;
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use super::listeners::Sockets;
+use super::settings;
+use crate::config::Config;
+use crate::member::lifecycle::Lifecycle;
+use crate::routes::http::reply;
+use transport::listener::{Acceptor, Listener, Port, Service};
+use transport::rpc::caller::Connection;
+use transport::rpc::response_body::Answer;
+use transport::socket::Listening;
+use transport::threads::ConnectionThreads;
+
+/// The sockets of a member that has just ended are closed by tasks that may not have run yet.
+const REOPEN_TRIES_MAX: usize = 10;
+const REOPEN_PAUSE: Duration = Duration::from_millis(50);
+
+/// Answers on the metrics addresses until it is dropped.
+pub struct Probes {
+    stop: watch::Sender<bool>,
+    acceptors: JoinSet<()>,
+}
+
+impl Probes {
+    /// Shares the sockets, which stay open for the member. Only `quorate boot` does.
+    ///
+    /// # Errors
+    /// When the process has no descriptor left.
+    pub fn on(
+        listeners: &[(Port, Listener)],
+        config: &Config,
+        lifecycle: &Arc<Lifecycle>,
+    ) -> std::io::Result<Self> {
+        let (stop, stopped) = watch::channel(false);
+        let (service, threads) =
+            (Unready(lifecycle.clone()), Arc::new(ConnectionThreads::start(0)?));
+        let acceptor = Acceptor::new(service, settings::http2(config), stopped, threads);
+        let mut probes = Self { stop, acceptors: JoinSet::new() };
+        for (port, listener) in listeners.iter().filter(|_| config.boot.is_on) {
+            let (Port::Metrics, Listening::Tcp(socket)) = (port, &listener.socket) else {
+                continue;
+            };
+            let socket =
+                Listening::Tcp(TcpListener::from_std(socket.as_fd().try_clone_to_owned()?.into())?);
+            let shared = Listener { socket, door: listener.door.clone(), names_users: false };
+            probes.acceptors.spawn(acceptor.clone().run(shared, Port::Metrics));
+        }
+        Ok(probes)
+    }
+
+    /// Opens the sockets anew, after the member; `None` when they are what it failed at.
+    pub async fn reopen(config: &Config, lifecycle: &Arc<Lifecycle>) -> Option<Self> {
+        for _ in (0..REOPEN_TRIES_MAX).filter(|_| config.boot.is_on) {
+            if let Ok(sockets) = Sockets::open(config).await {
+                return Self::on(&sockets.clients, config, lifecycle).ok();
+            }
+            tokio::time::sleep(REOPEN_PAUSE).await;
+        }
+        None
+    }
+}
+
+impl Drop for Probes {
+    /// Connections that are kept alive would never see the member.
+    fn drop(&mut self) {
+        self.stop.send_replace(true);
+    }
+}
+
+#[derive(Clone)]
+struct Unready(Arc<Lifecycle>);
+
+impl Service for Unready {
+    async fn answer(
+        self,
+        _: Port,
+        _: Arc<Connection>,
+        request: Request<Incoming>,
+    ) -> Response<Answer> {
+        if request.uri().path().starts_with("/livez") {
+            return reply::text(StatusCode::OK, "ok\n");
+        }
+        let stage = self.0.stage();
+        let line = format!("{}: {}", stage.state.as_str(), stage.reason);
+        reply::error(StatusCode::SERVICE_UNAVAILABLE, line.trim_end_matches(": "))
+    }
+}

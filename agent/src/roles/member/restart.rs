@@ -1,0 +1,76 @@
+//! Beginning again as the same process: `exec` ends every thread, file and lock of the member that was, and
+//! keeps the process id. What was found goes along in the environment, so the data directory is not touched.
+
+use std::env;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, ExitCode};
+use std::time::Duration;
+
+use raft::{Finding, StartError, StartFault, Timers};
+use thiserror::Error;
+
+const FINDING: &str = "QUORATE_RESTART_FINDING";
+const COUNT: &str = "QUORATE_RESTART_COUNT";
+
+/// The pause before the second restart in a row, unscaled; it doubles. A life as long as the longest pause
+/// ends the row.
+const PAUSE_FIRST: Duration = Duration::from_secs(10);
+const PAUSE_MAX: Duration = Duration::from_secs(600);
+
+/// The member has ended in a way that another look at its directory mends.
+#[derive(Debug, Error)]
+#[error("{reason}")]
+pub struct Restart {
+    reason: String,
+    is_finding: bool,
+}
+
+impl Restart {
+    /// Of a member that could not start.
+    pub fn after_start(error: &anyhow::Error, is_boot: bool) -> Option<Self> {
+        let error: &StartError = error.downcast_ref()?;
+        let is_final = matches!(error, StartError::Refused { .. });
+        let is_finding = error.fault() == Some(StartFault::Corrupt) && !is_final;
+        let is_due = is_finding || (is_boot && matches!(error, StartError::Removed));
+        is_due.then(|| Self { reason: error.to_string(), is_finding })
+    }
+
+    /// Of a member that could not go on. Without `boot` the service manager restarts one that was removed.
+    pub fn after_end(reason: &str, is_boot: bool) -> Option<Self> {
+        let is_finding = reason == raft::QUORUM_LOST || raft::tells_of_corruption(reason);
+        let is_gone = [raft::REMOVED, raft::SUPERSEDED, raft::ROLLED_BACK].contains(&reason);
+        (is_finding || (is_boot && is_gone)).then(|| Self { reason: reason.to_owned(), is_finding })
+    }
+
+    /// Returns only when the program cannot be run.
+    pub fn exec(self, lived: Duration, timers: Timers) -> ExitCode {
+        let before = if lived < timers.scaled(PAUSE_MAX) + pause(timers) { count() } else { 0 };
+        let mut args = env::args_os();
+        let name = args.next().unwrap_or_default();
+        let program = env::current_exe().ok().filter(|path| path.exists());
+        let mut command = Command::new(program.unwrap_or_else(|| name.clone().into()));
+        command.arg0(name).args(args).env(COUNT, before.saturating_add(1).to_string());
+        match self.is_finding {
+            true => command.env(FINDING, &self.reason),
+            false => command.env_remove(FINDING),
+        };
+        eprintln!("quorate: {self}; cannot start again: {}", command.exec());
+        ExitCode::FAILURE
+    }
+}
+
+/// What this process found before it began again.
+pub fn finding() -> Option<Finding> {
+    let reason = env::var(FINDING).ok().filter(|reason| !reason.is_empty())?;
+    Some(if reason == raft::QUORUM_LOST { Finding::QuorumLost } else { Finding::Corrupt(reason) })
+}
+
+/// How long to wait before looking again.
+pub fn pause(timers: Timers) -> Duration {
+    let Some(doublings) = count().checked_sub(2) else { return Duration::ZERO };
+    timers.scaled(PAUSE_FIRST.saturating_mul(2u32.saturating_pow(doublings)).min(PAUSE_MAX))
+}
+
+fn count() -> u32 {
+    env::var(COUNT).ok().and_then(|count| count.parse().ok()).unwrap_or(0)
+}

@@ -1,0 +1,135 @@
+//! An empty directory that finds no running cluster: whether there never was one.
+
+use std::collections::BTreeSet;
+
+use store::MemberId;
+
+use super::{Action, Memory, Situation, Surroundings};
+use crate::founding::BootstrapPolicy;
+use crate::join::loss::absentee;
+use crate::join::probe::Answer;
+use crate::marker::{Agent, Marker};
+use crate::peer::Holding;
+
+/// The founder that the witness has this very directory down as.
+pub(super) fn agreed_place(now: &Situation<'_>) -> Option<MemberId> {
+    let marker = now.marker().filter(|marker| !now.is_over(marker.cluster.0))?;
+    let offer = now.boot?.offer?;
+    marker.founders.iter().find(|it| it.incarnation == offer).map(|it| MemberId(it.id.0))
+}
+
+pub(super) fn decide(now: &Situation<'_>) -> Action {
+    if let Some(holder) = now.answers.iter().find(|answer| answer.has_data()) {
+        let (at, cluster) = (&holder.address, holder.found.cluster);
+        return Action::Wait(format!("{at} has data of cluster {cluster:x}, which has no quorum"));
+    }
+    if let Some((boot, marker)) = now.boot.zip(now.marker()) {
+        return formed(now, boot, marker);
+    }
+    if !now.may_found {
+        return Action::Wait(nobody(now));
+    }
+    if now.past.is_some() {
+        return Action::Wait(format!(
+            "{}; this directory had or claimed a membership before and founds no cluster: to found \
+             one, choose an empty data directory",
+            nobody(now)
+        ));
+    }
+    if let Some(answer) = now.answers.iter().find(|answer| is_of_a_cluster(now, answer)) {
+        return Action::Wait(format!(
+            "{} belongs to cluster {:x} and cannot tell its members yet, so no cluster is founded",
+            answer.address, answer.found.cluster
+        ));
+    }
+    now.boot.map_or(Action::Found, |boot| first_day(now, boot))
+}
+
+/// One that knows no members yet is another founder that starts just now, or was admitted to a
+/// cluster that exists, perhaps to the one that this founder founded before it lost its disk.
+fn is_of_a_cluster(now: &Situation<'_>, answer: &Answer) -> bool {
+    !answer.is_empty() && (now.is_lone || answer.found.cluster != now.founder.0)
+}
+
+/// There was a cluster, and nobody who answers has its data.
+fn formed(now: &Situation<'_>, boot: &Surroundings, marker: &Marker) -> Action {
+    let used = format!(
+        "the token was used by cluster {:x}, and no member with its data answers",
+        marker.cluster.0
+    );
+    let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
+    if !(is_forced || boot.recovers) || !now.may_found {
+        let reason = format!(
+            "{used}; start its members, restore a backup (quoratectl backup restore), take a new \
+             token or witness, or give its data up with --bootstrap-policy force (which works once)"
+        );
+        let was_member = marker.members.iter().any(|member| boot.agent.stands_for(member));
+        return if was_member { Action::Wait(reason) } else { Action::UsedToken(reason) };
+    }
+    let present: Vec<&Agent> =
+        now.answers.iter().filter_map(Answer::agent).chain([&boot.agent]).collect();
+    // Whoever forces it answers for the members that there were, but not for one that is at it already.
+    let awaited = match (is_forced && !marker.supersedes(marker.cluster.0), &boot.fault) {
+        (true, None) => &boot.founders[..],
+        (true, Some(_)) if boot.platform.desired_size.is_some() => &[],
+        _ => &marker.members[..],
+    };
+    if let Some(absent) = absentee(awaited, &present, &boot.platform) {
+        return Action::Wait(format!("{used}; {absent} does not answer and may have them"));
+    }
+    let empty = now.answers.iter().filter(|it| it.is_empty()).filter_map(Answer::agent);
+    match empty.map(|it| &it.name).min().filter(|first| **first <= boot.agent.name) {
+        Some(first) => Action::Wait(format!("{used}; {first} is to begin it anew")),
+        None => Action::Reseed,
+    }
+}
+
+fn first_day(now: &Situation<'_>, boot: &Surroundings) -> Action {
+    let by_witness = matches!(boot.policy, BootstrapPolicy::Witness | BootstrapPolicy::Force);
+    match (&boot.memory, &boot.fault) {
+        (Memory::Unknown(reason), _) => Action::Wait(reason.clone()),
+        (_, Some(fault)) => {
+            Action::Wait(format!("no cluster answers, and it founds none: {fault}"))
+        }
+        (Memory::Absent { is_durable }, None) if by_witness => propose(now, boot, *is_durable),
+        _ => Action::Found,
+    }
+}
+
+/// A witness that forgets counts only together with all founders.
+fn propose(now: &Situation<'_>, boot: &Surroundings, is_durable: bool) -> Action {
+    let offer_of = |founder: &Agent| {
+        if founder.name == boot.agent.name {
+            return boot.offer;
+        }
+        let told = now.answers.iter().filter_map(|answer| answer.presence.as_ref());
+        told.filter(|it| it.agent.name == founder.name).find_map(|it| match it.holding {
+            Holding::Empty { offer } => offer,
+            _ => None,
+        })
+    };
+    let ready: Vec<_> =
+        boot.founders.iter().filter_map(|it| Some((it.clone(), offer_of(it)?))).collect();
+    // Copies of one empty directory would all take the same place.
+    let distinct: BTreeSet<_> = ready.iter().map(|(_, offer)| offer).collect();
+    if distinct.len() < ready.len() {
+        return Action::Wait("founders have copies of one data directory; empty them".to_owned());
+    }
+    let all = boot.founders.len();
+    if ready.len() > all / 2 && (is_durable || ready.len() == all) {
+        return Action::Propose(ready);
+    }
+    let missing = boot.founders.iter().filter(|it| offer_of(it).is_none());
+    let missing: Vec<&str> = missing.map(|it| it.name.as_str()).collect();
+    Action::Wait(format!("waits for founders: {}", missing.join(", ")))
+}
+
+fn nobody(now: &Situation<'_>) -> String {
+    if now.has_seeds {
+        "no member of the cluster answers at the seeds yet; check that one runs and that \
+         --join-seeds has its peer URL"
+            .to_owned()
+    } else {
+        "there are no seeds yet; name peer URLs of members with --join-seeds".to_owned()
+    }
+}

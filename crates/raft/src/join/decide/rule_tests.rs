@@ -1,0 +1,328 @@
+//! The rules of docs/self-healing.md, by number, for member `a` of the founders `a`, `b` and `c`. The first
+//! two are in `refusal`.
+
+use super::tests::{FOUNDER, answer};
+use super::*;
+use crate::join::loss::Leaderless;
+use crate::machine::Lineage;
+use crate::marker::{FirstMember, Id};
+use crate::peer::{Holding, Presence, Running, Speaker, Word};
+use DirectoryState::{Corrupt, Left, New, Removed, Valid};
+
+const CLUSTER: u64 = FOUNDER.0;
+const CLAIM: Action = Action::Claim { cluster: CLUSTER };
+const ABSENT: Memory = Memory::Absent { is_durable: true };
+
+fn agent(name: &str) -> Agent {
+    Agent { name: name.to_owned(), peer_urls: vec![format!("http://{name}:1")] }
+}
+
+fn agents() -> Vec<Agent> {
+    ["a", "b", "c"].map(agent).to_vec()
+}
+
+fn names(names: &str) -> Option<BTreeSet<String>> {
+    Some(names.chars().map(String::from).collect())
+}
+
+fn holder(name: &str, holding: Holding) -> Answer {
+    Answer {
+        presence: Some(Presence { agent: agent(name), token: None, holding }),
+        ..answer(0, &[])
+    }
+}
+
+fn empty(name: &str) -> Answer {
+    holder(name, Holding::Empty { offer: Some([name.as_bytes()[0]; 16]) })
+}
+
+/// Member 2, `b`, which lists these.
+fn running(members: &[u64], running: Running) -> Answer {
+    let members: Vec<_> = members.iter().map(|id| (*id, true)).collect();
+    let mut found = answer(CLUSTER, &members).found;
+    found.speaker = Some(Speaker { member: 2, word: Word::None });
+    Answer { found, ..holder("b", Holding::Running(running)) }
+}
+
+fn quorum() -> Running {
+    Running { has_quorum: true, ..Running::default() }
+}
+
+fn quorate() -> Answer {
+    running(&[1, 2, 3], quorum())
+}
+
+fn leaderless() -> Answer {
+    running(&[1, 2, 3], Running::default())
+}
+
+fn marker() -> Marker {
+    Marker { cluster: Id(CLUSTER), members: agents(), ..Marker::default() }
+}
+
+fn decided(
+    state: DirectoryState,
+    answers: &[Answer],
+    change: impl FnOnce(&mut Surroundings),
+) -> Action {
+    let mut boot = Surroundings {
+        agent: agent("a"),
+        offer: Some([1; 16]),
+        founders: agents(),
+        ..Surroundings::default()
+    };
+    change(&mut boot);
+    decide(&Situation {
+        state,
+        may_found: boot.policy != BootstrapPolicy::Never,
+        founder: FOUNDER,
+        is_lone: boot.founders.len() == 1,
+        has_seeds: boot.founders.len() > 1,
+        past: None,
+        own: (state != New).then_some(FOUNDER),
+        answers,
+        boot: Some(&boot),
+    })
+}
+
+fn plainly(state: DirectoryState, answers: &[Answer]) -> Action {
+    decided(state, answers, |_| {})
+}
+
+fn witnessed(memory: Memory, answers: &[Answer]) -> Action {
+    decided(New, answers, |it| (it.policy, it.memory) = (BootstrapPolicy::Witness, memory))
+}
+
+#[track_caller]
+fn waits(action: &Action, reason: &str) {
+    assert!(matches!(action, Action::Wait(said) if said.contains(reason)), "{action:?}");
+}
+
+#[test]
+fn rule_2_a_disk_of_another_member_token_or_cluster_is_foreign() {
+    let mut other = quorate();
+    other.found.cluster = 9;
+    assert_eq!(plainly(Valid, std::slice::from_ref(&other)), Action::Resume, "one of three");
+    other.found.members.truncate(1);
+    for state in [Valid, Corrupt, Removed] {
+        for action in [
+            decided(state, &[], |it| it.owner.name = "b".into()),
+            decided(state, &[], |it| {
+                (it.token, it.owner.token) = (Some("x".into()), Some("y".into()))
+            }),
+            plainly(state, std::slice::from_ref(&other)),
+        ] {
+            assert!(matches!(action, Action::Foreign(_)), "{state:?}: {action:?}");
+        }
+    }
+    assert_eq!(decided(Valid, &[], |it| it.owner.name = "7f3d".into()), Action::Resume);
+    assert_eq!(plainly(Valid, &[other, leaderless()]), Action::Resume);
+}
+
+#[test]
+fn rule_3_one_that_left_comes_back_only_when_it_is_named() {
+    assert_eq!(plainly(Left, &[quorate()]), Action::StayAway);
+    assert_eq!(
+        decided(Left, &[quorate()], |it| it.platform.desired_names = names("ab")),
+        Action::Archive
+    );
+}
+
+#[test]
+fn rule_4_a_superseded_cluster_is_archived() {
+    let mut heir = answer(9, &[(2, true)]);
+    heir.found.lineage = Lineage::default().after(CLUSTER, std::iter::empty());
+    assert_eq!(plainly(Valid, &[quorate(), heir]), Action::Archive);
+    let fence = Memory::Formed(Marker { superseded: vec![Id(CLUSTER)], ..marker() });
+    assert_eq!(decided(Valid, &[], |it| it.memory = fence), Action::Archive);
+}
+
+#[test]
+fn rule_5_one_that_was_scaled_in_stays_away() {
+    let mut told = [running(&[2, 3], Running { scaled_in: vec![1], ..quorum() })];
+    told[0].found.removed.push(1);
+    assert_eq!(plainly(Valid, &told), Action::Retire);
+    assert_eq!(plainly(Removed, &told), Action::StayAway);
+    assert_eq!(
+        decided(Removed, &told, |it| it.platform.desired_names = names("a")),
+        Action::Archive
+    );
+}
+
+#[test]
+fn rule_6_one_that_was_removed_comes_back_when_it_is_wanted() {
+    let told = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
+    assert_eq!(plainly(Removed, &told), Action::Archive);
+    assert_eq!(decided(Removed, &told, |it| it.founders.truncate(1)), Action::StayAway);
+    assert_eq!(decided(Removed, &told, |it| it.platform.desired_size = Some(2)), Action::StayAway);
+    assert_eq!(decided(Removed, &told, |it| it.platform.desired_size = Some(3)), Action::Archive);
+}
+
+/// The hand-shake has marked it as removed, and the cluster still lists it.
+#[test]
+fn rule_7_a_disk_that_was_rolled_back_is_archived_once_there_is_a_quorum() {
+    waits(&plainly(Removed, &[leaderless()]), "quorum");
+    assert_eq!(plainly(Removed, &[quorate()]), Action::Archive);
+}
+
+#[test]
+fn rule_8_a_valid_disk_resumes_without_witness_or_peers() {
+    let stranger = Memory::Formed(Marker { cluster: Id(9), ..marker() });
+    for memory in [Memory::Unknown(String::new()), ABSENT, stranger] {
+        assert_eq!(decided(Valid, &[empty("b")], |it| it.memory = memory), Action::Resume);
+    }
+}
+
+#[test]
+fn rule_9_corrupt_data_claim_before_they_are_archived() {
+    assert_eq!(plainly(Corrupt, &[quorate()]), CLAIM);
+}
+
+#[test]
+fn rule_10_corrupt_data_are_kept_without_a_quorum() {
+    waits(&plainly(Corrupt, &[leaderless()]), "keeps them");
+    waits(&decided(Corrupt, &[], |it| (it.recovers, it.has_backup) = (true, true)), "keeps them");
+}
+
+#[test]
+fn rule_11_the_only_member_needs_a_backup_and_leave_to_use_it() {
+    let alone = |recovers, has_backup| {
+        decided(Corrupt, &[], |it| {
+            (it.founders, it.recovers, it.has_backup) = (vec![agent("a")], recovers, has_backup)
+        })
+    };
+    assert_eq!([alone(true, false), alone(false, true)], [Action::GiveUp, Action::GiveUp]);
+    assert_eq!(alone(true, true), Action::Archive);
+}
+
+#[test]
+fn rule_12_a_listed_member_starts_as_itself_only_on_the_disk_that_was_agreed() {
+    let agreed = |incarnation| {
+        let founders = vec![FirstMember { id: Id(7), peer_urls: Vec::new(), incarnation }];
+        witnessed(Memory::Formed(Marker { founders, ..marker() }), &[quorate()])
+    };
+    assert_eq!(agreed([1; 16]), Action::Begin(MemberId(7)));
+    assert_eq!(agreed([2; 16]), CLAIM);
+}
+
+#[test]
+fn rule_13_a_newcomer_claims_whatever_the_witness_says() {
+    for memory in [ABSENT, Memory::Unknown(String::new())] {
+        assert_eq!(witnessed(memory, &[running(&[2], quorum()), empty("c")]), CLAIM);
+    }
+}
+
+#[test]
+fn rule_14_whether_a_full_cluster_has_a_place_is_for_its_leader_to_say() {
+    let full = [running(&[2, 3, 4], quorum())];
+    assert_eq!(decided(New, &full, |it| it.platform.desired_size = Some(3)), CLAIM);
+}
+
+#[test]
+fn rule_15_nothing_is_founded_beside_anybody_with_data() {
+    waits(&plainly(New, &[leaderless(), empty("c")]), "1 of 3 members");
+    for peer in [leaderless(), holder("b", Holding::Corrupt), holder("b", Holding::Starting)] {
+        for memory in [Memory::None, ABSENT, Memory::Formed(marker())] {
+            let eager = |it: &mut Surroundings| {
+                (it.policy, it.recovers, it.memory) = (BootstrapPolicy::Force, true, memory)
+            };
+            waits(&decided(New, &[peer.clone(), empty("c")], eager), "no quorum");
+        }
+    }
+}
+
+#[test]
+fn rule_16_a_cluster_that_was_formed_is_waited_for() {
+    waits(&witnessed(Memory::Formed(marker()), &[empty("b"), empty("c")]), "used by cluster c");
+    let of_others = Memory::Formed(Marker { members: vec![agent("x")], ..marker() });
+    assert!(matches!(witnessed(of_others, &[]), Action::UsedToken(_)));
+}
+
+#[test]
+fn rule_16_auto_and_force_begin_anew_when_all_are_empty_and_only_the_first_does() {
+    let all = [empty("b"), empty("c")];
+    let auto = |name, answers: &[Answer]| {
+        decided(New, answers, |it| {
+            (it.agent, it.recovers, it.memory) = (agent(name), true, Memory::Formed(marker()))
+        })
+    };
+    assert_eq!(auto("a", &all), Action::Reseed);
+    waits(&auto("a", &all[..1]), "c at http://c:1 does not answer");
+    waits(&auto("b", &[empty("a"), empty("c")]), "a is to begin");
+    let forced = |is_forced| {
+        let memory = Memory::Formed(Marker { is_forced, ..marker() });
+        decided(New, &all, |it| (it.policy, it.memory) = (BootstrapPolicy::Force, memory))
+    };
+    assert_eq!(forced(false), Action::Reseed);
+    waits(&forced(true), "works once");
+}
+
+#[test]
+fn rule_16_force_waits_while_it_does_not_know_the_others_or_one_of_them_is_at_it() {
+    for (fault, superseded) in [(Some(String::new()), vec![]), (None, vec![Id(CLUSTER)])] {
+        let action = decided(New, &[], |it| {
+            (it.policy, it.founders, it.fault) = (BootstrapPolicy::Force, vec![agent("a")], fault);
+            it.memory = Memory::Formed(Marker { superseded, ..marker() });
+        });
+        waits(&action, "b at http://b:1 does not answer");
+    }
+}
+
+#[test]
+fn rule_17_one_that_was_told_not_to_founds_nothing() {
+    let action = decided(New, &[empty("b"), empty("c")], |it| {
+        (it.policy, it.memory) = (BootstrapPolicy::Never, ABSENT)
+    });
+    waits(&action, "no member of the cluster answers");
+}
+
+#[test]
+fn rule_18_a_cluster_is_founded_by_a_witness_and_a_majority_or_by_all() {
+    let ready = vec![(agent("a"), [1; 16]), (agent("b"), [b'b'; 16])];
+    assert_eq!(witnessed(ABSENT, &[empty("b")]), Action::Propose(ready));
+    assert_eq!(plainly(New, &[empty("b"), empty("c")]), Action::Found);
+}
+
+#[test]
+fn rule_19_what_is_not_known_permits_nothing() {
+    waits(&witnessed(Memory::Unknown("away".into()), &[empty("b"), empty("c")]), "away");
+    waits(&witnessed(ABSENT, &[empty("x")]), "founders: b, c");
+    waits(&witnessed(Memory::Absent { is_durable: false }, &[empty("b")]), "founders: c");
+}
+
+#[test]
+fn rule_20_one_that_is_not_listed_founds_nothing() {
+    waits(
+        &decided(New, &[empty("b"), empty("c")], |it| it.fault = Some("unlisted".into())),
+        "unlisted",
+    );
+}
+
+#[test]
+fn a_majority_is_lost_only_when_everybody_says_so_and_the_longest_log_goes_on() {
+    let recovers = |voters: u64, answers: &[Answer], platform: &Platform| {
+        let voters = vec![(1..=voters).collect()];
+        let own = Leaderless {
+            cluster: CLUSTER,
+            member: 1,
+            agent: agent("a"),
+            last: (2, 5),
+            voters,
+            members: agents(),
+        };
+        own.is_to_recover(answers, platform)
+    };
+    let unknown = Platform::default();
+    assert!(recovers(3, &[empty("b"), holder("c", Holding::Corrupt)], &unknown));
+    assert!(!recovers(3, &[empty("b"), holder("c", Holding::Starting)], &unknown));
+    assert!(!recovers(3, &[leaderless(), empty("c")], &unknown), "two are a quorum");
+    assert!(!recovers(3, &[empty("b"), empty("x")], &unknown), "c is silent");
+    let renamed =
+        Platform { existing_names: names("abx"), desired_size: Some(3), ..unknown.clone() };
+    assert!(recovers(3, &[empty("b"), empty("x")], &renamed));
+    assert!(!recovers(3, &[empty("b"), empty("b")], &renamed));
+    for (last, is_best) in [((1, 9), true), ((2, 5), false), ((2, 6), false)] {
+        let other = running(&[1, 2], Running { last: Some(last), ..Running::default() });
+        assert_eq!(recovers(4, &[other, empty("c")], &unknown), is_best, "{last:?}");
+    }
+}

@@ -1,0 +1,221 @@
+//! Gathering what is decided on: the directory, the peers, the witness and the backups.
+
+use std::time::Duration;
+
+use storage::{DataDir, Identity, Past};
+
+use super::decide::{Memory, Situation, Surroundings};
+use super::directory::{DirectoryState, state_of};
+use super::probe::{Answer, PROBE_TIMEOUT, probe};
+use super::{BootSettings, Finding, Joiner};
+use crate::config::Config;
+use crate::founding::BootstrapPolicy;
+use crate::machine::blocking;
+use crate::marker::{self, Agent, Id, Marker};
+use crate::owner::{Owner, tokens_differ};
+use crate::peer::{Founder, Holding, Presence};
+use crate::start::{StartError, founder_identity, founders_of, peers};
+use crate::witness::WitnessReading;
+
+/// How long a valid directory waits for the witness, and then for its peers. What it misses, it hears when
+/// it runs.
+const GLANCE: Duration = Duration::from_secs(1);
+
+/// A witness that forgets must have run this long, unscaled: a living leader publishes three times in it.
+const VOLATILE_UPTIME_MIN: Duration = Duration::from_secs(90);
+
+/// What one round has found.
+pub(super) struct Facts {
+    pub(super) state: DirectoryState,
+    identity: Option<Identity>,
+    may_found: bool,
+    has_seeds: bool,
+    past: Option<Past>,
+    pub(super) answers: Vec<Answer>,
+    pub(super) boot: Option<Surroundings>,
+    /// What a swap at the witness is compared with.
+    pub(super) reading: WitnessReading,
+}
+
+impl Facts {
+    pub(super) fn situation(&self, config: &Config) -> Situation<'_> {
+        Situation {
+            state: self.state,
+            may_found: self.may_found,
+            founder: founder_identity(config),
+            is_lone: config.initial_cluster.len() == 1,
+            has_seeds: self.has_seeds,
+            past: self.past,
+            own: self.identity.map(|it| (it.cluster_id, it.member_id)),
+            answers: &self.answers,
+            boot: self.boot.as_ref(),
+        }
+    }
+
+    pub(super) fn marker(&self) -> Option<&Marker> {
+        self.boot.as_ref()?.memory.marker()
+    }
+}
+
+impl Joiner<'_> {
+    pub(super) async fn gather(&self, directory: &DataDir) -> Result<Facts, StartError> {
+        let config = self.config;
+        let identity = directory.identity();
+        let is_corrupt = matches!(self.settings.finding, Some(Finding::Corrupt(_)));
+        let heir = blocking(|| directory.heir())?;
+        let mut facts = Facts {
+            state: state_of(identity.as_ref(), is_corrupt),
+            identity,
+            may_found: self.may_found() && heir.is_none(),
+            has_seeds: false,
+            past: blocking(|| directory.past())?,
+            answers: Vec::new(),
+            boot: None,
+            reading: WitnessReading::default(),
+        };
+        let own = self.as_founder(directory, &facts)?;
+        let limit = if facts.state == DirectoryState::Valid { GLANCE } else { PROBE_TIMEOUT };
+        if let Some(settings) = &self.settings.boot {
+            let mut boot = self.surroundings(settings, directory, own);
+            self.show(&facts, &boot);
+            (facts.reading, boot.memory) = self.ask_witness(settings, limit).await;
+            facts.boot = Some(boot);
+        }
+        let mut seeds = blocking(|| (self.settings.seeds)());
+        seeds.extend(heir.into_iter().flat_map(|heir| heir.peer_urls));
+        seeds.extend(facts.marker().into_iter().flat_map(Marker::peer_urls));
+        facts.has_seeds = seeds.iter().any(|url| !config.advertise_peer_urls.contains(url));
+        // One of the founders may know of a cluster that no seed leads to.
+        if facts.may_found || facts.boot.is_some() || is_corrupt {
+            seeds.extend(peers(config));
+        }
+        let needs_place = matches!(facts.state, DirectoryState::New | DirectoryState::Corrupt);
+        if needs_place || facts.boot.is_some() {
+            let urls = &config.advertise_peer_urls;
+            facts.answers = probe(&self.dialer, &seeds, urls, own.as_ref(), limit).await;
+        }
+        if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {
+            drop_strangers(&mut facts.answers, boot);
+            if needs_place && !facts.answers.iter().any(Answer::has_data) {
+                ask_backups(settings, boot).await;
+            }
+        }
+        Ok(facts)
+    }
+
+    pub(super) fn may_found(&self) -> bool {
+        !self.config.join_existing && self.config.bootstrap_policy != BootstrapPolicy::Never
+    }
+
+    /// What it says of itself to others that may have founded its cluster without it.
+    fn as_founder(
+        &self,
+        directory: &DataDir,
+        facts: &Facts,
+    ) -> Result<Option<Founder>, StartError> {
+        let (cluster, member) = founder_identity(self.config);
+        let is_listed = founders_of(self.config).any(|(id, ..)| id == member);
+        if !facts.may_found || !is_listed || facts.past.is_some() || facts.identity.is_some() {
+            return Ok(None);
+        }
+        let incarnation = blocking(|| directory.founder())?;
+        Ok(Some(Founder { cluster, member: member.0, incarnation }))
+    }
+
+    fn surroundings(
+        &self,
+        settings: &BootSettings,
+        directory: &DataDir,
+        own: Option<Founder>,
+    ) -> Surroundings {
+        let config = self.config;
+        let agent =
+            |name: &str, urls: &[String]| Agent { name: name.to_owned(), peer_urls: urls.to_vec() };
+        Surroundings {
+            agent: agent(&config.name, &config.advertise_peer_urls),
+            token: settings.token.clone(),
+            owner: blocking(|| Owner::of(directory)),
+            offer: own.map(|own| own.incarnation.0),
+            founders: config.initial_cluster.iter().map(|(name, urls)| agent(name, urls)).collect(),
+            fault: config.bootstrap_fault.clone(),
+            policy: config.bootstrap_policy,
+            memory: Memory::None,
+            platform: config.upkeep.platform.borrow().clone(),
+            recovers: settings.recovers_after.is_some(),
+            has_backup: false,
+        }
+    }
+
+    fn show(&self, facts: &Facts, boot: &Surroundings) {
+        let holding = match facts.state {
+            DirectoryState::New => {
+                Holding::Empty { offer: boot.offer.filter(|_| boot.fault.is_none()) }
+            }
+            DirectoryState::Valid => Holding::Starting,
+            DirectoryState::Corrupt => Holding::Corrupt,
+            DirectoryState::Removed | DirectoryState::Left => Holding::Retired,
+        };
+        let presence = Presence { agent: boot.agent.clone(), token: boot.token.clone(), holding };
+        self.reception.show(facts.identity.map_or(0, |it| it.cluster_id), presence);
+    }
+
+    async fn ask_witness(
+        &self,
+        settings: &BootSettings,
+        limit: Duration,
+    ) -> (WitnessReading, Memory) {
+        let Some(witness) = settings.witness.as_deref() else { return Default::default() };
+        let (reading, marker) = match marker::read(witness, limit).await {
+            Ok(read) => read,
+            Err(reason) => return (WitnessReading::default(), Memory::Unknown(reason)),
+        };
+        let uptime_min = self.config.upkeep.timers.scaled(VOLATILE_UPTIME_MIN);
+        let memory = match (marker, reading.volatile_uptime) {
+            (Some(marker), _) => Memory::Formed(marker),
+            (None, _) if reading.doubt.is_some() => {
+                Memory::Unknown(reading.doubt.clone().unwrap_or_default())
+            }
+            (None, Some(uptime)) if uptime < uptime_min => Memory::Unknown(format!(
+                "the witness {} has just started and may have forgotten a cluster; it counts after {uptime_min:.0?}",
+                witness.place()
+            )),
+            (None, uptime) => Memory::Absent { is_durable: uptime.is_none() },
+        };
+        (reading, memory)
+    }
+}
+
+/// Whoever has another token is not joined; and as it may be a typo, nothing is founded beside it.
+fn drop_strangers(answers: &mut Vec<Answer>, boot: &mut Surroundings) {
+    answers.retain(|answer| {
+        let token = answer.presence.as_ref().and_then(|it| it.token.as_ref());
+        let is_stranger = tokens_differ(token, boot.token.as_ref());
+        if is_stranger {
+            boot.fault = Some(format!("{} has another --initial-cluster-token", answer.address));
+        }
+        !is_stranger
+    });
+}
+
+/// A backup shows as well as a marker that there was a cluster.
+async fn ask_backups(settings: &BootSettings, boot: &mut Surroundings) {
+    match settings.newest_backup().await {
+        Ok(None) => {}
+        Ok(Some(backup)) => {
+            boot.has_backup = true;
+            if matches!(boot.memory, Memory::None | Memory::Absent { .. }) {
+                boot.memory = match &boot.fault {
+                    // Who may still have data is not known then.
+                    Some(fault) => Memory::Unknown(fault.clone()),
+                    None => Memory::Formed(Marker {
+                        cluster: Id(backup.cluster),
+                        members: boot.founders.clone(),
+                        revision: backup.revision,
+                        ..Marker::default()
+                    }),
+                };
+            }
+        }
+        Err(error) => boot.memory = Memory::Unknown(format!("waits for the backups: {error}")),
+    }
+}

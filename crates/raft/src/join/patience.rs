@@ -1,0 +1,44 @@
+//! Steps that are taken only when the same has been found in every round for a while.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+/// What has been found without a break, and since when.
+#[derive(Default)]
+pub(super) struct Patience {
+    before: Option<(String, Instant)>,
+    now: Option<(String, Instant)>,
+}
+
+impl Patience {
+    /// Begins a round; what the last one did not find is forgotten.
+    pub(super) fn next_round(&mut self) {
+        self.before = self.now.take();
+    }
+
+    /// Notes what this round has found.
+    pub(super) fn has_lasted(&mut self, found: &str, limit: Duration) -> bool {
+        let same = self.before.take().filter(|(before, _)| before == found);
+        let (_, since) =
+            self.now.insert(same.unwrap_or_else(|| (found.to_owned(), Instant::now())));
+        since.elapsed() >= limit
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_round_that_finds_something_else_or_nothing_starts_the_time_again() {
+        let (mut patience, limit) = (Patience::default(), Duration::from_secs(1));
+        for (found, has_lasted) in
+            [("a", false), ("a", true), ("b", false), ("", false), ("b", false)]
+        {
+            patience.next_round();
+            assert_eq!(!found.is_empty() && patience.has_lasted(found, limit), has_lasted);
+            tokio::time::advance(limit).await;
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! `--quorum-loss-policy auto`: what `quorate recover` does, done by the member itself.
+
+use std::time::Duration;
+
+use storage::{BootRecord, DataDir};
+
+use super::decide::{Action, decide};
+use super::facts::Facts;
+use super::probe::Answer;
+use super::{Finding, Joiner, Round, now_s};
+use crate::fail_point::fail_point;
+use crate::founding::BootstrapPolicy;
+use crate::machine::blocking;
+use crate::recovery::{self, Findings, Situation, Survivor};
+use crate::start::StartError;
+
+/// More revisions than the lost members can have made unseen.
+const REVISIONS_SKIPPED: i64 = 1_000_000_000;
+
+impl Joiner<'_> {
+    /// Goes on from this member's data, when it has ended for that and the others are still lost.
+    pub(super) async fn recover_if_due(&self) -> Result<(), StartError> {
+        if self.settings.finding != Some(Finding::QuorumLost) {
+            return Ok(());
+        }
+        // What else is wrong with the directory, the start finds out.
+        let Ok(survivor) = blocking(|| Survivor::open(self.config)) else { return Ok(()) };
+        let others = survivor.ask_others(self.config).await;
+        if survivor.situation(&others) != Situation::Lost {
+            return Ok(());
+        }
+        if self.has_newer_backup(survivor.findings()).await {
+            // Once nobody has data, that is restored.
+            drop(survivor);
+            return self.archive(self.open().await?).map(drop);
+        }
+        self.go_on_from(survivor, 0, others.len() + 1).await
+    }
+
+    async fn has_newer_backup(&self, found: Findings) -> bool {
+        let Some(boot) = self.settings.boot.as_ref().filter(|_| self.may_found()) else {
+            return false;
+        };
+        let reached = found.revision.saturating_add_unsigned(found.entries_after_database);
+        let newest = boot.newest_backup().await.unwrap_or_else(|error| {
+            tracing::warn!(error, "recovers without knowing whether a backup is newer");
+            None
+        });
+        newest.is_some_and(|it| it.cluster == found.cluster && it.revision > reached)
+    }
+
+    /// Goes on from the newest backup, or from nothing, when all disks have been empty for long enough.
+    pub(super) async fn reseed(
+        &mut self,
+        directory: DataDir,
+        facts: &Facts,
+    ) -> Result<Round, StartError> {
+        let settings = self.settings.boot.as_ref().expect("only boot reseeds");
+        let boot = facts.boot.as_ref().expect("only boot reseeds");
+        let mut marker = facts.marker().expect("there was a cluster").clone();
+        let parent = marker.cluster.0;
+        let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
+        let limit = settings.recovers_after.filter(|_| !is_forced).unwrap_or(Duration::ZERO);
+        let limit = self.config.upkeep.timers.scaled(limit);
+        if !self.patience.has_lasted(&marker.to_text(), limit) {
+            return Ok(Round::after(format!(
+                "all disks of cluster {parent:x} are lost; begins it anew when that has lasted {limit:.0?}"
+            )));
+        }
+        if boot.has_backup {
+            self.wait("restores the newest backup".to_owned());
+            let scratch = blocking(|| directory.clear_scratch())?;
+            if let Err(error) = settings.restore_backup(scratch).await {
+                return Ok(Round::after(format!("cannot restore a backup: {error}")));
+            }
+            // That took its time, in which a disk may have turned up.
+            if decide(&self.gather(&directory).await?.situation(self.config)) != Action::Reseed {
+                blocking(|| directory.clear_scratch())?;
+                return Ok(Round::AtOnce);
+            }
+        }
+        // The fence: the old cluster never runs again, and nobody else reseeds while this one is silent.
+        marker.supersede(parent);
+        let present = facts.answers.iter().filter_map(Answer::agent).chain([&boot.agent]);
+        marker.members = present.cloned().collect();
+        marker.members.sort_by(|one, other| one.name.cmp(&other.name));
+        marker.members.dedup();
+        if let Err(reason) = self.swap(facts, &marker).await {
+            return Ok(Round::after(reason));
+        }
+        fail_point("recovery:fenced");
+        blocking(|| recovery::stand_in(self.config, directory, parent, boot.has_backup))?;
+        fail_point("recovery:prepared");
+        let survivor = blocking(|| Survivor::open(self.config))?;
+        self.go_on_from(survivor, marker.revision, marker.members.len()).await?;
+        Ok(Round::Done)
+    }
+
+    /// `reached` is a revision that the old cluster of `size` members is known to have had.
+    async fn go_on_from(
+        &self,
+        survivor: Survivor,
+        reached: i64,
+        size: usize,
+    ) -> Result<(), StartError> {
+        let found = survivor.findings();
+        self.wait(format!("recovers cluster {:x}", found.cluster));
+        let skipped = REVISIONS_SKIPPED.saturating_add((reached - found.revision).max(0));
+        let recovered = survivor.recover(self.config.store.clone(), skipped, now_s()).await?;
+        let size = self.config.upkeep.platform.borrow().desired_size.unwrap_or(size);
+        let (directory, voters) = (self.open().await?, (size / 2 + 1).to_string());
+        blocking(|| directory.set_boot_record(BootRecord::Quarantine, Some(&voters)))?;
+        tracing::error!(
+            parent = format!("{:x}", found.cluster),
+            cluster = format!("{:x}", recovered.cluster),
+            last_revision = recovered.last_revision,
+            revision = recovered.revision,
+            "recovered from the loss of a majority: writes after last_revision are lost"
+        );
+        fail_point("recovery:replaced");
+        recovery::check_parent(self.config).await
+    }
+}

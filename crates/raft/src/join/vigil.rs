@@ -1,0 +1,216 @@
+//! What a member under `quorate boot` looks out for while it runs: its witness, and the loss of a majority.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use storage::{BootRecord, KnownCluster};
+
+use super::loss::Leaderless;
+use super::patience::Patience;
+use super::probe::{PROBE_TIMEOUT, probe};
+use super::{BootSettings, PAUSE_MIN, SeedSource};
+use crate::config::Config;
+use crate::founding::BootstrapPolicy;
+use crate::machine::blocking;
+use crate::marker::{self, Agent, Id, Marker, WITNESS_TIMEOUT};
+use crate::node::Shared;
+use crate::owner::tokens_differ;
+use crate::peer::{Holding, Presence};
+use crate::upkeep::Upkeep;
+use crate::witness::Witness;
+
+/// What a member ends with in order to recover its cluster.
+pub const QUORUM_LOST: &str = "a majority has lost its data, and this member has the best copy";
+
+/// Pauses, unscaled: between two visits to the witness, and between two looks at the cluster.
+const PUBLISH_EVERY: Duration = Duration::from_secs(30);
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+
+/// The marker's revision is rounded down to this, so that a witness is seldom written to. A recovery skips a
+/// thousand times as many.
+const REVISION_STEP: i64 = 1_000_000;
+
+pub(crate) struct Vigil {
+    shared: Arc<Shared>,
+    boot: BootSettings,
+    seeds: SeedSource,
+    upkeep: Upkeep,
+    is_forced: bool,
+}
+
+impl Vigil {
+    /// `None` without `boot`.
+    pub(crate) fn new(shared: &Arc<Shared>, config: &Config) -> Option<Self> {
+        let join = config.join.as_ref()?;
+        Some(Self {
+            shared: shared.clone(),
+            boot: join.boot.clone()?,
+            seeds: join.seeds.clone(),
+            upkeep: config.upkeep.clone(),
+            is_forced: config.bootstrap_policy == BootstrapPolicy::Force,
+        })
+    }
+
+    pub(crate) async fn run(self) {
+        tokio::join!(self.attend_witness(), self.watch_for_loss());
+    }
+
+    async fn pause(&self) {
+        tokio::time::sleep(self.upkeep.timers.scaled(LOOK_EVERY).max(2 * PAUSE_MIN)).await;
+    }
+
+    fn members(&self) -> Vec<Agent> {
+        let members = self.shared.members().into_iter();
+        members.map(|it| Agent { name: it.name, peer_urls: it.peer_urls }).collect()
+    }
+
+    /// Visits it at intervals, and whenever the members or this one's leadership have changed.
+    async fn attend_witness(&self) {
+        let Some(witness) = self.boot.witness.as_deref() else { return };
+        let (mut shown, mut complaint) = (None, None);
+        let mut due = tokio::time::Instant::now();
+        loop {
+            let members = self.shared.leads_undisputed().then(|| self.members());
+            let now = tokio::time::Instant::now();
+            if members != shown || now >= due {
+                let error = self.visit(witness, members.clone()).await.err();
+                if let Some(error) = error.as_ref().filter(|_| error != complaint) {
+                    tracing::warn!(error, "the witness is not up to date; the cluster goes on");
+                }
+                (shown, complaint) = (members, error);
+                due = now + self.upkeep.timers.scaled(PUBLISH_EVERY);
+            }
+            self.pause().await;
+        }
+    }
+
+    /// The leader has `members` to publish.
+    async fn visit(
+        &self,
+        witness: &dyn Witness,
+        members: Option<Vec<Agent>>,
+    ) -> Result<(), String> {
+        let local = &self.shared.local;
+        let (reading, known) = marker::read(witness, WITNESS_TIMEOUT).await?;
+        if let Some(heir) = known.as_ref().filter(|known| known.supersedes(local.cluster)) {
+            local.leave_to(KnownCluster {
+                cluster: heir.cluster.0,
+                peer_urls: heir.peer_urls().collect(),
+            });
+            return Ok(());
+        }
+        let Some(members) = members else { return Ok(()) };
+        let parents = local.machine.membership.read().lineage.parents.clone();
+        let own = Marker {
+            cluster: Id(local.cluster),
+            members,
+            founders: Vec::new(),
+            revision: local.machine.store.current_revision() / REVISION_STEP * REVISION_STEP,
+            superseded: parents.into_iter().map(Id).collect(),
+            is_forced: self.is_forced,
+        };
+        let next = renewed(own, known.as_ref())?;
+        if known.as_ref() != Some(&next) {
+            marker::swap(witness, &reading, &next).await?;
+        }
+        Ok(())
+    }
+
+    async fn watch_for_loss(&self) {
+        let Some(after) = self.boot.recovers_after else { return };
+        let mut patience = Patience::default();
+        loop {
+            self.pause().await;
+            patience.next_round();
+            let is_lost = !self.shared.sees_quorum() && self.is_to_recover().await;
+            if is_lost && patience.has_lasted(QUORUM_LOST, self.upkeep.timers.scaled(after)) {
+                return self.shared.stopped(QUORUM_LOST);
+            }
+        }
+    }
+
+    async fn is_to_recover(&self) -> bool {
+        let (shared, mut members) = (&self.shared, self.members());
+        let cluster = shared.local.cluster;
+        if let Some(witness) = self.boot.witness.as_deref() {
+            // It has to fence the old cluster, and may know members that this one has not heard of.
+            let Ok((_, known)) = marker::read(witness, WITNESS_TIMEOUT).await else { return false };
+            members.extend(
+                known.into_iter().filter(|it| it.cluster.0 == cluster).flat_map(|it| it.members),
+            );
+        }
+        let mut seeds = blocking(|| (self.seeds)());
+        seeds.extend(members.iter().flat_map(|member| member.peer_urls.clone()));
+        let mut answers = probe(&shared.local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
+        let Presence { agent, token, holding: Holding::Running(own) } = Presence::of(shared) else {
+            return false;
+        };
+        answers.retain(|it| {
+            it.presence.iter().all(|it| !tokens_differ(it.token.as_ref(), token.as_ref()))
+        });
+        let Some(last) = own.last else { return false };
+        let voters = shared.membership().get_joint_config().clone();
+        let own = Leaderless { cluster, member: shared.local.member, agent, last, voters, members };
+        own.is_to_recover(&answers, &self.upkeep.platform.borrow())
+    }
+}
+
+/// What the leader of `own` puts in the place of what the witness has. A stranger's marker stays; one with
+/// our addresses is that of a cluster which a person has replaced by a backup.
+fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
+    let Some(known) = known else { return Ok(own) };
+    let urls: Vec<String> = known.peer_urls().collect();
+    if known.cluster == own.cluster {
+        own.founders.clone_from(&known.founders);
+    } else if !own.supersedes(known.cluster.0) && !own.members.iter().any(|it| it.is_at(&urls)) {
+        return Err(format!(
+            "it is that of cluster {:x}; give each cluster its own",
+            known.cluster.0
+        ));
+    }
+    // A founder that has not started has not told its name.
+    for member in own.members.iter_mut().filter(|member| member.name.is_empty()) {
+        let named = known.members.iter().find(|it| it.is_at(&member.peer_urls));
+        member.name = named.map(|it| it.name.clone()).unwrap_or_default();
+    }
+    for parent in std::mem::replace(&mut own.superseded, known.superseded.clone()) {
+        own.supersede(parent.0);
+    }
+    own.revision = own.revision.max(known.revision);
+    Ok(own)
+}
+
+impl Shared {
+    /// See [`crate::Node::leave_quarantine`].
+    pub(crate) async fn leave_quarantine(&self) {
+        let directory = &self.local.data_dir;
+        let record = blocking(|| directory.boot_record(BootRecord::Quarantine)).ok().flatten();
+        let Some(voters) = record.and_then(|line| line.parse::<usize>().ok()) else { return };
+        tracing::info!(voters, "serves no clients until the recovered cluster has enough voters");
+        while self.local.machine.membership.read().stored.voter_ids().count() < voters {
+            tokio::time::sleep(PAUSE_MIN).await;
+        }
+        if let Err(error) = blocking(|| directory.set_boot_record(BootRecord::Quarantine, None)) {
+            tracing::warn!(%error, "the next start waits for as many voters again");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_leader_replaces_the_marker_of_its_parent_and_never_that_of_a_stranger() {
+        let marker = |cluster, superseded: &[u64], revision| Marker {
+            cluster: Id(cluster),
+            superseded: superseded.iter().copied().map(Id).collect(),
+            revision,
+            ..Marker::default()
+        };
+        assert_eq!(renewed(marker(3, &[], 1), None), Ok(marker(3, &[], 1)));
+        let known = marker(2, &[1], 9);
+        assert_eq!(renewed(marker(3, &[2], 1), Some(&known)), Ok(marker(3, &[1, 2], 9)));
+        assert!(renewed(marker(3, &[], 1), Some(&known)).is_err());
+    }
+}

@@ -1,0 +1,141 @@
+//! The formed marker: what a witness remembers of a cluster. Its form is in docs/formats/boot.md.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::types::Peer;
+use crate::witness::{Witness, WitnessReading};
+
+/// Superseded clusters that are remembered, the newest ones.
+const SUPERSEDED_MAX: usize = 64;
+
+/// How long a witness may take to answer.
+pub(crate) const WITNESS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// An id, in JSON as hexadecimal text: many readers round large numbers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(crate) struct Id(pub(crate) u64);
+
+impl TryFrom<String> for Id {
+    type Error = std::num::ParseIntError;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        u64::from_str_radix(&text, 16).map(Self)
+    }
+}
+
+impl From<Id> for String {
+    fn from(id: Id) -> Self {
+        format!("{:x}", id.0)
+    }
+}
+
+/// Who somebody is to its platform and its peers, whatever its disk holds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Agent {
+    pub(crate) name: String,
+    pub(crate) peer_urls: Vec<String>,
+}
+
+impl Agent {
+    pub(crate) fn is_at(&self, peer_urls: &[String]) -> bool {
+        self.peer_urls.iter().any(|url| peer_urls.contains(url))
+    }
+
+    /// Whether it has the name or an address of the other.
+    pub(crate) fn stands_for(&self, other: &Self) -> bool {
+        (self.name == other.name && !self.name.is_empty()) || self.is_at(&other.peer_urls)
+    }
+}
+
+/// A member of the first membership.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FirstMember {
+    pub(crate) id: Id,
+    pub(crate) peer_urls: Vec<String>,
+    pub(crate) incarnation: [u8; 16],
+}
+
+/// That a cluster exists, and where.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Marker {
+    pub(crate) cluster: Id,
+    #[serde(default)]
+    pub(crate) members: Vec<Agent>,
+    /// Empty unless the cluster was founded by this witness.
+    #[serde(default)]
+    pub(crate) founders: Vec<FirstMember>,
+    /// A revision that the cluster has reached.
+    #[serde(default)]
+    pub(crate) revision: i64,
+    /// Clusters that must never run again.
+    #[serde(default)]
+    pub(crate) superseded: Vec<Id>,
+    /// Its leader ran with `--bootstrap-policy force`, which is thereby used up.
+    #[serde(default)]
+    pub(crate) is_forced: bool,
+}
+
+impl Marker {
+    pub(crate) fn to_text(&self) -> String {
+        serde_json::to_string(self).expect("numbers and text are JSON")
+    }
+
+    pub(crate) fn supersedes(&self, cluster: u64) -> bool {
+        self.superseded.contains(&Id(cluster))
+    }
+
+    pub(crate) fn supersede(&mut self, cluster: u64) {
+        if !self.supersedes(cluster) {
+            self.superseded.push(Id(cluster));
+            self.superseded.drain(..self.superseded.len().saturating_sub(SUPERSEDED_MAX));
+        }
+    }
+
+    pub(crate) fn peer_urls(&self) -> impl Iterator<Item = String> {
+        self.members.iter().flat_map(|member| member.peer_urls.clone())
+    }
+
+    /// What every founder writes as the first entry of its log.
+    pub(crate) fn first_membership(&self) -> BTreeMap<u64, Peer> {
+        let peer = |founder: &FirstMember| Peer {
+            peer_urls: founder.peer_urls.clone(),
+            becomes_voter: true,
+            incarnation: Some(founder.incarnation),
+        };
+        self.founders.iter().map(|founder| (founder.id.0, peer(founder))).collect()
+    }
+}
+
+/// Asks a witness. What is no marker is an error, never absence.
+pub(crate) async fn read(
+    witness: &dyn Witness,
+    limit: Duration,
+) -> Result<(WitnessReading, Option<Marker>), String> {
+    let reading = in_time(witness, limit, witness.read()).await?;
+    let marker = reading.text.as_deref().map(serde_json::from_str).transpose();
+    let unknown = |error| format!("the witness {} holds no marker: {error}", witness.place());
+    Ok((reading, marker.map_err(unknown)?))
+}
+
+/// Stores the marker; false when somebody else has changed what was `seen`.
+pub(crate) async fn swap(
+    witness: &dyn Witness,
+    seen: &WitnessReading,
+    marker: &Marker,
+) -> Result<bool, String> {
+    in_time(witness, WITNESS_TIMEOUT, witness.swap(seen, &marker.to_text())).await
+}
+
+async fn in_time<T>(
+    witness: &dyn Witness,
+    limit: Duration,
+    asking: impl Future<Output = Result<T, String>>,
+) -> Result<T, String> {
+    let answer = tokio::time::timeout(limit, asking).await;
+    let answer = answer.unwrap_or_else(|_| Err("no answer in time".to_owned()));
+    answer.map_err(|error| format!("waits for the witness {}: {error}", witness.place()))
+}

@@ -1,0 +1,52 @@
+//! When nobody has survived: a directory that looks like a survivor's, so that it is recovered like one.
+
+use storage::{Backend, BackendOptions, BootRecord, DataDir, LogOptions, LogRecord};
+
+use super::rebuild::{only_member, wait};
+use crate::codec::encode_payload;
+use crate::config::Config;
+use crate::ids::joiner_id;
+use crate::log::to_position;
+use crate::restored::restored_position;
+use crate::start::StartError;
+use crate::types::Peer;
+
+/// Makes the empty directory that of the only member of `parent`, with the database that was restored into
+/// it or with none. Its record keeps it from ever running as that.
+///
+/// # Errors
+/// When it cannot be written.
+pub(crate) fn stand_in(
+    config: &Config,
+    directory: DataDir,
+    parent: u64,
+    is_restored: bool,
+) -> Result<(), StartError> {
+    let peer_urls = config.advertise_peer_urls.clone();
+    let member = joiner_id(&peer_urls, parent);
+    directory.set_boot_record(BootRecord::Reseed, Some(&member.to_string()))?;
+    directory.create_identity(parent, member)?;
+    match is_restored {
+        true => directory.adopt_scratch()?,
+        false => Backend::open(BackendOptions::new(directory.database_directory()))?.close(),
+    }
+    let options = LogOptions::new(directory.log_directory());
+    let (log, _) = directory.open_log(config.disk.log_dir.as_deref(), options)?;
+    let (peer, last) = (Peer { peer_urls, ..Peer::default() }, restored_position());
+    let (entry, log_id) = only_member(member.0, peer, last.term + 1, last);
+    let (kind, payload) = encode_payload(&entry.payload);
+    wait(|done| {
+        log.append(vec![LogRecord { position: to_position(log_id), kind, payload }], done)
+    })?;
+    log.close();
+    Ok(())
+}
+
+/// Whether the directory is one that [`stand_in`] has made, and that was not recovered after all.
+///
+/// # Errors
+/// When that cannot be read.
+pub(crate) fn is_stand_in(directory: &DataDir) -> Result<bool, StartError> {
+    let Some(identity) = directory.identity() else { return Ok(false) };
+    Ok(directory.boot_record(BootRecord::Reseed)? == Some(identity.member_id.to_string()))
+}

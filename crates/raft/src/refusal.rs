@@ -1,0 +1,147 @@
+//! Telling failures apart: damaged data are rebuilt from the cluster, anything else is for a person.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+
+use storage::{Backend, BackendError, DataDirError, LogError};
+use store::{History, HistoryError, Record, Revision, RowKind};
+
+use crate::hooks::Hooks;
+use crate::start::StartError;
+
+/// Why a member does not start, by what can be done about it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StartFault {
+    /// Another process has the directory.
+    Locked,
+    /// The disk does not answer, or refuses; the data may be whole.
+    Io,
+    /// The data, or the token, are somebody else's or cannot be told to be ours.
+    Foreign,
+    /// The data are this member's, were read, and are wrong.
+    Corrupt,
+    /// The settings cannot be right.
+    Settings,
+}
+
+impl StartError {
+    /// What kind it is; `None` for a failure that is no refusal.
+    pub fn fault(&self) -> Option<StartFault> {
+        Some(match self {
+            Self::DataDir(error) => error.into(),
+            Self::Backend(error) => of_database(error),
+            Self::Stored(_) => StartFault::Io,
+            Self::Refused { fault, .. } => *fault,
+            Self::OtherMember { .. }
+            | Self::OtherCluster { .. }
+            | Self::Disowned(_)
+            | Self::HasPast { .. }
+            | Self::NotAFounder { .. }
+            | Self::ParentLives { .. } => StartFault::Foreign,
+            Self::Bootstrap(_) | Self::NotLost(_) | Self::Settings(_) => StartFault::Settings,
+            _ => return None,
+        })
+    }
+}
+
+impl From<&DataDirError> for StartFault {
+    fn from(error: &DataDirError) -> Self {
+        match error {
+            DataDirError::InUse { .. } => Self::Locked,
+            // The log's own disk may not be mounted.
+            DataDirError::Log(LogError::Missing { directory }) if directory.is_symlink() => {
+                Self::Io
+            }
+            DataDirError::Log(LogError::Corrupt { .. } | LogError::Missing { .. })
+            | DataDirError::DatabaseBehind { .. } => Self::Corrupt,
+            DataDirError::Log(LogError::Version { .. }) => Self::Foreign,
+            DataDirError::Io { .. } | DataDirError::Log(_) => Self::Io,
+            DataDirError::Database(error) => of_database(error),
+            DataDirError::LogElsewhere { .. } => Self::Settings,
+            _ => Self::Foreign,
+        }
+    }
+}
+
+fn of_database(error: &BackendError) -> StartFault {
+    match error {
+        BackendError::Corrupt { .. } => StartFault::Corrupt,
+        BackendError::Version { .. } => StartFault::Foreign,
+        _ => StartFault::Io,
+    }
+}
+
+/// Whether what ended a running member was a corrupt database or log. Store and openraft pass errors on
+/// as text, so this knows the two by their wording; a test holds it to that.
+pub fn tells_of_corruption(reason: &str) -> bool {
+    let of_database =
+        reason.contains(" is not usable: ") && reason.contains("; replace this member");
+    of_database || reason.contains("raft log is damaged: ")
+}
+
+/// The rows of a member that can be rebuilt: a read that finds them corrupt ends it.
+pub(crate) struct GuardedHistory {
+    pub(crate) backend: Backend,
+    pub(crate) hooks: Arc<dyn Hooks>,
+}
+
+impl GuardedHistory {
+    fn report(&self, error: &HistoryError) {
+        let reason = error.to_string();
+        if tells_of_corruption(&reason) {
+            self.hooks.fatal(&reason);
+        }
+    }
+}
+
+impl History for GuardedHistory {
+    fn load(&self, revision: Revision) -> Result<Record, HistoryError> {
+        History::load(&self.backend, revision).inspect_err(|error| self.report(error))
+    }
+
+    fn scan(
+        &self,
+        from: i64,
+        to: i64,
+        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+    ) -> Result<(), HistoryError> {
+        self.backend.scan(from, to, visit).inspect_err(|error| self.report(error))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+
+    use super::*;
+
+    #[test]
+    fn rule_1_a_directory_in_use_is_locked() {
+        let error = StartError::from(DataDirError::InUse { path: PathBuf::new() });
+        assert_eq!(error.fault(), Some(StartFault::Locked));
+    }
+
+    #[test]
+    fn rule_2_only_what_was_read_and_is_wrong_is_corrupt() {
+        let (path, reason, doing) = (PathBuf::new, String::new, "reading");
+        let log = |error| StartError::from(DataDirError::Log(error));
+        let source = std::io::ErrorKind::PermissionDenied.into();
+        for (error, fault) in [
+            (BackendError::Corrupt { path: path(), reason: reason() }.into(), StartFault::Corrupt),
+            (
+                log(LogError::Corrupt { path: path(), offset: 1, reason: reason() }),
+                StartFault::Corrupt,
+            ),
+            (BackendError::Io { doing, path: path(), reason: reason() }.into(), StartFault::Io),
+            (BackendError::DiskFull { path: path() }.into(), StartFault::Io),
+            (log(LogError::Io { doing, path: path(), source }), StartFault::Io),
+            (log(LogError::Poisoned(reason())), StartFault::Io),
+            (BackendError::Version { path: path(), version: 9 }.into(), StartFault::Foreign),
+            (DataDirError::Damaged { path: path(), reason: reason() }.into(), StartFault::Foreign),
+        ] {
+            assert_eq!(StartError::fault(&error), Some(fault), "{error}");
+            let told = HistoryError::Io(error.to_string()).to_string();
+            assert_eq!(tells_of_corruption(&told), fault == StartFault::Corrupt, "{error}");
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! What a member that operates itself writes down about how it came to be; the texts are its own business.
+
+use std::path::PathBuf;
+use std::{fs, io};
+
+use super::claim::{self, Purpose};
+use super::{DATABASE, DataDir, DataDirError, Incarnation, MEMBER, sealed};
+
+/// Where a backup is unpacked. By its ending it does not keep a directory from being empty.
+const SCRATCH: &str = "backup.new";
+
+/// A small file beside the identity.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BootRecord {
+    /// The name and the token that the member ran with.
+    Owner,
+    /// The founders that a witness has agreed to.
+    Genesis,
+    /// The directory is being made into the first member of a cluster that lost all disks.
+    Reseed,
+    /// How many voters a recovered cluster needs before it serves clients.
+    Quarantine,
+}
+
+impl BootRecord {
+    /// Those that are written before the identity.
+    pub(super) const EARLY: [Self; 2] = [Self::Genesis, Self::Reseed];
+
+    pub(super) fn file(self) -> &'static str {
+        match self {
+            Self::Owner => "owner",
+            Self::Genesis => "genesis",
+            Self::Reseed => "reseed",
+            Self::Quarantine => "quarantine",
+        }
+    }
+}
+
+impl DataDir {
+    /// The line that was recorded.
+    ///
+    /// # Errors
+    /// When it cannot be read or is damaged.
+    pub fn boot_record(&self, record: BootRecord) -> Result<Option<String>, DataDirError> {
+        let text = sealed::read(&self.path.join(MEMBER).join(record.file()))?;
+        Ok(text.map(|text| text.trim_end().to_owned()))
+    }
+
+    /// Records a line durably; `None` removes the record.
+    ///
+    /// # Errors
+    /// When that cannot be written.
+    pub fn set_boot_record(
+        &self,
+        record: BootRecord,
+        line: Option<&str>,
+    ) -> Result<(), DataDirError> {
+        let member = self.path.join(MEMBER);
+        let path = member.join(record.file());
+        if let Some(line) = line {
+            return sealed::write(&path, &format!("{line}\n"));
+        }
+        fs::remove_file(&path).map_err(|error| DataDirError::io("removing", &path, &error))?;
+        sealed::sync_directory(&member)
+    }
+
+    /// Takes the incarnation that was claimed with while the damaged member before was still here.
+    ///
+    /// # Errors
+    /// When that cannot be written.
+    pub fn adopt_claim(&self, incarnation: Incarnation) -> Result<(), DataDirError> {
+        claim::write(&self.path.join(MEMBER), Purpose::Claim, incarnation)
+    }
+
+    /// A free path to restore a backup to; what an earlier attempt left there is removed.
+    ///
+    /// # Errors
+    /// When that cannot be removed.
+    pub fn clear_scratch(&self) -> Result<PathBuf, DataDirError> {
+        let path = self.path.join(MEMBER).join(SCRATCH);
+        match fs::remove_dir_all(&path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(DataDirError::io("removing", &path, &error))
+            }
+            _ => Ok(path),
+        }
+    }
+
+    /// Makes the database that was restored to [`Self::clear_scratch`] this directory's.
+    ///
+    /// # Errors
+    /// When it has one already, or that cannot be moved.
+    pub fn adopt_scratch(&self) -> Result<(), DataDirError> {
+        let restored = self.path.join(MEMBER).join(SCRATCH).join(MEMBER).join(DATABASE);
+        fs::rename(&restored, self.database_directory())
+            .map_err(|error| DataDirError::io("moving", &restored, &error))?;
+        self.clear_scratch().map(drop)
+    }
+}

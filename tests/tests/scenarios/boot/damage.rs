@@ -1,0 +1,145 @@
+//! Logs and databases that are not what was written.
+
+use std::fs;
+use std::process::Command;
+
+use quorate_tests::pb;
+
+use super::refusals::refuses;
+use super::{files, is_replaced, set_env, waits, with_auto, with_backup};
+use crate::kubelet::{Kept, Kubelet, Pod, until};
+
+const MARK: &str = "a value to find on the disk";
+
+/// Bytes of a record's head in the log, and of a page of the database at least.
+const HEAD_BYTES: usize = 40;
+const PAGE_BYTES: usize = 4096;
+
+async fn put(pod: &Pod, value: &str) -> i64 {
+    let request =
+        pb::PutRequest { key: "mark".into(), value: value.to_owned().into(), ..Default::default() };
+    until("a put", async || pod.client().put(request.clone()).await.ok()?.header).await.revision
+}
+
+/// Starts them, writes [`MARK`] with more behind it, and stops the first. Returns their ids.
+async fn marked(kubelet: &Kubelet, pods: &[Pod]) -> Vec<u64> {
+    let ids = kubelet.start(pods).await;
+    put(&pods[0], MARK).await;
+    kubelet.writes(pods).await;
+    pods[0].stop().await;
+    ids
+}
+
+async fn is_rebuilt(kubelet: &Kubelet, pods: &[Pod], old: u64) {
+    is_replaced(kubelet, pods, &pods[0], old).await;
+    assert_eq!(files::archives(&pods[0]), 1);
+    hashes_agree(pods).await;
+}
+
+async fn hashes_agree(pods: &[Pod]) {
+    let revision = pods[0].header().await.revision;
+    let hash = async |pod: &Pod| {
+        until("a hash", async || pod.client().hash_kv(pb::HashKvRequest { revision }).await.ok())
+            .await
+            .hash
+    };
+    assert_eq!(hash(&pods[0]).await, hash(&pods[1]).await);
+}
+
+/// Half a record stands behind the last whole one.
+pub async fn torn_tail(kubelet: Kubelet) {
+    let pods = kubelet.founders(3);
+    let ids = kubelet.start(&pods).await;
+    pods[0].kill();
+    let segment = files::segment(&pods[0]);
+    let bytes = fs::read(&segment).unwrap();
+    let (mut last, mut end) = (0, 0);
+    while bytes[end..end + HEAD_BYTES] != [0; HEAD_BYTES] {
+        let length = u32::from_le_bytes(bytes[end..end + 4].try_into().unwrap()) as usize;
+        (last, end) = (end, end + HEAD_BYTES + length.next_multiple_of(8));
+    }
+    files::overwrite(&segment, end, &bytes[last..last + HEAD_BYTES / 2]);
+    kubelet.start_clock();
+    assert_eq!(kubelet.start(&pods).await, ids);
+    kubelet.record("resumed");
+    assert_eq!(files::archives(&pods[0]), 0);
+}
+
+/// The data stay in place for as long as there is no quorum to replace them.
+pub async fn flipped_bit(kubelet: Kubelet) {
+    let pods = kubelet.founders(3);
+    let ids = marked(&kubelet, &pods).await;
+    files::flip(&files::segment(&pods[0]), MARK);
+    pods[1].kill();
+    pods[2].kill();
+    pods[0].start();
+    waits(&pods[0], "its data are corrupt").await;
+    assert_eq!(files::archives(&pods[0]), 0);
+    pods[1..].iter().for_each(Pod::start);
+    is_rebuilt(&kubelet, &pods, ids[0]).await;
+}
+
+pub async fn database_with_seeds(kubelet: Kubelet) {
+    let pods = kubelet.founders(3);
+    pods[0].configure(|spec| {
+        spec.command = vec!["quorate".into(), "--join-seeds=http://m1:2380".into()]
+    });
+    let ids = marked(&kubelet, &pods).await;
+    files::flip(&files::database(&pods[0]), "SQLite format");
+    pods[0].start();
+    is_rebuilt(&kubelet, &pods, ids[0]).await;
+}
+
+pub async fn only_member(kubelet: Kubelet) {
+    let pods = kubelet.founders(1);
+    let ids = marked(&kubelet, &pods).await;
+    let whole = pods[0].volume().snapshot();
+    files::flip(&files::segment(&pods[0]), MARK);
+    refuses(&pods[0], 65, "restore a backup").await;
+    pods[0].set_volume(whole);
+    assert_eq!(kubelet.start(&pods).await, ids);
+}
+
+pub async fn only_member_with_backup(kubelet: Kubelet) {
+    let pods = kubelet.cluster(1).await;
+    kubelet.expect_new_cluster(Kept::UpTo(with_backup(&pods).await));
+    with_auto(&pods);
+    marked(&kubelet, &pods).await;
+    files::flip(&files::segment(&pods[0]), MARK);
+    kubelet.start(&pods).await;
+    assert_eq!(files::archives(&pods[0]), 1);
+}
+
+pub async fn changed_value(kubelet: Kubelet) {
+    let pods = kubelet.founders(3);
+    set_env(&pods, "ETCD_CORRUPT_CHECK_TIME", "1s");
+    let ids = marked(&kubelet, &pods).await;
+    files::flip(&files::database(&pods[0]), MARK);
+    pods[0].start();
+    is_rebuilt(&kubelet, &pods, ids[0]).await;
+}
+
+/// A client's read of history, or the next write, comes upon them.
+pub async fn broken_pages(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    let revision = put(&pods[0], &MARK.repeat(PAGE_BYTES)).await;
+    let ids = marked(&kubelet, &pods).await;
+    kubelet.start(&pods).await;
+    let database = files::database(&pods[0]);
+    files::overwrite(&database, 0, &vec![0xff; fs::read(&database).unwrap().len()]);
+    let old = pb::RangeRequest { key: "mark".into(), revision, ..Default::default() };
+    pods[0].client().range(old).await.expect_err("its pages are gone");
+    is_rebuilt(&kubelet, &pods, ids[0]).await;
+}
+
+pub async fn old_database(kubelet: Kubelet) {
+    let pods = kubelet.founders(3);
+    marked(&kubelet, &pods).await;
+    let old = pods[0].volume().snapshot();
+    let ids = marked(&kubelet, &pods).await;
+    let [from, to] = [old, pods[0].volume()].map(|volume| volume.path().join("member/snap"));
+    fs::remove_dir_all(&to).unwrap();
+    assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
+    assert_eq!(kubelet.start(&pods).await, ids);
+    hashes_agree(&pods).await;
+}

@@ -1,0 +1,44 @@
+//! One member starts with an empty directory.
+
+use super::{files, is_replaced, waits};
+use crate::kubelet::{Kubelet, leader, without};
+
+pub async fn at_the_same_address(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    let lost = leader(&pods).await;
+    let old = lost.header().await.member_id;
+    lost.kill();
+    lost.lose_volume();
+    lost.start();
+    is_replaced(&kubelet, &pods, &lost, old).await;
+}
+
+/// It has only the others' client URLs to go by.
+pub async fn at_a_new_address(kubelet: Kubelet) {
+    let pods = kubelet.founders_by_address(3);
+    let ids = kubelet.start(&pods).await;
+    pods[0].delete();
+    pods[0].lose_volume();
+    pods[0].unset_env("ETCD_INITIAL_CLUSTER");
+    pods[0].start();
+    is_replaced(&kubelet, &pods, &pods[0], ids[0]).await;
+}
+
+/// Cut off it waits; when the real disk is back after the leader has replaced it, that is archived.
+pub async fn missing_mount(kubelet: Kubelet) {
+    let pods = kubelet.cluster(3).await;
+    let (pod, old) = (&pods[0], pods[0].header().await.member_id);
+    pod.stop().await;
+    let disk = pod.lose_volume();
+    kubelet.partition(&pods[..1], &without(&pods, pod));
+    pod.start();
+    waits(pod, "waits for founders").await;
+    assert!(!files::has_identity(pod));
+    kubelet.heal();
+    is_replaced(&kubelet, &pods, pod, old).await;
+
+    pod.stop().await;
+    pod.set_volume(disk);
+    assert!(!kubelet.start(&pods).await.contains(&old));
+    assert_eq!(files::archives(pod), 1);
+}

@@ -1,0 +1,107 @@
+//! What a member decides when it starts: lost and damaged disks, first days, lost majorities.
+
+mod damage;
+mod files;
+mod first_days;
+mod lost_disks;
+mod lost_majorities;
+mod refusals;
+
+use quorate_tests::extended;
+
+use crate::kubelet::{Kubelet, Pod, SHARED, until};
+use crate::list::List;
+
+pub fn register(list: &mut List) {
+    list.run(10, "a_lost_disk_rejoins", lost_disks::at_the_same_address);
+    list.run(11, "a_lost_disk_rejoins_from_a_new_address", lost_disks::at_a_new_address);
+    list.run(13, "a_wrong_disk_is_refused_untouched", refusals::wrong_disks);
+    list.run(14, "a_missing_mount_founds_nothing", lost_disks::missing_mount);
+    list.run(16, "a_torn_tail_is_cut", damage::torn_tail);
+    list.run(17, "a_corrupt_log_is_rebuilt", damage::flipped_bit);
+    list.run(17, "a_corrupt_database_is_rebuilt_with_seeds_alone", damage::database_with_seeds);
+    list.run(17, "the_only_member_refuses", damage::only_member);
+    list.run_unless(
+        17,
+        "the_only_member_restores_its_backup",
+        extended(),
+        damage::only_member_with_backup,
+    );
+    list.run(18, "a_changed_value_is_found_by_its_hash", damage::changed_value);
+    list.run(18, "pages_that_break_under_a_member_are_rebuilt", damage::broken_pages);
+    list.run(19, "an_old_database_is_caught_up_from_the_log", damage::old_database);
+    list.run(23, "a_read_only_disk_is_no_empty_one", refusals::read_only);
+    list.note(
+        23,
+        "The disk turns read-only between two starts; no EIO is injected into a running member.",
+    );
+    list.run(25, "a_forbidden_directory_is_no_empty_one", refusals::permissions);
+    list.run(26, "a_second_process_is_refused", refusals::second_process);
+    list.run(27, "manual_waits_and_auto_recovers", lost_majorities::two_disks);
+    list.run_unless(
+        27,
+        "the_best_of_two_survivors_goes_on",
+        extended(),
+        lost_majorities::three_of_five,
+    );
+    list.run(28, "two_empty_disks_found_nothing", lost_majorities::survivor_away);
+    list.run_unless(
+        28,
+        "not_with_a_witness_either",
+        extended(),
+        lost_majorities::survivor_away_with_witness,
+    );
+    list.run(29, "auto_restores_the_newest_backup", lost_majorities::all_with_backups);
+    list.run(29, "a_backup_that_is_newer_than_the_survivor_wins", lost_majorities::stale_survivor);
+    list.run(30, "force_begins_anew_once", lost_majorities::all_then_forced);
+    list.run(
+        30,
+        "auto_begins_anew_across_crashes_and_fences_old_disks",
+        lost_majorities::all_with_auto,
+    );
+    list.run(40, "a_silent_voter_is_waited_for", lost_majorities::one_of_two);
+    list.run(52, "a_founder_returns_under_another_name", first_days::renamed_founder);
+    list.note(52, "With a witness; without one, every founder has to come under its listed name.");
+    list.run(53, "a_majority_founds_only_with_a_witness", first_days::late_founder);
+}
+
+fn set_env(pods: &[Pod], name: &str, value: &str) {
+    pods.iter().for_each(|pod| pod.set_env(name, value));
+}
+
+fn with_witness(pods: &[Pod]) {
+    set_env(pods, "ETCD_WITNESS", &format!("file:{SHARED}/witness"));
+}
+
+/// They recover after 1.2 s.
+fn with_auto(pods: &[Pod]) {
+    set_env(pods, "ETCD_QUORUM_LOSS_POLICY", "auto");
+    set_env(pods, "ETCD_QUORUM_LOSS_AFTER", "1m");
+}
+
+/// Takes a backup, which their next starts know of; returns a revision that it has.
+async fn with_backup(pods: &[Pod]) -> i64 {
+    let (store, revision) = (format!("{SHARED}/backups"), pods[0].header().await.revision);
+    let made = pods[0].exec(&["quoratectl", "backup", "create", "--to", &store]).await;
+    assert!(made.status.success(), "{made:?}");
+    set_env(pods, "ETCD_RESTORE_FROM", &store);
+    revision
+}
+
+/// Waits until it is alive, not ready, and gives this reason.
+async fn waits(pod: &Pod, reason: &str) {
+    until(&format!("{pod:?} says {reason:?}"), async || {
+        pod.get("/readyz").await.filter(|page| page.status == 503 && page.body.contains(reason))
+    })
+    .await;
+    until("it is alive", async || pod.get("/livez").await.filter(|page| page.status == 200)).await;
+}
+
+/// Waits until `pod` is a voter under another id than `old`.
+async fn is_replaced(kubelet: &Kubelet, pods: &[Pod], pod: &Pod, old: u64) {
+    kubelet.start_clock();
+    until("it has a new id", async || pod.status().await?.header.filter(|it| it.member_id != old))
+        .await;
+    assert!(!kubelet.healthy(pods).await.contains(&old));
+    kubelet.record("voter again");
+}
