@@ -63,6 +63,17 @@ impl Shared {
         if member == self.local.member {
             return self.answer_call(member, method, payload).await.map_err(LinkError::Failed);
         }
+        self.call_peer(member, method, payload, limit).await
+    }
+
+    /// The same of a member that is not this one.
+    pub(crate) async fn call_peer(
+        &self,
+        member: u64,
+        method: u8,
+        payload: Bytes,
+        limit: Duration,
+    ) -> Result<Bytes, LinkError> {
         let mut request = BytesMut::with_capacity(payload.len() + 1);
         request.put_u8(method);
         request.put_slice(&payload);

@@ -26,7 +26,7 @@ use crate::controller::{Life, Unrecorded, is_majority_alive};
 use crate::ids::joiner_id;
 use crate::known_to_all;
 use crate::node::Shared;
-use crate::peer::{KNOWS_COMMAND, Method};
+use crate::peer::{KNOWS_COMMAND, Method, REACHES, REPORT};
 use crate::types::{Peer, StoredMembership, TypeConfig};
 
 /// Methods of the agent below this ask what only the leader knows: one that the others may have
@@ -113,8 +113,11 @@ impl Shared {
         method: u8,
         payload: Bytes,
     ) -> Result<Bytes, Error> {
-        if method == KNOWS_COMMAND {
-            return Ok(known_to_all::answer(&payload));
+        match method {
+            KNOWS_COMMAND => return Ok(known_to_all::answer(&payload)),
+            REACHES => return Ok(self.ping(parse(payload)?).await.to_bytes()),
+            REPORT => return Ok(self.report().to_bytes()),
+            _ => {}
         }
         let Some(method) = Method::from_byte(method) else {
             if method < ASKS_LEADER_BELOW && !self.leads_undisputed() {

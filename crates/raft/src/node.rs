@@ -25,8 +25,8 @@ use tokio::task::JoinSet;
 use crate::codec::Wire;
 use crate::config::{Config, PeerListener};
 use crate::controller::{
-    LeaveError, Operation, RemovalReason, RemoveError, Retirement, Tombstone, announce_addresses,
-    ask_seeds_when_forgotten,
+    LeaveError, Operation, RemovalReason, RemoveError, Retirement, SlowSyncs, Tombstone, Unchanged,
+    announce_addresses, ask_seeds_when_forgotten, run_leader_loop,
 };
 use crate::departure::Departure;
 use crate::handover::HANDOVER_TIMEOUT;
@@ -37,7 +37,7 @@ use crate::machine::{FrozenState, Machine};
 use crate::members::MemberInfo;
 use crate::peer::{
     CALLS_QUEUED_MAX, Call, Gate, LinkError, Local, Method, Notice, PeerStats, Pool, answer_calls,
-    keep_in_touch, serve,
+    keep_in_touch, keep_notes, serve,
 };
 use crate::read_index::{ReadIndex, ReadIndexTask};
 use crate::snapshot_trigger::SnapshotTrigger;
@@ -45,6 +45,7 @@ use crate::start::{Opened, StartError};
 use crate::suffrage::Suffrage;
 use crate::tasks;
 use crate::types::{Peer, Raft};
+use crate::upkeep::Upkeep;
 use crate::watchdog::watch_disk;
 
 /// What every part of a running member shares.
@@ -75,6 +76,12 @@ pub(crate) struct Shared {
     pub(crate) max_learners: usize,
     pub(crate) strict_reconfig_check: bool,
     pub(crate) log_bytes_max: u64,
+    pub(crate) upkeep: Upkeep,
+    /// It comes to its membership by claims.
+    pub(crate) operates_itself: bool,
+    pub(crate) slow_syncs: Arc<SlowSyncs>,
+    /// Term, newcomer, and how far that has come.
+    pub(crate) newcomer_progress: SyncMutex<Unchanged<[u64; 4]>>,
     stopping: AtomicBool,
 }
 
@@ -138,7 +145,8 @@ impl Node {
         Box::pin(Self::assemble(config, hooks))
     }
 
-    async fn assemble(config: Config, hooks: Arc<dyn Hooks>) -> Result<Self, StartError> {
+    async fn assemble(mut config: Config, hooks: Arc<dyn Hooks>) -> Result<Self, StartError> {
+        let slow_syncs = SlowSyncs::observe(&mut config.observers);
         let opened = Opened::open(&config, hooks.clone()).await?;
         let snapshot_trigger = opened.snapshot_trigger.clone();
         let machine = opened.machine.clone();
@@ -151,6 +159,9 @@ impl Node {
             hooks,
             config.dialer(),
         ));
+        // Before raft can open a connection.
+        let pause = config.upkeep.timers.note_pause();
+        let notes = config.join.is_some().then(|| keep_notes(local.clone(), &opened.log, pause));
         let waiting = machine.clone();
         let (called, calls) = mpsc::channel(CALLS_QUEUED_MAX);
         let pool = Arc::new(Pool::new(local.clone(), move |by, notice| match notice {
@@ -188,16 +199,26 @@ impl Node {
             max_learners: config.max_learners,
             strict_reconfig_check: config.strict_reconfig_check,
             log_bytes_max: config.log_bytes_max,
+            upkeep: config.upkeep.clone(),
+            operates_itself: config.join.is_some(),
+            slow_syncs,
+            newcomer_progress: SyncMutex::default(),
             stopping: AtomicBool::new(false),
         });
         let (read_index, reads) = ReadIndex::new();
         shared.learn_members().await?;
+        let vigil = crate::join::Vigil::new(&shared, &config);
         let mut tasks = spawn_tasks(&shared, leadership, reads, config.peer_listeners);
         tasks.spawn(answer_calls(shared.clone(), calls));
-        if let Some(join) = config.join {
+        if let Some((join, notes)) = config.join.zip(notes) {
+            tasks.spawn(notes);
+            tasks.spawn(run_leader_loop(shared.clone()));
             let advertised = config.advertise_peer_urls;
             tasks.spawn(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));
             tasks.spawn(announce_addresses(shared.clone(), advertised, join.seeds));
+        }
+        if let Some(vigil) = vigil {
+            tasks.spawn(vigil.run());
         }
         if let Some(founders) = opened.founders {
             found(&shared, founders).await?;
@@ -339,6 +360,11 @@ impl Node {
         self.shared.members()
     }
 
+    /// Peer URLs that members have announced, this one too, and that the membership does not have yet.
+    pub fn announced_peer_urls(&self) -> Vec<String> {
+        self.shared.local.hinted()
+    }
+
     /// Adds a member and returns it as it was listed.
     ///
     /// # Errors
@@ -419,6 +445,11 @@ impl Node {
     pub async fn resign(&self, avoid: &[MemberId]) -> Result<(), Error> {
         let successor = self.shared.best_successor(avoid).ok_or(Error::BadLeaderTransferee)?;
         self.move_leader(successor).await
+    }
+
+    /// Whether this member comes to its membership by itself.
+    pub fn operates_itself(&self) -> bool {
+        self.shared.operates_itself
     }
 
     /// Whether this member stands for elections; it votes either way.
@@ -536,6 +567,12 @@ impl Node {
     pub fn incarnations_recorded(&self) -> usize {
         let membership = self.shared.local.machine.membership.read();
         membership.stored.nodes().filter(|(_, peer)| peer.incarnation.is_some()).count()
+    }
+
+    /// Returns when a cluster that this member has recovered by itself has enough voters to serve clients;
+    /// at once for any other.
+    pub async fn leave_quarantine(&self) {
+        self.shared.leave_quarantine().await;
     }
 
     /// What earlier members in this data directory left, oldest first.

@@ -48,7 +48,7 @@ impl Shared {
     }
 
     /// The members that are named in alarms CORRUPT.
-    fn fenced(&self) -> Vec<MemberId> {
+    pub(crate) fn fenced(&self) -> Vec<MemberId> {
         let alarms = self.local.machine.store.read(|store| store.alarms());
         let of_corruption = alarms.iter().filter(|alarm| alarm.alarm == AlarmType::Corrupt as i32);
         of_corruption.map(|alarm| MemberId(alarm.member_id)).collect()

@@ -1,6 +1,29 @@
 //! The little that is needed of URLs here: the agent has checked them already.
 
 use std::fmt;
+use std::time::Duration;
+
+/// How long DNS is waited for by [`each_address`].
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Addresses taken of one name.
+const ADDRESSES_MAX: usize = 16;
+
+/// `url`, and where its name has several addresses, as that of a headless Service does, a URL for each: a
+/// connection to the name may lead to the same member every time, or back to the caller.
+pub async fn each_address(url: &str) -> Vec<String> {
+    let mut urls = vec![url.to_owned()];
+    let Some(named) = PeerAddress::parse(url).filter(|it| !it.is_file) else { return urls };
+    let lookup = tokio::time::timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host(&named.authority));
+    let found: Vec<_> = lookup.await.into_iter().flatten().flatten().take(ADDRESSES_MAX).collect();
+    let ipv4 = found.iter().filter(|address| address.is_ipv4()).count();
+    // One of each family is one host.
+    if ipv4.max(found.len() - ipv4) > 1 {
+        let at = |authority| PeerAddress { authority, ..named }.to_string();
+        urls.extend(found.iter().map(ToString::to_string).map(at));
+    }
+    urls
+}
 
 /// Where a peer is reached, and how it is spoken to there.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -82,10 +82,11 @@ async fn give_away(shared: &Shared, silence: Duration) {
         %successor,
         "the disk of the raft log does not answer: giving leadership away; check the disk"
     );
-    report(shared, successor).await;
+    transfer_to(shared, successor).await;
 }
 
-async fn report(shared: &Shared, successor: MemberId) {
+/// Hands over, and says in the log how that went.
+pub(crate) async fn transfer_to(shared: &Shared, successor: MemberId) {
     match shared.transfer(successor, 2 * shared.election_timeout).await {
         Ok(()) => tracing::info!(%successor, "leadership was given away"),
         Err(error) => tracing::warn!(%successor, %error, "leadership was not given away"),

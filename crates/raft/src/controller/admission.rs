@@ -1,7 +1,16 @@
 //! What becomes of a claim: a pure function of the claim and what the leader knows.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use super::claim::Claim;
 use super::operation::OpenOperation;
+use super::probe::Reach;
+use crate::timers::Timers;
+use crate::upkeep::Platform;
+
+#[cfg(test)]
+pub(super) mod tests;
 
 /// Members that are to vote, at most. A write waits for a majority of them, and etcd's practical
 /// advice ends at seven.
@@ -28,19 +37,57 @@ pub(crate) struct Candidate {
     /// The pin of the membership, else the leader's own.
     pub(crate) incarnation: Option<[u8; 16]>,
     pub(crate) life: Life,
+    /// Time since this leader has heard of it, or could have.
+    pub(crate) silence: Duration,
+    /// An alarm CORRUPT names it.
+    pub(crate) is_corrupt: bool,
     pub(crate) votes: bool,
     pub(crate) is_to_vote: bool,
 }
 
-/// What a claim is decided on.
-pub(crate) struct Circumstances<'a> {
-    pub(crate) members: &'a [Candidate],
-    pub(crate) operation: Option<&'a OpenOperation>,
+/// What claims and removals are decided on.
+pub(crate) struct Circumstances {
+    pub(crate) members: Vec<Candidate>,
+    pub(crate) leader: u64,
+    pub(crate) operation: Option<OpenOperation>,
     /// Leads with a majority, and an entry of its own term is committed.
     pub(crate) leads_for_certain: bool,
     /// A change of membership is half done.
     pub(crate) is_changing: bool,
+    pub(crate) platform: Platform,
+    pub(crate) timers: Timers,
+    pub(crate) is_paused: bool,
 }
+
+impl Circumstances {
+    /// The platform says that it does not exist. A list that lacks the leader is one of something else.
+    pub(super) fn is_absent(&self, member: &Candidate) -> bool {
+        let Some(names) = &self.platform.existing_names else { return false };
+        let is_ours =
+            self.members.iter().any(|it| it.id == self.leader && names.contains(&it.name));
+        is_ours && !member.name.is_empty() && !names.contains(&member.name)
+    }
+
+    /// Dead as far as the leader and the platform can tell; the other voters have yet to try it.
+    pub(super) fn seems_dead(&self, member: &Candidate) -> bool {
+        let Platform { desired_names, ready_names, .. } = &self.platform;
+        let [is_desired, is_ready] = [desired_names, ready_names]
+            .map(|names| names.as_ref().is_some_and(|names| names.contains(&member.name)));
+        // One that is desired will be made again, perhaps with its disk.
+        let limit = match self.is_absent(member) && !is_desired {
+            true => self.timers.gone_after(),
+            false => self.timers.dead_after(),
+        };
+        member.life == Life::Silent && member.silence >= limit && !is_ready
+    }
+}
+
+/// What the voters have found of members since the claim came, by id.
+pub(crate) type Probed = BTreeMap<u64, Reach>;
+
+/// There is no decision before this member has been probed.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Unprobed(pub(crate) u64);
 
 /// What to do with a claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,6 +102,10 @@ pub(crate) enum Decision {
     Join,
     /// A new member comes in for one that is silent.
     Replace(u64),
+    /// The newcomer of the open operation has died, and this is its successor.
+    Evict(u64),
+    /// There is no place for it, until one becomes free.
+    Standby(String),
     /// Not now.
     Wait(String),
     /// Not as things are.
@@ -62,44 +113,65 @@ pub(crate) enum Decision {
 }
 
 /// Decides.
-pub(crate) fn decide(claim: &Claim, now: &Circumstances<'_>) -> Decision {
+pub(crate) fn decide(
+    claim: &Claim,
+    now: &Circumstances,
+    probed: &Probed,
+) -> Result<Decision, Unprobed> {
     if let Some(fault) = claim.fault() {
-        return Decision::Refuse(format!("the claim cannot be granted: {fault}"));
+        return Ok(Decision::Refuse(format!("the claim cannot be granted: {fault}")));
     }
     if !now.leads_for_certain {
-        return Decision::Wait("the leader has only just been elected".to_owned());
+        return Ok(Decision::Wait("the leader has only just been elected".to_owned()));
     }
     let claimant = Some(claim.incarnation.0);
     if let Some(own) = now.members.iter().find(|member| member.incarnation == claimant) {
-        return Decision::Granted(own.id);
+        return Ok(Decision::Granted(own.id));
+    }
+    if let Some(newcomer) = silent_predecessor(claim, now)
+        && reach(newcomer, probed)? != Reach::Reached
+    {
+        return Ok(Decision::Evict(newcomer.id));
     }
     if let Some(wait) = busy(claim, now) {
-        return wait;
+        return Ok(wait);
+    }
+    if now.platform.excludes(&claim.name) {
+        return Ok(Decision::Standby(format!("the platform desires no member {:?}", claim.name)));
     }
     let mut matches = now.members.iter().filter(|member| is_meant(claim, member));
     match (matches.next(), matches.next()) {
-        (None, _) if voters(now) >= VOTERS_MAX => Decision::Refuse(format!(
-            "the cluster has {VOTERS_MAX} voting members, which is the most; remove one first"
-        )),
-        (None, _) => Decision::Join,
-        (Some(one), None) => succeed(claim, one),
-        (Some(one), Some(other)) => Decision::Refuse(format!(
+        (None, _) => place(now, probed),
+        (Some(one), None) => succeed(claim, one, probed),
+        (Some(one), Some(other)) => Ok(Decision::Refuse(format!(
             "its name and peer URLs belong to two members, {:x} and {:x}; change the name or the \
              URLs, or remove one of them",
             one.id, other.id
-        )),
+        ))),
     }
 }
 
+/// The newcomer of the open operation, if it is silent and has the claimant's name or address.
+fn silent_predecessor<'a>(claim: &Claim, now: &'a Circumstances) -> Option<&'a Candidate> {
+    let open = now.operation.as_ref().filter(|open| open.incarnation.is_some())?;
+    let newcomer = now.members.iter().find(|member| member.id == open.member)?;
+    let is_same = open.name == claim.name || is_meant(claim, newcomer);
+    let may_act = !now.is_paused && !now.is_changing;
+    (is_same && may_act && newcomer.life == Life::Silent).then_some(newcomer)
+}
+
 /// One newcomer at a time, one change at a time.
-fn busy(claim: &Claim, now: &Circumstances<'_>) -> Option<Decision> {
-    match now.operation {
+fn busy(claim: &Claim, now: &Circumstances) -> Option<Decision> {
+    match &now.operation {
         Some(open) if open.incarnation == Some(claim.incarnation.0) => return Some(Decision::GoOn),
         Some(open) => {
             let (kind, name) = (open.kind.as_str(), &open.name);
             return Some(Decision::Wait(format!("the {kind} of member {name:?} is under way")));
         }
         None => {}
+    }
+    if now.is_paused {
+        return Some(Decision::Wait("upkeep is paused on the leader (--agent-pause)".to_owned()));
     }
     if now.is_changing {
         return Some(Decision::Wait("the members are being changed".to_owned()));
@@ -119,134 +191,52 @@ fn is_meant(claim: &Claim, member: &Candidate) -> bool {
     member.name == claim.name || member.peer_urls.iter().any(|url| claim.peer_urls.contains(url))
 }
 
-fn voters(now: &Circumstances<'_>) -> usize {
+fn voters(now: &Circumstances) -> usize {
     now.members.iter().filter(|member| member.is_to_vote).count()
 }
 
+/// Nobody has its name or address: it gets a free place, or that of a member that is dead.
+fn place(now: &Circumstances, probed: &Probed) -> Result<Decision, Unprobed> {
+    let desired = now.platform.desired_size.filter(|size| *size <= VOTERS_MAX);
+    if voters(now) < desired.unwrap_or(VOTERS_MAX) {
+        return Ok(Decision::Join);
+    }
+    let Some(size) = desired else {
+        return Ok(Decision::Refuse(format!(
+            "the cluster has {VOTERS_MAX} voting members, which is the most; remove one first"
+        )));
+    };
+    for member in now.members.iter().filter(|member| member.is_to_vote && now.seems_dead(member)) {
+        if reach(member, probed)? == Reach::Unreached {
+            return Ok(Decision::Replace(member.id));
+        }
+    }
+    Ok(Decision::Standby(format!(
+        "the cluster has the {size} voting members that it is to have, and none is dead; to grow it, \
+         raise --cluster-size on all members"
+    )))
+}
+
 /// The name or an address belongs to a member: is it this one, or one whose disk is gone?
-fn succeed(claim: &Claim, member: &Candidate) -> Decision {
+fn succeed(claim: &Claim, member: &Candidate, probed: &Probed) -> Result<Decision, Unprobed> {
     let id = member.id;
     let has_started = member.incarnation.is_some() || !member.name.is_empty();
-    match member.life {
-        Life::Alive => Decision::Refuse(format!(
+    // One that votes may have done so from a disk that this leader never met.
+    if !has_started && !member.votes && member.life != Life::Alive {
+        return Ok(Decision::Adopt(id));
+    }
+    Ok(match (reach(member, probed)?, member.life) {
+        (Reach::Reached, _) => Decision::Refuse(format!(
             "member {id:x} has the name or a peer URL of {:?} and is alive; change them, or stop \
              that member",
             claim.name
         )),
-        // One that votes may have done so from a disk that this leader never met.
-        _ if !has_started && !member.votes => Decision::Adopt(id),
-        Life::Silent => Decision::Replace(id),
-        Life::Unknown => Decision::Wait(format!("whether member {id:x} is alive is not known yet")),
-    }
+        // The claimant is the proof: no majority has to confirm it.
+        (_, Life::Silent) => Decision::Replace(id),
+        _ => Decision::Wait(format!("member {id:x} has not been silent for long enough yet")),
+    })
 }
 
-#[cfg(test)]
-mod tests {
-    use super::super::claim::tests::claim;
-    use super::super::operation::OperationKind;
-    use super::super::operation::tests::operation;
-    use super::*;
-
-    fn member(id: u64, life: Life) -> Candidate {
-        Candidate {
-            id,
-            name: format!("m{id}"),
-            peer_urls: vec![format!("http://10.0.0.{id}:2380")],
-            incarnation: Some([id as u8; 16]),
-            life,
-            votes: true,
-            is_to_vote: true,
-        }
-    }
-
-    fn decided(members: &[Candidate]) -> Decision {
-        decided_with(members, None)
-    }
-
-    fn decided_with(members: &[Candidate], operation: Option<&OpenOperation>) -> Decision {
-        let now = Circumstances { members, operation, leads_for_certain: true, is_changing: false };
-        decide(&claim(), &now)
-    }
-
-    /// A member with the claimant's name.
-    fn namesake(life: Life) -> Candidate {
-        Candidate { name: "new".to_owned(), ..member(3, life) }
-    }
-
-    #[test]
-    fn a_stranger_joins_until_there_are_seven_voters() {
-        let six: Vec<_> = (10..16).map(|id| member(id, Life::Alive)).collect();
-        assert_eq!(decided(&six), Decision::Join);
-        let seven: Vec<_> = (10..17).map(|id| member(id, Life::Alive)).collect();
-        assert!(matches!(decided(&seven), Decision::Refuse(_)));
-        // A place that becomes free by the claim itself does not count.
-        let mut with_namesake = seven;
-        with_namesake[0] = namesake(Life::Silent);
-        assert_eq!(decided(&with_namesake), Decision::Replace(3));
-    }
-
-    #[test]
-    fn a_claim_that_was_granted_is_granted_again_whatever_else_is_under_way() {
-        let own =
-            Candidate { incarnation: Some([7; 16]), votes: false, ..member(3, Life::Unknown) };
-        let other = operation(OperationKind::Move);
-        assert_eq!(
-            decided_with(&[member(1, Life::Alive), own], Some(&other)),
-            Decision::Granted(3)
-        );
-    }
-
-    #[test]
-    fn a_member_that_is_alive_is_never_replaced_and_a_silent_one_is() {
-        assert!(matches!(decided(&[namesake(Life::Alive)]), Decision::Refuse(_)));
-        assert_eq!(decided(&[namesake(Life::Silent)]), Decision::Replace(3));
-        assert!(matches!(decided(&[namesake(Life::Unknown)]), Decision::Wait(_)));
-        let same_address = Candidate { peer_urls: claim().peer_urls, ..member(4, Life::Silent) };
-        assert_eq!(decided(std::slice::from_ref(&same_address)), Decision::Replace(4));
-        assert!(matches!(decided(&[same_address, namesake(Life::Silent)]), Decision::Refuse(_)));
-    }
-
-    #[test]
-    fn a_member_that_never_started_is_adopted() {
-        let added = Candidate {
-            name: String::new(),
-            incarnation: None,
-            peer_urls: claim().peer_urls,
-            votes: false,
-            ..member(4, Life::Silent)
-        };
-        assert_eq!(decided(std::slice::from_ref(&added)), Decision::Adopt(4));
-        // A founder: nobody here has met it, but it may have acknowledged what others wrote.
-        let founder = Candidate { votes: true, ..added.clone() };
-        assert_eq!(decided(std::slice::from_ref(&founder)), Decision::Replace(4));
-        // Its disk is known, so it has started: the claimant is another one.
-        let met = Candidate { incarnation: Some([9; 16]), ..added };
-        assert_eq!(decided(&[met]), Decision::Replace(4));
-    }
-
-    #[test]
-    fn one_newcomer_at_a_time() {
-        let learner = Candidate { votes: false, ..member(2, Life::Alive) };
-        let waits = decided(&[member(1, Life::Alive), learner.clone()]);
-        assert!(matches!(waits, Decision::Wait(_)));
-        let never_came = Candidate { life: Life::Silent, ..learner };
-        assert_eq!(decided(&[member(1, Life::Alive), never_came]), Decision::Join);
-        let other = operation(OperationKind::Join);
-        assert!(matches!(decided_with(&[member(1, Life::Alive)], Some(&other)), Decision::Wait(_)));
-        let own = OpenOperation { incarnation: Some([7; 16]), ..other };
-        assert_eq!(decided_with(&[member(1, Life::Alive)], Some(&own)), Decision::GoOn);
-    }
-
-    #[test]
-    fn a_leader_that_is_not_certain_or_is_changing_the_members_lets_claimants_wait() {
-        for (leads_for_certain, is_changing) in [(false, false), (true, true)] {
-            let now = Circumstances {
-                members: &[member(1, Life::Alive)],
-                operation: None,
-                leads_for_certain,
-                is_changing,
-            };
-            assert!(matches!(decide(&claim(), &now), Decision::Wait(_)));
-        }
-    }
+fn reach(member: &Candidate, probed: &Probed) -> Result<Reach, Unprobed> {
+    probed.get(&member.id).copied().ok_or(Unprobed(member.id))
 }

@@ -1,7 +1,7 @@
-//! Carrying out operations: the claim that begins one, and the steps until it is closed.
+//! Carrying out operations: the steps from the record until it is closed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use api::Error;
 use bytes::Bytes;
@@ -10,25 +10,22 @@ use openraft::async_runtime::watch::WatchReceiver;
 use rand::RngExt;
 use store::{Command, Op};
 
-use super::admission::{Candidate, Circumstances, Decision, Life, decide};
-use super::claim::{Claim, ClaimAnswer, known_members};
+use super::admission::Life;
 use super::operation::{OpenOperation, Operation, OperationKind, Record, RemovalReason};
 use super::quorum::{Clearance, clear_removal, clear_replacement};
-use super::step::{Facts, LEARNER_ASKED_AFTER, Step, next_step};
+use super::step::{Facts, Step, Trouble, next_step};
 use crate::codec::Wire;
+use crate::fail_point::{fail_point, is_armed};
 use crate::members::change_error;
 use crate::node::Shared;
 use crate::peer::Kind;
-use crate::types::{Peer, StoredMembership};
+use crate::types::Peer;
 
 /// An operation that is not done by then is rolled back.
 const OPERATION_LASTS_MAX: Duration = Duration::from_secs(30 * 60);
 
 /// Steps taken in one go: more than any operation has between two that wait.
 const STEPS_MAX: usize = 8;
-
-/// When a claimant that has to wait should ask again.
-const CLAIM_AGAIN_MS: u64 = 500;
 
 /// How long a newcomer that is silent may take to answer.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -45,64 +42,6 @@ pub(crate) enum Driven {
 }
 
 impl Shared {
-    /// Answers a claim. The caller holds `changing`.
-    pub(crate) async fn answer_claim(&self, claim: &Claim) -> ClaimAnswer {
-        let decision = self.decide_claim(claim);
-        let granted = match decision {
-            Decision::Granted(member) => self.admitted(member),
-            Decision::GoOn => self.go_on_with(claim).await,
-            Decision::Adopt(member) => self.adopt(member, claim).await,
-            Decision::Join => self.admit(None, claim).await,
-            Decision::Replace(old) => self.admit(Some(old), claim).await,
-            Decision::Wait(reason) => return wait(reason),
-            Decision::Refuse(reason) => return ClaimAnswer::Refuse { reason },
-        };
-        match granted {
-            Ok(member) => ClaimAnswer::Granted {
-                cluster: self.local.cluster,
-                member,
-                members: known_members(&self.membership()),
-            },
-            // Whatever went wrong: asked again, the claim goes on from there.
-            Err(error) => wait(format!("it is not a member yet: {error}")),
-        }
-    }
-
-    fn decide_claim(&self, claim: &Claim) -> Decision {
-        let membership = self.membership();
-        let members = self.candidates(&membership);
-        let operation = self.open_operation();
-        decide(
-            claim,
-            &Circumstances {
-                members: &members,
-                operation: operation.as_ref(),
-                leads_for_certain: self.leads_for_certain(),
-                is_changing: membership.get_joint_config().len() > 1,
-            },
-        )
-    }
-
-    fn candidates(&self, membership: &StoredMembership) -> Vec<Candidate> {
-        let voters: BTreeSet<u64> = membership.voter_ids().collect();
-        let attributes = self.local.machine.store.read(|store| store.members());
-        membership
-            .nodes()
-            .map(|(id, peer)| {
-                let known = attributes.iter().find(|known| known.member.0 == *id);
-                Candidate {
-                    id: *id,
-                    name: known.map(|known| known.name.clone()).unwrap_or_default(),
-                    peer_urls: peer.peer_urls.clone(),
-                    incarnation: self.local.incarnation_of(*id, peer).map(|known| known.0),
-                    life: self.life_of(*id),
-                    votes: voters.contains(id),
-                    is_to_vote: voters.contains(id) || peer.becomes_voter,
-                }
-            })
-            .collect()
-    }
-
     /// The operation that is open as far as this member has applied.
     pub(crate) fn open_operation(&self) -> Option<OpenOperation> {
         self.local.machine.membership.read().operation.clone()
@@ -154,54 +93,6 @@ impl Shared {
         }
     }
 
-    /// A member that was added by hand and never started is the claimant from now on.
-    async fn adopt(&self, member: u64, claim: &Claim) -> Result<u64, Error> {
-        let membership = self.membership();
-        let known = membership.get_node(&member).ok_or(Error::MemberNotFound)?;
-        let peer = Peer {
-            peer_urls: claim.peer_urls.clone(),
-            incarnation: Some(claim.incarnation.0),
-            ..known.clone()
-        };
-        self.change_membership(Change::SetNodes(BTreeMap::from([(member, peer)]))).await?;
-        tracing::info!(member = format!("{member:x}"), name = claim.name, "claim adopts a member");
-        Ok(member)
-    }
-
-    /// Begins the operation of a newcomer and goes on until it is a learner.
-    async fn admit(&self, replaces: Option<u64>, claim: &Claim) -> Result<u64, Error> {
-        let kind = if replaces.is_some() { OperationKind::Replace } else { OperationKind::Join };
-        let operation = OpenOperation {
-            replaces,
-            incarnation: Some(claim.incarnation.0),
-            peer_urls: claim.peer_urls.clone(),
-            ..new_operation(kind, self.unused_id(&claim.peer_urls), &claim.name)
-        };
-        let member = operation.member;
-        self.begin(operation).await?;
-        self.drive().await?;
-        self.admitted(member)
-    }
-
-    async fn go_on_with(&self, claim: &Claim) -> Result<u64, Error> {
-        let open = self.open_operation();
-        let member = open.map(|open| open.member).ok_or(Error::MemberNotFound)?;
-        tracing::info!(
-            member = format!("{member:x}"),
-            name = claim.name,
-            "claim is taken up again"
-        );
-        self.drive().await?;
-        self.admitted(member)
-    }
-
-    /// By the applied membership: the newest in the log may be taken back, and who has been told
-    /// that it is a member would wait for ever to hear of it.
-    fn admitted(&self, member: u64) -> Result<u64, Error> {
-        let membership = self.local.machine.membership.read();
-        membership.stored.get_node(&member).map(|_| member).ok_or(Error::MemberNotFound)
-    }
-
     /// Records an operation; nothing of it may be done before. The caller holds `changing`.
     pub(crate) async fn begin(&self, operation: OpenOperation) -> Result<(), Error> {
         tracing::info!(
@@ -219,9 +110,14 @@ impl Shared {
         expected: Option<u64>,
         next: Option<OpenOperation>,
     ) -> Result<(), Error> {
+        let begins = next.as_ref().map(|next| next.kind.as_str());
         let record = Record { expected, next }.to_bytes();
         let id = self.local.machine.waiters.next_id();
-        self.propose(Command::new(id, Op::MembershipRecord(record))).await.map(|_| ())
+        self.propose(Command::new(id, Op::MembershipRecord(record))).await?;
+        if let Some(kind) = begins {
+            fail_point(&format!("{kind}:recording"));
+        }
+        Ok(())
     }
 
     pub(super) fn next_step(&self, operation: &OpenOperation) -> Step {
@@ -236,23 +132,38 @@ impl Shared {
             is_buried: self.local.machine.is_removed(operation.member),
             clearance,
             has_caught_up: self.has_caught_up(operation.member),
-            silence: self.silence_of(operation.member),
+            trouble: self.trouble_of(operation.member),
             now_s: now_s(),
         })
     }
 
-    /// How long a newcomer has not been heard of, since it was added and since this member leads.
-    fn silence_of(&self, newcomer: u64) -> Duration {
-        let led = self.leads_since().map(|since| since.elapsed()).unwrap_or_default();
-        self.local.silence_of(newcomer).min(led)
+    fn trouble_of(&self, newcomer: u64) -> Option<Trouble> {
+        let timers = &self.upkeep.timers;
+        if self.silence_of(newcomer) >= timers.newcomer_silence() {
+            return Some(Trouble::Silent);
+        }
+        // A snapshot has time limits of its own. Bytes go out for as long as one is under way.
+        let stats = self.local.peer_stats().into_iter().find(|stats| stats.peer.0 == newcomer);
+        let sent = stats.filter(|it| it.snapshots_sent.under_way > 0).map_or(0, |it| it.sent_bytes);
+        let leadership = *self.leadership.borrow();
+        let progress = [leadership.term, newcomer, self.progress_of(newcomer).0, sent];
+        let stands_for = self.newcomer_progress.lock().look(progress, Instant::now());
+        (leadership.is_self && stands_for >= timers.learner_stall()).then_some(Trouble::Stalled)
     }
 
-    /// Has a newcomer that is silent give a sign of life, if it can.
+    /// How long a member has not been heard of, since it was added and since this one leads.
+    pub(super) fn silence_of(&self, member: u64) -> Duration {
+        let led = self.leads_since().map(|since| since.elapsed()).unwrap_or_default();
+        self.local.silence_of(member).min(led)
+    }
+
+    /// Has a newcomer that is silent give a sign of life, if it can. While a member installs a snapshot it
+    /// acknowledges nothing, and answers questions all the same.
     async fn ask_if_silent(&self, operation: &OpenOperation) {
         let newcomer = operation.member;
         let brings_one = matches!(operation.kind, OperationKind::Join | OperationKind::Replace);
         let is_in = brings_one && self.membership().get_node(&newcomer).is_some();
-        if is_in && self.silence_of(newcomer) >= LEARNER_ASKED_AFTER {
+        if is_in && self.silence_of(newcomer) >= self.upkeep.timers.newcomer_silence() / 3 {
             // Whatever it answers: that it does is noted where its frames come in.
             let link = self.pool.requests(newcomer);
             let _ = link.request(Kind::ReadIndex, Bytes::new(), QUESTION_TIMEOUT).await;
@@ -294,7 +205,15 @@ impl Shared {
         Ok(Driven::Waits)
     }
 
+    /// Takes a step. Behind each is a fail-point, named by the operation's kind and the step's phase.
     pub(super) async fn take(&self, operation: &OpenOperation, step: Step) -> Result<(), Error> {
+        let phase = step.phase();
+        self.perform(operation, step).await?;
+        fail_point(&format!("{}:{phase}", operation.kind.as_str()));
+        Ok(())
+    }
+
+    async fn perform(&self, operation: &OpenOperation, step: Step) -> Result<(), Error> {
         match step {
             Step::CatchUp | Step::Wait => Ok(()),
             Step::Settle => self.settle().await,
@@ -344,9 +263,23 @@ impl Shared {
         let ids = BTreeSet::from([member]);
         let votes = self.membership().voter_ids().any(|id| id == member);
         let change = if votes { Change::RemoveVoters(ids) } else { Change::RemoveNodes(ids) };
-        self.change_membership(change).await?;
+        let (changed, ()) = tokio::join!(self.change_membership(change), self.fail_half_way());
+        changed?;
         farewell.say().await;
         Ok(())
+    }
+
+    /// The fail-point between the two entries that take a voter out.
+    async fn fail_half_way(&self) {
+        const NAME: &str = "removal:joint";
+        if is_armed(NAME) {
+            let wait = self.raft.wait(Some(self.election_timeout));
+            let joint =
+                wait.metrics(|now| now.membership_config.get_joint_config().len() > 1, NAME);
+            if joint.await.is_ok() {
+                fail_point(NAME);
+            }
+        }
     }
 
     pub(crate) async fn change_membership(&self, change: Change) -> Result<Bytes, Error> {
@@ -381,10 +314,6 @@ pub(super) fn new_operation(kind: OperationKind, member: u64, name: &str) -> Ope
         started_s,
         deadline_s: started_s + OPERATION_LASTS_MAX.as_secs(),
     }
-}
-
-fn wait(reason: String) -> ClaimAnswer {
-    ClaimAnswer::Wait { reason, after_ms: CLAIM_AGAIN_MS }
 }
 
 /// Seconds since 1970; a clock before that counts as 1970.

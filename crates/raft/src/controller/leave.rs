@@ -12,10 +12,10 @@ use tokio::time::Instant;
 use super::drive::new_operation;
 use super::operation::{OpenOperation, OperationKind, RemovalReason};
 use super::quorum::{Harm, check_removal, is_unclear};
-use super::step::LEARNER_SILENCE_MAX;
 use crate::codec::{DecodeError, Wire};
 use crate::node::Shared;
 use crate::peer::Method;
+use crate::timers::LEARNER_SILENCE_MAX;
 
 /// How long leaving may take, with every change of leader in between.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -266,6 +266,7 @@ impl Shared {
         let left = self.ask_to_leave().await;
         match &left {
             Ok(()) => {
+                crate::fail_point("leaver:removed");
                 let marking =
                     tokio::task::block_in_place(|| self.local.data_dir.retire(Standing::Left));
                 marking.map_err(|error| {

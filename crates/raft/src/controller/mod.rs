@@ -3,25 +3,34 @@
 //!
 //! - [`step`]: what an open operation needs next, a pure function.
 //! - [`admission`], [`quorum`]: whether a claim is granted and a removal allowed, pure functions.
+//! - [`removals`]: who goes unasked, pure; [`probe`], [`report`]: what the other voters say to that.
+//! - [`claims`], [`leader_loop`], [`slow_leader`]: gathering the facts for these, and acting.
 //! - [`voting`]: when a new voter gets its vote.
 //! - [`drive`]: carrying out the steps, [`farewell`]: telling who was taken out; [`leave`], [`moves`],
 //!   [`pinning`]: the occasions.
 
 mod admission;
 mod claim;
+mod claims;
 #[cfg(test)]
 mod crash_tests;
 mod drive;
 mod farewell;
 mod forgotten;
+mod leader_loop;
 mod leave;
 mod moves;
 #[cfg(test)]
 mod newcomer_tests;
 mod operation;
 mod pinning;
+mod probe;
 mod quorum;
+mod removals;
+mod report;
+mod slow_leader;
 mod step;
+mod unchanged;
 mod voting;
 #[cfg(test)]
 mod voting_tests;
@@ -29,6 +38,7 @@ mod voting_tests;
 pub(crate) use admission::Life;
 pub(crate) use claim::{Claim, ClaimAnswer, ClaimKind};
 pub(crate) use forgotten::ask_seeds_when_forgotten;
+pub(crate) use leader_loop::run_leader_loop;
 pub(crate) use leave::Retirement;
 pub use leave::{LeaveError, RemoveError};
 pub(crate) use moves::{Announcement, announce_addresses};
@@ -38,3 +48,5 @@ pub(crate) use operation::{OpenOperation, Record};
 pub use operation::{Operation, OperationKind, RemovalReason, Tombstone};
 pub(crate) use pinning::Unrecorded;
 pub(crate) use quorum::is_majority_alive;
+pub(crate) use slow_leader::SlowSyncs;
+pub(crate) use unchanged::Unchanged;

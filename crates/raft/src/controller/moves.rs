@@ -17,7 +17,7 @@ use crate::codec::{DecodeError, Wire};
 use crate::join::SeedSource;
 use crate::node::Shared;
 use crate::peer::{Kind, ask};
-use crate::url::PeerAddress;
+use crate::url::{PeerAddress, each_address};
 
 /// Pause between two rounds of announcements.
 const ANNOUNCE_PAUSE: Duration = Duration::from_secs(1);
@@ -88,7 +88,7 @@ pub(crate) async fn announce_addresses(
         };
         // When this member leads, it is the one that has to act.
         shared.hear_announcement(&announcement).await;
-        let told = addresses(&shared, &seeds).into_iter().map(|address| {
+        let told = addresses(&shared, &seeds).await.into_iter().map(|address| {
             let (payload, dialer) = (announcement.to_bytes(), &shared.local.dialer);
             // Who cannot be told now is told in the next round.
             async move {
@@ -101,11 +101,11 @@ pub(crate) async fn announce_addresses(
 }
 
 /// The seeds, and wherever a member was reached or may be.
-fn addresses(shared: &Shared, seeds: &SeedSource) -> BTreeSet<PeerAddress> {
-    let mut addresses: BTreeSet<PeerAddress> = tokio::task::block_in_place(|| seeds())
-        .iter()
-        .filter_map(|url| PeerAddress::parse(url))
-        .collect();
+async fn addresses(shared: &Shared, seeds: &SeedSource) -> BTreeSet<PeerAddress> {
+    let seeds = tokio::task::block_in_place(|| seeds());
+    let seeds = futures::future::join_all(seeds.iter().map(|url| each_address(url))).await;
+    let mut addresses: BTreeSet<PeerAddress> =
+        seeds.iter().flatten().filter_map(|url| PeerAddress::parse(url)).collect();
     for (id, _) in shared.membership().nodes().filter(|(id, _)| **id != shared.local.member) {
         addresses.extend(shared.local.addresses(*id));
     }
@@ -125,7 +125,7 @@ impl Shared {
             return;
         }
         self.local.hint(announced.member, &announced.peer_urls);
-        if !self.leads_for_certain() {
+        if !self.leads_for_certain() || self.upkeep.is_paused {
             return;
         }
         // Busy or refused: it is announced again in a second.

@@ -13,11 +13,11 @@ use tokio::net::TcpListener;
 use super::claim::{Claim, ClaimAnswer, ClaimKind};
 use super::drive::{Driven, new_operation};
 use super::operation::{OpenOperation, OperationKind};
-use super::step::LEARNER_SILENCE_MAX;
 use crate::harness::{self as common, Member};
 use crate::harness::{cluster, listeners, publish, put, until};
 use crate::hooks::{Answer, Hooks};
 use crate::node::{Node, Shared};
+use crate::timers::LEARNER_SILENCE_MAX;
 use crate::types::Peer;
 
 const LONG: Duration = LEARNER_SILENCE_MAX.saturating_mul(2);

@@ -1,20 +1,19 @@
 //! What an open operation needs next: a pure function of the record, the membership and what the
 //! leader knows of the newcomer.
 
-use std::time::Duration;
-
 use super::operation::{OpenOperation, OperationKind};
 use super::quorum::Clearance;
 use super::voting::raises_majority;
 use crate::types::{Peer, StoredMembership};
 
-/// A newcomer that nothing has been heard of for this long is given up: until then nobody else can
-/// join, move, leave or be removed. It means no contact, not no progress.
-pub(crate) const LEARNER_SILENCE_MAX: Duration = Duration::from_secs(30);
-
-/// After this long it is asked whether it is there, as often as its operation is looked at. While a
-/// member installs a snapshot it acknowledges nothing, and answers questions all the same.
-pub(crate) const LEARNER_ASKED_AFTER: Duration = Duration::from_secs(10);
+/// Why a newcomer is not waited for any longer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trouble {
+    /// Nothing has been heard of it for too long.
+    Silent,
+    /// It answers, and has got no further for too long.
+    Stalled,
+}
 
 /// What a step is decided on.
 pub(crate) struct Facts<'a> {
@@ -28,8 +27,8 @@ pub(crate) struct Facts<'a> {
     pub(crate) clearance: Clearance,
     /// The newcomer has nearly all of the log.
     pub(crate) has_caught_up: bool,
-    /// How long the newcomer has not been heard of, since there is a leader that could.
-    pub(crate) silence: Duration,
+    /// What is wrong with the newcomer, since there is a leader that could tell.
+    pub(crate) trouble: Option<Trouble>,
     /// The leader's clock, seconds since 1970.
     pub(crate) now_s: u64,
 }
@@ -113,10 +112,11 @@ fn newcomer(facts: &Facts<'_>) -> Step {
     }
     let is_late = facts.now_s >= operation.deadline_s;
     if holds(membership, member) {
+        let is_late = is_late || facts.trouble == Some(Trouble::Stalled);
         return match votes(membership, member) {
             true if facts.has_caught_up => Step::Close,
             false if facts.has_caught_up => Step::Promote(member),
-            _ if facts.silence >= LEARNER_SILENCE_MAX => Step::RollBack(member),
+            _ if facts.trouble == Some(Trouble::Silent) => Step::RollBack(member),
             // It is there, only slow, and the others may need its vote.
             true if is_late => Step::Close,
             false if is_late => Step::RollBack(member),
@@ -175,7 +175,7 @@ mod tests {
     }
 
     fn step(kind: OperationKind, membership: &StoredMembership, now_s: u64) -> Step {
-        step_with(kind, membership, now_s, false, Duration::ZERO)
+        step_with(kind, membership, now_s, false, None)
     }
 
     fn step_with(
@@ -183,7 +183,7 @@ mod tests {
         membership: &StoredMembership,
         now_s: u64,
         has_caught_up: bool,
-        silence: Duration,
+        trouble: Option<Trouble>,
     ) -> Step {
         next_step(&Facts {
             operation: &operation(kind),
@@ -191,7 +191,7 @@ mod tests {
             is_buried: false,
             clearance: Clearance::Clear,
             has_caught_up,
-            silence,
+            trouble,
             now_s,
         })
     }
@@ -211,7 +211,7 @@ mod tests {
         assert_eq!(step(Replace, &joint, EARLY), Step::Settle);
         let voting = membership(&[&[1, 2, 9]], &[1, 2, 9]);
         assert_eq!(step(Replace, &voting, EARLY), Step::CatchUp);
-        assert_eq!(step_with(Replace, &voting, EARLY, true, Duration::ZERO), Step::Close);
+        assert_eq!(step_with(Replace, &voting, EARLY, true, None), Step::Close);
     }
 
     #[test]
@@ -219,7 +219,7 @@ mod tests {
         use OperationKind::Join;
         let learning = membership(&[&[1, 2, 3]], &[1, 2, 3, 9]);
         assert_eq!(step(Join, &learning, EARLY), Step::CatchUp);
-        assert_eq!(step_with(Join, &learning, EARLY, true, Duration::ZERO), Step::Promote(9));
+        assert_eq!(step_with(Join, &learning, EARLY, true, None), Step::Promote(9));
     }
 
     /// It holds up whoever else wants to join or leave; but the others may need the vote of one that is
@@ -228,7 +228,7 @@ mod tests {
     fn a_newcomer_that_votes_already_is_taken_out_when_it_is_silent_and_not_when_it_is_late() {
         use OperationKind::Join;
         let voting = membership(&[&[1, 2, 9]], &[1, 2, 9]);
-        let silent = step_with(Join, &voting, EARLY, false, LEARNER_SILENCE_MAX);
+        let silent = step_with(Join, &voting, EARLY, false, Some(Trouble::Silent));
         assert_eq!(silent, Step::RollBack(9));
         assert_eq!(step(Join, &voting, LATE), Step::Close);
     }
@@ -238,11 +238,20 @@ mod tests {
         use OperationKind::Join;
         let learning = membership(&[&[1]], &[1, 9]);
         assert_eq!(step(Join, &learning, LATE), Step::RollBack(9));
-        let silent = step_with(Join, &learning, EARLY, false, LEARNER_SILENCE_MAX);
+        let silent = step_with(Join, &learning, EARLY, false, Some(Trouble::Silent));
         assert_eq!(silent, Step::RollBack(9));
-        assert_eq!(step_with(Join, &learning, LATE, true, Duration::ZERO), Step::Promote(9));
+        assert_eq!(step_with(Join, &learning, LATE, true, None), Step::Promote(9));
         // Taken out, or recorded and never added: nothing is begun after the deadline.
         assert_eq!(step(Join, &membership(&[&[1]], &[1]), LATE), Step::Close);
+    }
+
+    #[test]
+    fn a_stalled_learner_is_taken_out_and_a_stalled_voter_holds_up_nobody() {
+        let stalled = |members| {
+            step_with(OperationKind::Join, &members, EARLY, false, Some(Trouble::Stalled))
+        };
+        assert_eq!(stalled(membership(&[&[1]], &[1, 9])), Step::RollBack(9));
+        assert_eq!(stalled(membership(&[&[1, 2, 9]], &[1, 2, 9])), Step::Close);
     }
 
     #[test]
@@ -254,7 +263,7 @@ mod tests {
                 is_buried: true,
                 clearance: Clearance::Clear,
                 has_caught_up: false,
-                silence: Duration::ZERO,
+                trouble: None,
                 now_s: EARLY,
             })
         };
@@ -296,7 +305,7 @@ mod tests {
                     is_buried: false,
                     clearance,
                     has_caught_up: false,
-                    silence: Duration::ZERO,
+                    trouble: None,
                     now_s: EARLY,
                 })
             };

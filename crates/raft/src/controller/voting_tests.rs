@@ -9,10 +9,10 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::newcomer_tests::Slow;
-use super::step::LEARNER_SILENCE_MAX;
 use crate::harness::{self as common, Member, Plan};
 use crate::harness::{cluster, introduce, leader, listeners, publish, put, settled, until};
 use crate::node::Node;
+use crate::timers::LEARNER_SILENCE_MAX;
 use crate::{JoinProgress, join};
 
 /// Two members that know each other, and a third one's address. They make a snapshot every

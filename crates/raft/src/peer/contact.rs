@@ -8,6 +8,7 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use openraft::async_runtime::watch::WatchReceiver;
@@ -51,11 +52,13 @@ async fn keep_in_touch_with(shared: Arc<Shared>, id: u64) -> u64 {
     let pause = shared.election_timeout / QUESTIONS;
     let mut contact = Contact::new(Instant::now(), 2 * shared.election_timeout);
     while shared.is_member(id) {
+        shared.note_high_water();
         let answers = shared.pool.requests(id).is_answered(pause).await;
         if answers {
             shared.local.traffic(id).answered();
             shared.pool.proposals(id).recover().await;
         }
+        shared.local.is_cut_off.store(shared.is_cut_off(), Ordering::Relaxed);
         match contact.note(Instant::now(), answers) {
             Some(Turn::Away) => report_away(&shared, id),
             Some(Turn::Back) => tracing::info!(peer = %MemberId(id), "member answers again"),
@@ -81,6 +84,23 @@ fn report_away(shared: &Shared, id: u64) {
 }
 
 impl Shared {
+    /// Whether this member leads and has lost its majority. openraft does not step down then, and its
+    /// heartbeats would keep the followers that it still reaches from voting for another, and from telling
+    /// their clients that there is no leader. Echoes go on, and end this as soon as a majority is back.
+    fn is_cut_off(&self) -> bool {
+        let leadership = *self.leadership.borrow();
+        if !leadership.is_self || leadership.leader.is_some() {
+            return false;
+        }
+        let answers = |id: &&u64| {
+            **id == self.local.member
+                || self.local.unanswered(**id).is_some_and(|it| it < 2 * self.election_timeout)
+        };
+        let membership = self.membership();
+        let mut sets = membership.get_joint_config().iter();
+        sets.any(|voters| voters.iter().filter(answers).count() <= voters.len() / 2)
+    }
+
     fn is_member(&self, id: u64) -> bool {
         self.raft.metrics().borrow_watched().membership_config.get_node(&id).is_some()
     }

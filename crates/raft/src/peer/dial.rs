@@ -2,11 +2,13 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tls::Stream;
+use tokio::net::TcpStream;
 
+use super::resolver::Resolver;
 use super::socket;
 use crate::url::PeerAddress;
 
@@ -19,12 +21,19 @@ pub(crate) struct Dialer {
     tls: Option<tls::Client>,
     /// What was wrong with TLS at an address, so that a lasting failure is one line in the log.
     complaints: Arc<Mutex<HashMap<PeerAddress, String>>>,
+    /// Without one, names are resolved anew each time.
+    resolver: OnceLock<Arc<Resolver>>,
 }
 
 impl Dialer {
     /// One that speaks TLS with these certificates, if there are any.
     pub(crate) fn new(tls: Option<tls::Client>) -> Self {
-        Self { tls, complaints: Arc::default() }
+        Self { tls, ..Self::default() }
+    }
+
+    /// Only for a member: one that has no cluster yet could claim a place in a stranger's at an old address.
+    pub(super) fn resolve_with(&self, resolver: Arc<Resolver>) {
+        self.resolver.get_or_init(|| resolver);
     }
 
     /// Opens a connection, TLS included. The caller bounds the time.
@@ -32,7 +41,12 @@ impl Dialer {
     /// # Errors
     /// When nobody answers there, or not as the URL says: TLS never becomes plain.
     pub(crate) async fn connect(&self, address: &PeerAddress) -> io::Result<Stream> {
-        let stream = socket::connect(address).await?;
+        let stream = match self.resolver.get().filter(|_| !address.is_file) {
+            Some(resolver) => {
+                TcpStream::connect(&*resolver.resolve(&address.authority).await?).await?
+            }
+            None => socket::connect(address).await?,
+        };
         socket::prepare(&stream)?;
         if !address.is_tls {
             return Ok(Stream::Plain(stream));

@@ -106,7 +106,7 @@ impl Link {
         }
         let began = Instant::now();
         let asking = async {
-            let answer = connection.send(Kind::Echo, Bytes::new()).await.ok()?;
+            let answer = connection.send(Kind::Echo, self.opener.marks()).await.ok()?;
             answer.await.ok()
         };
         tokio::pin!(asking);

@@ -42,6 +42,12 @@ impl Method {
 /// 0. The first release answers with a failure.
 pub(crate) const KNOWS_COMMAND: u8 = 206;
 
+/// The same of the question whether a member reaches another: its id in 8 bytes, answered by 1 or 0.
+pub(crate) const REACHES: u8 = 207;
+
+/// The same of the question for what the leader's loop has to know of a member.
+pub(crate) const REPORT: u8 = 208;
+
 /// Who calls whom.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Hello {

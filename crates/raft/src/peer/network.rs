@@ -51,14 +51,19 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 
     async fn new_client(&mut self, target: u64, peer: &Peer) -> Network {
         self.0.learn(target, peer);
-        Network { target, pool: self.0.clone(), bulk: Arc::new(self.0.own(target)) }
+        Network {
+            target,
+            pool: self.0.clone(),
+            bulk: Arc::new(self.0.own(target)),
+            is_for_heartbeats: false,
+        }
     }
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Peer) -> Network {
         self.0.learn(target, node);
         // Nothing but empty appends takes this way: their answers tell how far away the peer is.
         let bulk = Arc::new(self.0.own(target).measuring_round_trips());
-        Network { target, pool: self.0.clone(), bulk }
+        Network { target, pool: self.0.clone(), bulk, is_for_heartbeats: true }
     }
 
     async fn new_snapshot_client(&mut self, target: u64, node: &Peer) -> Network {
@@ -72,6 +77,7 @@ pub(crate) struct Network {
     target: u64,
     pool: Arc<Pool>,
     bulk: Arc<Link>,
+    is_for_heartbeats: bool,
 }
 
 impl Network {
@@ -117,7 +123,11 @@ impl RaftNetworkV2<TypeConfig> for Network {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let link = self.bulk.clone();
+        let is_muted = self.is_for_heartbeats && self.pool.is_cut_off();
         Box::pin(async move {
+            if is_muted {
+                return Err(rpc_error(LinkError::NotSent(io::ErrorKind::NotConnected.into())));
+            }
             let (sender, replies) = mpsc::channel(APPENDS_IN_FLIGHT_MAX);
             let sending = AbortOnDrop(tokio::spawn(send_appends(link, input, sender)));
             Ok(append_results(replies, sending).boxed())

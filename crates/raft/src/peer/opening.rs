@@ -49,6 +49,11 @@ impl Opener {
         Self { local, target, path }
     }
 
+    /// What an echo carries.
+    pub(super) fn marks(&self) -> bytes::Bytes {
+        self.local.high_water.encoded()
+    }
+
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -86,7 +91,7 @@ impl Opener {
         let mut stream = self.local.dialer.connect(at).await?;
         let hello = self.local.hello(self.target);
         stream.write_all(PREFACE).await?;
-        frame::write(&mut stream, &Frame::new(first, number, hello.to_bytes())).await?;
+        frame::write(&mut stream, &Frame::new(first, number, hello)).await?;
         let answer = frame::read(&mut stream)
             .await?
             .ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionReset))?;
@@ -100,7 +105,8 @@ impl Opener {
             Kind::Welcome => {
                 let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
                 // Pinning a peer seen for the first time writes a file.
-                blocking(|| self.local.check_peer(&hello)).map_err(|refusal| {
+                let checked = blocking(|| self.local.check_peer(&hello));
+                checked.and_then(|()| self.local.hear_marks(payload)).map_err(|refusal| {
                     io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text)
                 })?;
                 Ok(hello)

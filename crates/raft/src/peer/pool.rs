@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use storage::{DataDir, Incarnation, KnownCluster, PinMismatch, Standing};
 use store::MemberId;
@@ -12,10 +13,12 @@ use tokio::sync::watch;
 
 use super::connection::Notice;
 use super::dial::Dialer;
+use super::high_water::HighWater;
 use super::link::Link;
 use super::message::{Hello, Refusal};
 use super::path::Path;
 use super::traffic::{PeerStats, Traffic};
+use crate::codec::Wire;
 use crate::hooks::Hooks;
 use crate::machine::{MachineState, blocking};
 use crate::types::{Peer, StoredMembership};
@@ -26,6 +29,9 @@ pub const REMOVED: &str = "this member has been removed from the cluster; to joi
 
 /// What a member says whose cluster was recovered without it.
 pub const SUPERSEDED: &str = "a majority of this member's cluster was lost, and another member has recovered it without this one; started again, this member joins the recovered cluster, and its data are kept beside the new ones";
+
+/// What a member says whose disk has lost entries that it had acknowledged.
+pub const ROLLED_BACK: &str = "the data directory is an older copy: it lacks entries that this member has acknowledged, so it must not vote; started again, it keeps these data in an archive and joins as a new member";
 
 /// What a member says whose data directory is not the one the cluster knows.
 fn other_incarnation(member: u64, pinned: Incarnation) -> String {
@@ -54,6 +60,8 @@ pub(crate) struct Local {
     hints: Mutex<HashMap<u64, Vec<String>>>,
     /// This member is leaving by its own wish: its removal is no surprise.
     pub(crate) leaving: AtomicBool,
+    /// It leads, and no majority answers: it sends no heartbeats.
+    pub(super) is_cut_off: AtomicBool,
     /// A peer said that this member was taken out.
     is_dismissed: AtomicBool,
     /// A peer, or the log, says that this member has been removed.
@@ -64,6 +72,7 @@ pub(crate) struct Local {
     traffic: Mutex<HashMap<u64, Arc<Traffic>>>,
     /// The ways to each peer, the same for all its connections.
     paths: Mutex<HashMap<u64, Arc<Path>>>,
+    pub(super) high_water: HighWater,
 }
 
 impl Local {
@@ -93,11 +102,13 @@ impl Local {
             members,
             hints,
             leaving,
+            is_cut_off: AtomicBool::new(false),
             is_dismissed,
             removal_learnt,
             heard,
             traffic,
             paths,
+            high_water: HighWater::default(),
         }
     }
 
@@ -120,6 +131,11 @@ impl Local {
     /// Takes note of where a member says it is reached; tried before what the membership says.
     pub(crate) fn hint(&self, member: u64, peer_urls: &[String]) {
         self.hints.lock().insert(member, peer_urls.to_vec());
+    }
+
+    /// All of these URLs.
+    pub(crate) fn hinted(&self) -> Vec<String> {
+        self.hints.lock().values().flatten().cloned().collect()
     }
 
     /// The data directory of a member: what the membership says, else what this member met first.
@@ -165,6 +181,7 @@ impl Local {
     pub(crate) fn retain(&self, keep: impl Fn(u64) -> bool) {
         self.members.lock().retain(|id, _| keep(*id));
         self.hints.lock().retain(|id, _| keep(*id));
+        self.high_water.retain(&keep);
         self.complained.lock().retain(|id| keep(*id));
         // A leader talks to a joiner before the joiner knows it as a member.
         self.traffic.lock().retain(|id, traffic| keep(*id) || Arc::strong_count(traffic) > 1);
@@ -190,15 +207,16 @@ impl Local {
         stats
     }
 
-    /// What we say of ourselves to `target`.
-    pub(super) fn hello(&self, target: u64) -> Hello {
-        Hello {
+    /// What we say of ourselves to `target`, and the high-water marks behind it.
+    pub(super) fn hello(&self, target: u64) -> Bytes {
+        let hello = Hello {
             cluster: self.cluster,
             from: self.member,
             incarnation: self.incarnation,
             to: target,
             answers_echo: true,
-        }
+        };
+        [hello.to_bytes(), self.high_water.encoded()].concat().into()
     }
 
     /// Where a member is reached.
@@ -351,6 +369,11 @@ impl Pool {
     /// Learns what the membership says of a member.
     pub(crate) fn learn(&self, member: u64, peer: &Peer) {
         self.local.learn(member, peer);
+    }
+
+    /// See [`Local::is_cut_off`].
+    pub(super) fn is_cut_off(&self) -> bool {
+        self.local.is_cut_off.load(Ordering::Relaxed)
     }
 
     /// A link of the caller's own.

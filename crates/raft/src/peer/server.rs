@@ -207,16 +207,14 @@ async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<Opening> {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "not the peer protocol"));
     }
     let frame = first_frame(stream).await?;
-    let mut payload = frame.payload;
+    let payload = frame.payload;
     match frame.kind {
         Kind::Hello => {
-            let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
-            let hello = welcome(shared, stream, hello).await?;
+            let hello = welcome(shared, stream, payload).await?;
             Ok(Opening::Session(hello, frame.number))
         }
         Kind::CalledBack => {
-            let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
-            let hello = welcome(shared, stream, hello).await?;
+            let hello = welcome(shared, stream, payload).await?;
             Ok(Opening::CalledBack(hello, frame.number))
         }
         Kind::Discover | Kind::Claim | Kind::Announce => {
@@ -240,7 +238,7 @@ async fn answer_question(shared: &Shared, stream: &mut Stream, asked: Frame) -> 
             shared.hear_announcement(&announced).await;
             Bytes::new()
         }
-        _ => discover::answer(shared, payload).to_bytes(),
+        _ => discover::answer(shared, payload),
     };
     let reply = Frame::new(Kind::Reply, asked.number, answer);
     let written = tokio::time::timeout(HELLO_TIMEOUT, frame::write(stream, &reply)).await;
@@ -275,12 +273,13 @@ pub(super) async fn first_frame(stream: &mut Stream) -> io::Result<Frame> {
     frame.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
 }
 
-async fn welcome(shared: &Shared, stream: &mut Stream, hello: Hello) -> io::Result<Hello> {
+async fn welcome(shared: &Shared, stream: &mut Stream, mut payload: Bytes) -> io::Result<Hello> {
+    let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
     // Pinning a peer seen for the first time writes a file.
     let checked = tokio::task::block_in_place(|| shared.local.check_peer(&hello));
-    match checked {
+    match checked.and_then(|()| shared.local.hear_marks(payload)) {
         Ok(()) => {
-            let answer = shared.local.hello(hello.from).to_bytes();
+            let answer = shared.local.hello(hello.from);
             frame::write(stream, &Frame::new(Kind::Welcome, 0, answer)).await?;
             Ok(hello)
         }
@@ -369,6 +368,9 @@ impl Session {
                 // Its next hand-shake tells it why.
                 return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "it was removed"));
             }
+            if self.shared.local.is_rolled_back() {
+                return Err(io::ErrorKind::ConnectionAborted.into());
+            }
             self.handle(frame).await?;
         }
         Ok(())
@@ -397,6 +399,10 @@ impl Session {
                 Ok(())
             }
             Kind::Echo => {
+                self.shared
+                    .local
+                    .hear_marks(frame.payload)
+                    .map_err(|it| io::Error::other(it.text))?;
                 self.shared.local.path(self.from).is_heard_over(&self.replies);
                 let reply = self.replies.send(Frame::new(Kind::Reply, frame.number, Bytes::new()));
                 reply.await.map_err(|_| io::ErrorKind::BrokenPipe.into())

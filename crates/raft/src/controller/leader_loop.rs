@@ -1,0 +1,81 @@
+//! What a leader that operates itself looks at once a second: it gathers facts, and does at most one thing.
+//! Claims and open operations do not wait for it ([`super::drive`]).
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use openraft::async_runtime::watch::WatchReceiver;
+
+use super::admission::Circumstances;
+use super::leave::Retirement;
+use super::removals::{Removal, due, is_confirmed};
+use super::unchanged::Unchanged;
+use crate::node::Shared;
+
+/// Looks after the cluster whenever this member leads others, until the node stops.
+pub(crate) async fn run_leader_loop(shared: Arc<Shared>) {
+    if shared.upkeep.is_paused {
+        return tracing::warn!(
+            "upkeep is paused: as the leader this member admits and removes nobody by itself"
+        );
+    }
+    let (mut leadership, mut metrics) =
+        (shared.leadership.subscribe(), shared.raft.server_metrics());
+    let (mut steady, mut held_back) = (Unchanged::default(), Vec::new());
+    while leadership.wait_for(|now| now.is_self).await.is_ok() {
+        if shared.membership().nodes().count() == 1 && metrics.changed().await.is_err() {
+            return;
+        }
+        tokio::time::sleep(shared.upkeep.timers.tick()).await;
+        let now = shared.circumstances();
+        let members: Vec<_> =
+            now.members.iter().map(|it| (it.id, it.votes, it.is_corrupt)).collect();
+        let desired = (now.platform.desired_size, now.platform.desired_names.clone());
+        let steady_for = steady.look((shared.leads_since(), members, desired), Instant::now());
+        let removals = due(&now, steady_for);
+        if let Some(removal) = shared.first_confirmed(&removals, &now).await {
+            shared.remove_unasked(removal, &now, steady_for).await;
+            continue;
+        }
+        for Removal { member, cause, .. } in removals.iter().filter(|it| !held_back.contains(*it)) {
+            let name = shared.name_of(*member);
+            tracing::warn!(name, ?cause, "{HELD_BACK}");
+        }
+        held_back = removals;
+        shared.hand_over_if_slow().await;
+    }
+}
+
+const HELD_BACK: &str = "a member is due to be removed and stays, for the other voters do not confirm it: \
+    one is paused, has another --cluster-size or reaches it, or it would not join again by itself";
+
+impl Shared {
+    async fn first_confirmed(&self, removals: &[Removal], now: &Circumstances) -> Option<Removal> {
+        for removal in removals {
+            let (reach, reports) = tokio::join!(self.probe(removal.member), self.reports());
+            if is_confirmed(*removal, now, reach, &reports) {
+                return Some(*removal);
+            }
+        }
+        None
+    }
+
+    /// Does it, unless something has changed since `then`, while the others were asked.
+    async fn remove_unasked(&self, removal: Removal, then: &Circumstances, steady_for: Duration) {
+        let _one_at_a_time = self.changing.lock().await;
+        let now = self.circumstances();
+        if now.platform != then.platform || !due(&now, steady_for).contains(&removal) {
+            return;
+        }
+        let Removal { member, cause, reason } = removal;
+        if member == self.local.member {
+            // The next leader comes to the same conclusion.
+            return self.hand_over().await;
+        }
+        tracing::warn!(name = self.name_of(member), ?cause, "the leader removes a member");
+        let removing = self.answer_retirement(Retirement { member, reason, is_own_wish: false });
+        if let Ok(Err(error)) = tokio::time::timeout(self.request_timeout, removing).await {
+            tracing::info!(%error, "the member is not removed yet");
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! A test for each rule, and the invariants over all small clusters.
+
+use super::super::admission::tests::{HOUR, cluster, names};
+use super::super::operation::OperationKind;
+use super::super::operation::tests::operation;
+use super::*;
+
+fn first(now: &Circumstances) -> Option<(u64, Cause)> {
+    due(now, HOUR).first().map(|removal| (removal.member, removal.cause))
+}
+
+fn existing(states: &str, size: usize, ids: &[u64]) -> Circumstances {
+    let mut now = cluster(states, Some(size));
+    now.platform.existing_names = names(ids);
+    now
+}
+
+/// Whether the first removal is confirmed when member 3 says `third`, and the others agree.
+fn confirmed(now: &Circumstances, reach: Reach, third: fn(Report) -> Option<Report>) -> bool {
+    let desired_size = now.platform.desired_size.map(|size| size as u64);
+    let agrees = Report { rejoins: true, desired_size, ..Report::default() };
+    let mut reports = BTreeMap::from([(1, agrees), (2, agrees)]);
+    reports.extend(third(agrees).map(|report| (3, report)));
+    is_confirmed(due(now, HOUR)[0], now, reach, &reports)
+}
+
+#[test]
+fn nobody_is_removed_merely_for_being_dead() {
+    assert_eq!(first(&cluster("aad", None)), None);
+    assert_eq!(first(&existing("aad", 3, &[1, 2, 3])), None);
+}
+
+#[test]
+fn nothing_is_due_while_paused_busy_unsteady_or_scaled_to_nothing() {
+    let now = || existing("aacda", 3, &[1, 2, 3, 5]);
+    let causes: Vec<_> = due(&now(), HOUR).iter().map(|removal| removal.cause).collect();
+    assert_eq!(causes, [Cause::Corrupt, Cause::Gone, Cause::Surplus]);
+    assert_eq!(due(&now(), Duration::from_secs(29)), []);
+    for held in [
+        Circumstances { is_paused: true, ..now() },
+        Circumstances { is_changing: true, ..now() },
+        Circumstances { leads_for_certain: false, ..now() },
+        Circumstances { operation: Some(operation(OperationKind::Move)), ..now() },
+        existing("aacda", 0, &[1]),
+    ] {
+        assert_eq!(first(&held), None);
+    }
+}
+
+#[test]
+fn a_corrupt_member_is_rebuilt_from_a_sound_majority_if_it_will_come_back() {
+    let now = cluster("aac", None);
+    assert_eq!(first(&now), Some((3, Cause::Corrupt)));
+    assert!(confirmed(&now, Reach::Reached, Some));
+    assert!(!confirmed(&now, Reach::Reached, |it| Some(Report { rejoins: false, ..it })));
+    assert!(!confirmed(&now, Reach::Unreached, |_| None));
+    for states in ["acc", "asc", "ac", "c", "aaac"] {
+        assert_eq!(first(&cluster(states, None)), None, "{states}");
+    }
+}
+
+#[test]
+fn a_member_is_gone_when_platform_leader_and_majority_miss_it() {
+    let now = existing("aam", 3, &[1, 2]);
+    assert_eq!(first(&now), Some((3, Cause::Gone)));
+    assert!(confirmed(&now, Reach::Unreached, |_| None));
+    assert!(!confirmed(&now, Reach::Reached, |_| None));
+    assert!(!confirmed(&now, Reach::Unconfirmed, |_| None));
+    assert_eq!(first(&existing("aaa", 3, &[1, 2])), None, "its pod was relabelled");
+    assert_eq!(first(&existing("aas", 3, &[1, 2])), None, "too early");
+    assert_eq!(first(&existing("aad", 3, &[2])), None, "a list without the leader is wrong");
+}
+
+#[test]
+fn a_desired_member_has_longer_to_come_back_with_its_disk() {
+    for (states, expected) in [("aam", None), ("aad", Some((3, Cause::Gone)))] {
+        let mut now = existing(states, 3, &[1, 2]);
+        now.platform.desired_names = names(&[1, 2, 3]);
+        assert_eq!(first(&now), expected);
+    }
+}
+
+#[test]
+fn scale_in_takes_the_dead_then_the_highest_ordinal_and_waits_for_the_silent() {
+    assert_eq!(first(&cluster("adaaa", Some(3))), Some((2, Cause::Surplus)));
+    assert_eq!(first(&cluster("asaaa", Some(3))), None);
+    let mut now = cluster("aaaaa", Some(3));
+    assert_eq!(due(&now, HOUR)[0].reason, RemovalReason::ScaleIn);
+    assert_eq!(first(&now), Some((5, Cause::Surplus)));
+    now.members[1].name = "m10".to_owned();
+    assert_eq!(first(&now), Some((2, Cause::Surplus)));
+}
+
+#[test]
+fn scale_in_by_names_takes_no_desired_member_and_the_leader_last() {
+    let mut now = cluster("aaaad", Some(3));
+    now.platform.desired_names = names(&[1, 2, 5]);
+    now.leader = 4;
+    assert_eq!(first(&now), Some((3, Cause::Surplus)));
+    now.members.remove(2);
+    assert_eq!(first(&now), Some((4, Cause::Surplus)));
+}
+
+#[test]
+fn scale_in_needs_the_same_size_on_every_living_voter_and_none_paused() {
+    let now = cluster("aaa", Some(1));
+    assert!(confirmed(&now, Reach::Reached, Some));
+    assert!(!confirmed(&now, Reach::Reached, |it| Some(Report { desired_size: Some(3), ..it })));
+    assert!(!confirmed(&now, Reach::Reached, |it| Some(Report { is_paused: true, ..it })));
+    assert!(!confirmed(&now, Reach::Reached, |_| None), "a member of the first release");
+}
+
+/// Five members in every state, every size, and every list of the platform.
+#[test]
+fn no_run_of_removals_costs_the_quorum_or_leaves_two_vacancies() {
+    let mut removed = 0;
+    for (states, size, listed) in
+        (0..256 * 5 * 16).map(|n: usize| (n % 256, n / 256 % 5 + 1, n / 1280))
+    {
+        let others = (0..4).map(|place| ['a', 's', 'd', 'c'][(states >> (2 * place)) & 3]);
+        let states: String = ['a'].into_iter().chain(others).collect();
+        let ids: Vec<u64> = (2..=5).filter(|id| (listed >> (id - 2)) & 1 == 1).chain([1]).collect();
+        let mut now = existing(&states, size, &ids);
+        let has_quorum = |now: &Circumstances| {
+            voters(now).filter(|it| it.life == Life::Alive).count() > now.members.len() / 2
+        };
+        while let Some((member, _)) = first(&now).filter(|_| has_quorum(&now)) {
+            now.members.retain(|other| other.id != member);
+            assert!(has_quorum(&now) && now.members.len() + 1 >= size, "{states} {size} {ids:?}");
+            removed += 1;
+        }
+    }
+    assert!(removed > 10_000, "{removed}");
+}

@@ -1,0 +1,61 @@
+//! What a member tells the leader of itself, before that acts without having been asked.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use bytes::{Bytes, BytesMut};
+use futures::future::join_all;
+
+use crate::codec::{DecodeError, Wire};
+use crate::node::Shared;
+use crate::peer::REPORT;
+
+/// A member's own view.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Report {
+    /// Once removed, it claims a new place by itself.
+    pub(super) rejoins: bool,
+    pub(super) is_paused: bool,
+    /// Its log had a slow sync not long ago.
+    pub(super) was_slow: bool,
+    pub(super) desired_size: Option<u64>,
+}
+
+impl Wire for Report {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.rejoins.put(buffer);
+        self.is_paused.put(buffer);
+        self.was_slow.put(buffer);
+        self.desired_size.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        Ok(Self {
+            rejoins: bool::parse(bytes)?,
+            is_paused: bool::parse(bytes)?,
+            was_slow: bool::parse(bytes)?,
+            desired_size: Option::parse(bytes)?,
+        })
+    }
+}
+
+impl Shared {
+    pub(crate) fn report(&self) -> Report {
+        Report {
+            rejoins: self.operates_itself,
+            is_paused: self.upkeep.is_paused,
+            was_slow: self
+                .slow_syncs
+                .any_within(self.upkeep.timers.slow_remembered(), Instant::now()),
+            desired_size: self.upkeep.platform.borrow().desired_size.map(|size| size as u64),
+        }
+    }
+
+    /// The reports of the voters that give one, by id.
+    pub(super) async fn reports(&self) -> BTreeMap<u64, Report> {
+        let own = self.local.member;
+        let others: Vec<u64> = self.membership().voter_ids().filter(|id| *id != own).collect();
+        let ask = |id| async move { Some((id, self.ask(id, REPORT, Bytes::new()).await?)) };
+        let given = join_all(others.into_iter().map(ask)).await;
+        given.into_iter().flatten().chain([(own, self.report())]).collect()
+    }
+}

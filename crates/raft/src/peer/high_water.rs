@@ -1,0 +1,187 @@
+//! How much of the log each member has acknowledged, so that a disk that was rolled back never votes.
+//!
+//! An older copy of a data directory has the right incarnation, and has forgotten what it promised. The
+//! leader notes what each member has of the committed log, which no log ever loses, and all pass these marks
+//! on in every hand-shake and echo. Each member judges itself, by its log as it is after the mark has come:
+//! what it had told a peer of its log could be older than that peer's mark.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::{Bytes, BytesMut};
+use openraft::async_runtime::watch::WatchReceiver;
+use parking_lot::Mutex;
+use storage::{Incarnation, Log, Standing};
+use tokio::sync::Notify;
+
+use super::message::Refusal;
+use super::pool::{Local, ROLLED_BACK};
+use crate::codec::{DecodeError, Wire};
+use crate::machine::blocking;
+use crate::node::Shared;
+
+/// Marks kept: far more than a cluster has members.
+const MARKS_MAX: usize = 64;
+
+/// A data directory had the committed log up to `index`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Mark {
+    member: u64,
+    incarnation: Incarnation,
+    index: u64,
+}
+
+impl Wire for Mark {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.member.put(buffer);
+        self.incarnation.0.put(buffer);
+        self.index.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        let (member, incarnation) = (u64::parse(bytes)?, Incarnation(Wire::parse(bytes)?));
+        Ok(Self { member, incarnation, index: u64::parse(bytes)? })
+    }
+}
+
+impl Mark {
+    fn of_line(line: &str) -> Option<Self> {
+        let mut words = line.split(' ');
+        let member = u64::from_str_radix(words.next()?, 16).ok()?;
+        let incarnation = words.next()?.parse().ok()?;
+        Some(Self { member, incarnation, index: words.next()?.parse().ok()? })
+    }
+}
+
+/// The highest marks that this member has heard of.
+#[derive(Default)]
+pub(super) struct HighWater {
+    indexes: Mutex<BTreeMap<(u64, [u8; 16]), u64>>,
+    pub(super) changed: Notify,
+    /// Set in a member that operates itself; any other one only passes marks on.
+    own_log: OnceLock<Log>,
+    is_rolled_back: AtomicBool,
+}
+
+impl HighWater {
+    /// Goes on from the lines of [`Self::lines`], and compares `log` with the marks from here on.
+    pub(super) fn enforce(&self, lines: &str, log: &Log) {
+        self.raise(lines.lines().filter_map(Mark::of_line));
+        self.own_log.get_or_init(|| log.clone());
+    }
+
+    pub(super) fn lines(&self) -> String {
+        let line =
+            |mark: &Mark| format!("{:016x} {} {}\n", mark.member, mark.incarnation, mark.index);
+        self.marks().iter().map(line).collect()
+    }
+
+    /// The marks as peers get them.
+    pub(super) fn encoded(&self) -> Bytes {
+        self.marks().to_bytes()
+    }
+
+    pub(super) fn retain(&self, keep: impl Fn(u64) -> bool) {
+        self.indexes.lock().retain(|(member, _), _| keep(*member));
+    }
+
+    fn marks(&self) -> Vec<Mark> {
+        let mark =
+            |(&(member, disk), &index)| Mark { member, incarnation: Incarnation(disk), index };
+        self.indexes.lock().iter().map(mark).collect()
+    }
+
+    fn raise(&self, marks: impl IntoIterator<Item = Mark>) {
+        let mut indexes = self.indexes.lock();
+        for mark in marks {
+            let key = (mark.member, mark.incarnation.0);
+            if indexes.get(&key).map_or(indexes.len() < MARKS_MAX, |known| *known < mark.index) {
+                indexes.insert(key, mark.index);
+                self.changed.notify_one();
+            }
+        }
+    }
+}
+
+impl Local {
+    /// Takes in the marks that a peer has sent; one of the first release sends none.
+    ///
+    /// # Errors
+    /// When this member's disk was rolled back: it ends, and talks to nobody until then.
+    pub(super) fn hear_marks(&self, mut payload: Bytes) -> Result<(), Refusal> {
+        let mut marks = Vec::<Mark>::parse(&mut payload).unwrap_or_default();
+        // Its own is not kept: nobody needs to hear it from this member.
+        for own in marks.extract_if(.., |mark| mark.member == self.member) {
+            self.compare_log_with(own);
+        }
+        marks.retain(|mark| !self.machine.is_removed(mark.member));
+        self.high_water.raise(marks);
+        if !self.is_rolled_back() {
+            return Ok(());
+        }
+        let text = format!("the disk of member {:x} was rolled back", self.member);
+        Err(Refusal { removed: false, text, heir: None })
+    }
+
+    pub(super) fn is_rolled_back(&self) -> bool {
+        self.high_water.is_rolled_back.load(Ordering::Acquire)
+    }
+
+    fn compare_log_with(&self, mark: Mark) {
+        let Some(log) = self.high_water.own_log.get() else { return };
+        let logged = log.state().1.map(|position| position.index);
+        // A snapshot is acknowledged before the log is purged up to it.
+        let held = logged.max(self.machine.applied_index()).unwrap_or_default();
+        let has_lost = mark.incarnation == self.incarnation && held < mark.index;
+        if !has_lost || self.high_water.is_rolled_back.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        tracing::error!(held, acknowledged = mark.index, "this member's disk was rolled back");
+        if let Err(error) = blocking(|| self.data_dir.retire(Standing::Removed)) {
+            tracing::warn!(%error, "the rollback is not noted on disk; the peers will tell again");
+        }
+        self.machine.waiters.give_up();
+        self.hooks.fatal(ROLLED_BACK);
+    }
+}
+
+impl Shared {
+    /// Raises the marks to what the members have acknowledged, if this one leads.
+    pub(super) fn note_high_water(&self) {
+        let metrics = self.raft.metrics();
+        let now = metrics.borrow_watched();
+        let (Some(progress), Some(committed)) = (&now.replication, now.local_committed) else {
+            return;
+        };
+        self.local.high_water.raise(progress.iter().filter_map(|(member, matching)| {
+            let incarnation = Incarnation(now.membership_config.get_node(member)?.incarnation?);
+            let index = matching.as_ref()?.index.min(committed.index);
+            Some(Mark { member: *member, incarnation, index })
+        }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn mark(member: u64, disk: u8, index: u64) -> Mark {
+        Mark { member, incarnation: Incarnation([disk; 16]), index }
+    }
+
+    #[test]
+    fn a_mark_only_rises_and_belongs_to_one_disk() {
+        let water = HighWater::default();
+        water.raise([mark(1, 1, 5), mark(1, 1, 9), mark(1, 1, 7), mark(1, 2, 3)]);
+        assert_eq!(water.marks(), [mark(1, 1, 9), mark(1, 2, 3)]);
+    }
+
+    #[test]
+    fn marks_are_bounded_and_survive_the_wire_and_the_disk() {
+        let water = HighWater::default();
+        water.raise((0..1000).map(|member| mark(member, 7, member)));
+        assert_eq!(water.marks().len(), MARKS_MAX);
+        assert_eq!(Vec::parse(&mut water.encoded()), Ok(water.marks()));
+        assert!(water.lines().lines().filter_map(Mark::of_line).eq(water.marks()));
+    }
+}

@@ -1,0 +1,160 @@
+//! Names in peer URLs, and what they resolved to last: members find each other while DNS is dead.
+//!
+//! An address that is another's by now does no harm, for the hand-shake names cluster and member.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+
+/// Names kept; the one that was not asked for the longest makes room.
+const NAMES_MAX: usize = 256;
+
+/// How long DNS is waited for when there is an earlier answer; well within the time of a connection.
+const PATIENCE: Duration = Duration::from_millis(250);
+
+/// Resolves `host:port`.
+#[derive(Debug, Default)]
+pub(super) struct Resolver {
+    names: Mutex<BTreeMap<String, Name>>,
+    pub(super) changed: Notify,
+}
+
+#[derive(Debug, Default)]
+struct Name {
+    addresses: Vec<SocketAddr>,
+    /// When the last lookup began, and what closes when it ends. One at a time: each holds a thread for as
+    /// long as DNS is silent.
+    lookup: Option<(Instant, watch::Receiver<()>)>,
+}
+
+impl Resolver {
+    /// Goes on from the lines of [`Self::lines`].
+    pub(super) fn new(lines: &str) -> Self {
+        let name = |line: &str| {
+            let (authority, addresses) = line.split_once(' ')?;
+            let addresses = addresses.split(' ').filter_map(|word| word.parse().ok()).collect();
+            Some((authority.to_owned(), Name { addresses, lookup: None }))
+        };
+        let names = lines.lines().filter_map(name).take(NAMES_MAX).collect();
+        Self { names: Mutex::new(names), changed: Notify::new() }
+    }
+
+    pub(super) fn lines(&self) -> String {
+        let line = |(authority, name): (&String, &Name)| {
+            let addresses: Vec<_> = name.addresses.iter().map(ToString::to_string).collect();
+            (!addresses.is_empty()).then(|| format!("{authority} {}\n", addresses.join(" ")))
+        };
+        self.names.lock().iter().filter_map(line).collect()
+    }
+
+    /// What DNS says now, else what it said last. The caller bounds the time.
+    ///
+    /// # Errors
+    /// When it has never said anything.
+    pub(super) async fn resolve(self: &Arc<Self>, authority: &str) -> io::Result<Vec<SocketAddr>> {
+        if let Ok(address) = authority.parse() {
+            return Ok(vec![address]);
+        }
+        let name = authority.to_owned();
+        let lookup = async { Some(tokio::net::lookup_host(name).await.ok()?.collect()) };
+        let unknown =
+            || io::Error::new(io::ErrorKind::NotFound, format!("{authority} does not resolve"));
+        self.resolve_by(authority, lookup).await.ok_or_else(unknown)
+    }
+
+    async fn resolve_by(
+        self: &Arc<Self>,
+        authority: &str,
+        lookup: impl Future<Output = Option<Vec<SocketAddr>>> + Send + 'static,
+    ) -> Option<Vec<SocketAddr>> {
+        let (began, mut running) = self.begin(authority, lookup);
+        let has_fallback = self.known(authority).is_some();
+        tokio::select! {
+            _ = running.changed() => {}
+            () = tokio::time::sleep(PATIENCE.saturating_sub(began.elapsed())), if has_fallback => {}
+        }
+        self.known(authority)
+    }
+
+    /// Runs `lookup`, unless one for that name is running.
+    fn begin(
+        self: &Arc<Self>,
+        authority: &str,
+        lookup: impl Future<Output = Option<Vec<SocketAddr>>> + Send + 'static,
+    ) -> (Instant, watch::Receiver<()>) {
+        let mut names = self.names.lock();
+        if names.len() >= NAMES_MAX && !names.contains_key(authority) {
+            let oldest = names.iter().min_by_key(|(_, name)| name.lookup.as_ref().map(|it| it.0));
+            let oldest = oldest.map(|(authority, _)| authority.clone()).unwrap_or_default();
+            names.remove(&oldest);
+        }
+        let name = names.entry(authority.to_owned()).or_default();
+        name.lookup.take_if(|(_, running)| running.has_changed().is_err());
+        let start = || {
+            let (ends, running) = watch::channel(());
+            let (resolver, authority) = (self.clone(), authority.to_owned());
+            tokio::spawn(async move {
+                resolver.learn(&authority, lookup.await.unwrap_or_default());
+                drop(ends);
+            });
+            (Instant::now(), running)
+        };
+        name.lookup.get_or_insert_with(start).clone()
+    }
+
+    fn learn(&self, authority: &str, found: Vec<SocketAddr>) {
+        if let Some(name) = self.names.lock().get_mut(authority)
+            && !found.is_empty()
+            && name.addresses != found
+        {
+            name.addresses = found;
+            self.changed.notify_one();
+        }
+    }
+
+    fn known(&self, authority: &str) -> Option<Vec<SocketAddr>> {
+        let addresses = self.names.lock().get(authority)?.addresses.clone();
+        (!addresses.is_empty()).then_some(addresses)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use super::*;
+
+    fn at(last: u8) -> Option<Vec<SocketAddr>> {
+        Some(vec![SocketAddr::from(([127, 0, 0, last], 2380))])
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_last_answer_stands_while_dns_fails_or_hangs_and_after_a_restart() {
+        let resolver = Arc::<Resolver>::default();
+        assert_eq!(resolver.resolve_by("a:2380", ready(None)).await, None);
+        assert_eq!(resolver.resolve_by("a:2380", ready(at(1))).await, at(1));
+        assert_eq!(resolver.resolve_by("a:2380", ready(at(2))).await, at(2));
+        assert_eq!(resolver.resolve_by("a:2380", ready(None)).await, at(2));
+        let resolver = Arc::new(Resolver::new(&resolver.lines()));
+        assert_eq!(resolver.resolve_by("a:2380", pending()).await, at(2));
+        assert_eq!(
+            resolver.resolve_by("a:2380", ready(at(3))).await,
+            at(2),
+            "one lookup at a time"
+        );
+    }
+
+    #[tokio::test]
+    async fn names_are_bounded() {
+        let resolver = Arc::<Resolver>::default();
+        for number in 0..2 * NAMES_MAX {
+            assert_eq!(resolver.resolve_by(&format!("m{number}:1"), ready(at(1))).await, at(1));
+        }
+        assert_eq!(resolver.lines().lines().count(), NAMES_MAX);
+    }
+}

@@ -1,0 +1,45 @@
+//! What a member remembers of its peers and can learn again; docs/formats/identity.md.
+
+use super::{DataDir, DataDirError, MEMBER, sealed};
+
+/// A file of lines that a member can do without.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Note {
+    /// How much of the log each member has acknowledged.
+    Acknowledged,
+    /// What the names in peer URLs resolved to.
+    Addresses,
+}
+
+impl Note {
+    fn file(self) -> &'static str {
+        match self {
+            Self::Acknowledged => "acknowledged",
+            Self::Addresses => "addresses",
+        }
+    }
+
+    fn title(self) -> String {
+        format!("quorate {} 1\n", self.file())
+    }
+}
+
+impl DataDir {
+    /// The lines of a note; none when there is no such file.
+    ///
+    /// # Errors
+    /// When it cannot be read, is damaged, or is of a later release.
+    pub fn note(&self, note: Note) -> Result<String, DataDirError> {
+        let path = self.path.join(MEMBER).join(note.file());
+        let Some(text) = sealed::read(&path)? else { return Ok(String::new()) };
+        text.strip_prefix(&note.title()).map(str::to_owned).ok_or(DataDirError::Newer { path })
+    }
+
+    /// Replaces a note, durably. Each of `lines` ends with a newline.
+    ///
+    /// # Errors
+    /// When it cannot be written; the one before stays.
+    pub fn write_note(&self, note: Note, lines: &str) -> Result<(), DataDirError> {
+        sealed::write(&self.path.join(MEMBER).join(note.file()), &(note.title() + lines))
+    }
+}
