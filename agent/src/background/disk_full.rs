@@ -35,8 +35,8 @@ pub async fn run(member: Arc<Member>) {
     loop {
         let has_room = member.disk_has_room();
         member.applied.note_room_on_disk(has_room);
-        let others = member.node.members().len() > 1;
-        let pause = if !others {
+        // One that has only just started knows of no members yet.
+        let pause = if member.node.members().len() == 1 {
             LOOK_EVERY_ALONE
         } else if !has_room && member.node.status().is_leader {
             give_away(&member).await;

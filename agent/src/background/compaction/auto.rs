@@ -12,6 +12,9 @@ use super::by_time::Periodic;
 use crate::config::AutoCompaction;
 use crate::member::Member;
 
+/// Pause between two looks for history that may go, while the alarm NOSPACE stands.
+const LOOK_EVERY_WHEN_FULL: Duration = Duration::from_secs(1);
+
 /// A policy with what it remembers.
 enum Policy {
     Periodic(Periodic),
@@ -45,6 +48,17 @@ impl Policy {
         }
     }
 
+    /// How far history may go, whether it is time for that or not.
+    fn allows(&self, now_ms: u64, current: i64, compacted: i64) -> Option<i64> {
+        match self {
+            Self::Periodic(periodic) => periodic
+                .expired(now_ms)
+                .map(|(_, target)| target)
+                .filter(|it| *it > compacted.max(0)),
+            Self::Revisions(keep) => by_revision::target(current, compacted, *keep),
+        }
+    }
+
     fn compacted(&mut self, now_ms: u64) {
         if let Self::Periodic(periodic) = self {
             periodic.compacted(now_ms);
@@ -68,7 +82,21 @@ pub async fn run(member: Arc<Member>, mode: AutoCompaction) {
         {
             policy.compacted(now_ms());
         }
-        tokio::time::sleep(policy.pause()).await;
+        // It ends by the time alone.
+        let _ = tokio::time::timeout(policy.pause(), make_room(&member, &policy, now_ms)).await;
+    }
+}
+
+/// While the alarm NOSPACE stands, what the retention does not cover goes at once; never more than that.
+async fn make_room(member: &Member, policy: &Policy, now_ms: impl Fn() -> u64) {
+    let mut alarms = member.applied.alarms.subscribe();
+    while alarms.wait_for(|_| member.applied.is_out_of_space()).await.is_ok() {
+        let store = &member.store;
+        let target = policy.allows(now_ms(), store.current_revision(), store.compact_revision());
+        if let Some(revision) = target.filter(|_| member.node.status().is_leader) {
+            compact(member, revision).await;
+        }
+        tokio::time::sleep(LOOK_EVERY_WHEN_FULL).await;
     }
 }
 
@@ -107,6 +135,18 @@ mod tests {
         assert_eq!(pause(five_minutes), Some(Duration::from_secs(30)));
         assert_eq!(pause(AutoCompaction::Revisions(1000)), minutes(5));
         assert!(pause(AutoCompaction::Periodic(Duration::MAX)).is_some(), "no overflow");
+    }
+
+    #[test]
+    fn without_room_history_goes_before_its_turn_and_never_within_the_retention() {
+        let mut policy = Policy::Periodic(Periodic::new(10 * MINUTE_MS));
+        policy.look(0, 100, -1);
+        policy.look(MINUTE_MS, 200, -1);
+        assert_eq!(policy.allows(9 * MINUTE_MS, 900, -1), None);
+        policy.compacted(10 * MINUTE_MS);
+        assert_eq!(policy.look(11 * MINUTE_MS, 900, 100), None);
+        assert_eq!(policy.allows(11 * MINUTE_MS, 900, 100), Some(200));
+        assert_eq!(policy.allows(11 * MINUTE_MS, 900, 200), None);
     }
 
     #[test]

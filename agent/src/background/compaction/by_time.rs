@@ -41,13 +41,17 @@ impl Periodic {
     /// further than it has gone. It says so again with every sample until [`Self::compacted`].
     pub fn sample(&mut self, now_ms: u64, current: i64, compacted: i64) -> Option<i64> {
         self.samples.push_back((now_ms, current));
-        let expired = self.samples.iter().take_while(|(at, _)| at + self.retention_ms <= now_ms);
-        let (at, target) = *expired.last()?;
+        let (at, target) = self.expired(now_ms)?;
         while self.samples.front().is_some_and(|(older, _)| *older < at) {
             self.samples.pop_front();
         }
         let is_early = self.compacted_ms.is_some_and(|done| now_ms < done + self.interval_ms());
         (!is_early && target > compacted.max(0)).then_some(target)
+    }
+
+    /// Time and revision of the newest sample that the retention no longer covers.
+    pub fn expired(&self, now_ms: u64) -> Option<(u64, i64)> {
+        self.samples.iter().take_while(|(at, _)| at + self.retention_ms <= now_ms).last().copied()
     }
 
     /// History was given up: the next time is an interval away.

@@ -22,11 +22,19 @@ pub enum Check {
     LinearizableRead,
     /// A learner is not ready: it serves few requests.
     NonLearner,
+    /// The disk of a follower that operates itself is full. A leader stays ready: it only leads on when
+    /// nobody has room, and somebody has to take the reads and deletions.
+    DiskSpace,
 }
 
 const LIVE: &[Check] = &[Check::SerializableRead];
-const READY: &[Check] =
-    &[Check::DataCorruption, Check::SerializableRead, Check::LinearizableRead, Check::NonLearner];
+const READY: &[Check] = &[
+    Check::DataCorruption,
+    Check::SerializableRead,
+    Check::LinearizableRead,
+    Check::NonLearner,
+    Check::DiskSpace,
+];
 
 impl Check {
     fn name(self) -> &'static str {
@@ -35,7 +43,13 @@ impl Check {
             Self::SerializableRead => "serializable_read",
             Self::LinearizableRead => "linearizable_read",
             Self::NonLearner => "non_learner",
+            Self::DiskSpace => "disk_space",
         }
+    }
+
+    /// A plain member has etcd's checks and no others.
+    fn applies_to(self, member: &Member) -> bool {
+        self != Self::DiskSpace || member.node.operates_itself()
     }
 
     async fn run(self, member: &Member) -> Result<(), String> {
@@ -44,7 +58,10 @@ impl Check {
             Self::NonLearner if member.suffrage() != Suffrage::Voter => {
                 Err("not supported for learner")
             }
-            Self::DataCorruption | Self::NonLearner => Ok(()),
+            Self::DiskSpace if !member.disk_has_room() && !member.node.status().is_leader => {
+                Err("the disk is full")
+            }
+            Self::DataCorruption | Self::NonLearner | Self::DiskSpace => Ok(()),
             Self::SerializableRead => return read(member, true).await.map_err(range_error),
             Self::LinearizableRead => return read(member, false).await.map_err(range_error),
         };
@@ -84,7 +101,8 @@ pub fn find(path: &str) -> Option<Probe> {
 pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Response<Answer> {
     let mut lines = String::new();
     let mut healthy = true;
-    for check in probe.checks.iter().filter(|check| !query.is("exclude", check.name())) {
+    let checks = probe.checks.iter().filter(|check| check.applies_to(member));
+    for check in checks.filter(|check| !query.is("exclude", check.name())) {
         let outcome = check.run(member).await;
         member.metrics.health.checked(probe.name, check.name(), outcome.is_ok());
         match outcome {
