@@ -1,4 +1,4 @@
-//! Plain HTTP requests, a connection each: to discovery services, and for lists of members.
+//! Plain HTTP requests, a connection each: to discovery services, to Kubernetes, and for lists of members.
 
 use std::time::Duration;
 
@@ -38,9 +38,10 @@ pub struct Page {
 }
 
 /// Asks straight, or by a proxy.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct WebClient {
-    tls: Client,
+    /// A container may have no authorities at all; that matters only for https.
+    tls: Result<Client, String>,
     proxy: Option<Authority>,
 }
 
@@ -56,7 +57,11 @@ impl WebClient {
             found.ok_or_else(|| anyhow::anyhow!("a proxy is http://host:port, not {proxy:?}"))
         });
         let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
-        Ok(Self { tls: Client::open(files, policy)?, proxy: proxy.transpose()? })
+        let tls = match files == ClientFiles::default() {
+            true => Client::open(files, policy).map_err(|error| error.to_string()),
+            false => Ok(Client::open(files, policy)?),
+        };
+        Ok(Self { tls, proxy: proxy.transpose()? })
     }
 
     /// Sends a request, with a form if there is one, and follows where it is sent to.
@@ -70,8 +75,9 @@ impl WebClient {
         form: Option<&str>,
     ) -> Result<Page, String> {
         let mut url: Uri = url.parse().map_err(|_| format!("{url:?} is no URL"))?;
+        let headers: HeaderMap = form.map(|_| (CONTENT_TYPE, FORM)).into_iter().collect();
         for _ in 0..=REDIRECTS_MAX {
-            let page = self.ask_once(method, &url, form).await;
+            let page = self.send(method, &url, headers.clone(), form.unwrap_or_default()).await;
             let page = page.map_err(|error| {
                 format!("{}: {error}", url.authority().map_or("", Authority::as_str))
             })?;
@@ -83,11 +89,16 @@ impl WebClient {
         Err(format!("{url}: more than {REDIRECTS_MAX} redirects"))
     }
 
-    async fn ask_once(
+    /// Sends a request and follows no redirect, so that credentials go to `url` alone.
+    ///
+    /// # Errors
+    /// A clause, when there is no whole answer.
+    pub async fn send(
         &self,
         method: &Method,
         url: &Uri,
-        form: Option<&str>,
+        headers: HeaderMap,
+        body: &str,
     ) -> Result<Page, String> {
         let is_secure = url.scheme() == Some(&Scheme::HTTPS);
         let authority = url.authority().ok_or("a URL needs a host")?;
@@ -107,13 +118,11 @@ impl WebClient {
                 .parse()
                 .map_err(|error: http::uri::InvalidUri| error.to_string())?,
         };
-        let mut request = Request::new(Full::new(Bytes::from(form.unwrap_or_default().to_owned())));
+        let mut request = Request::new(Full::new(Bytes::from(body.to_owned())));
+        *request.headers_mut() = headers;
         (*request.method_mut(), *request.uri_mut()) = (method.clone(), target);
         let host = HeaderValue::from_str(authority.as_str()).map_err(|error| error.to_string())?;
         request.headers_mut().insert(HOST, host);
-        if form.is_some() {
-            request.headers_mut().insert(CONTENT_TYPE, FORM);
-        }
         if !is_secure {
             return exchange(stream, request).await;
         }
@@ -121,9 +130,24 @@ impl WebClient {
             pass_through(&mut stream, &address).await?;
         }
         let host = authority.host().trim_matches(['[', ']']);
-        let stream = self.tls.connect(host, stream).await.map_err(|error| error.to_string())?;
+        let tls = self.tls.as_ref()?;
+        let stream = tls.connect(host, stream).await.map_err(|error| error.to_string())?;
         exchange(stream, request).await
     }
+}
+
+/// A value in a form or a query. URLs and names have few characters that mean something there.
+pub fn encoded(text: &str) -> String {
+    let mut encoded = String::with_capacity(text.len());
+    for byte in text.bytes() {
+        match byte {
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' => {
+                encoded.push(char::from(byte));
+            }
+            _ => encoded.push_str(&format!("%{byte:02X}")),
+        }
+    }
+    encoded
 }
 
 /// Has a proxy connect to an address and pass on what is said.
@@ -229,6 +253,11 @@ mod tests {
         let error = client.ask(&Method::GET, "https://registry.test/a", None).await.unwrap_err();
         assert_eq!(error, "registry.test: the proxy does not connect: HTTP/1.1 403 Forbidden");
         assert!(WebClient::new(ClientFiles::default(), Some("proxy")).is_err(), "without a port");
+    }
+
+    #[test]
+    fn a_value_is_one_whatever_is_in_it() {
+        assert_eq!(encoded("a b=http://ü:1"), "a%20b%3Dhttp%3A%2F%2F%C3%BC%3A1");
     }
 
     #[test]

@@ -42,7 +42,10 @@ const SIZE_MAX: u32 = 99;
 /// A token that is older is forgotten, and nobody founds a cluster with it any more.
 const LIFETIME_S: u64 = 7 * 24 * 3600;
 
-/// What registers reads and creates; nothing is changed or taken back.
+/// Below a token: the record of its cluster, for members that take the service as their witness.
+pub const FORMED: &str = "/_config/formed";
+
+/// What registers reads and creates; nothing is taken back, and only [`FORMED`] is changed.
 const METHODS: [Method; 3] = [Method::HEAD, Method::GET, Method::PUT];
 const ALLOWED: &str = "HEAD,GET,PUT";
 
@@ -72,7 +75,10 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return answer::method_not_allowed(ALLOWED);
     }
-    if let Err(error) = check_known(member, &token).await {
+    // A cluster outlives its token, and this service's disk: its leader writes the record again. That
+    // brings no size back, so nobody founds by it.
+    let is_record = request.uri().path()[1 + TOKEN_DIGITS..] == *FORMED;
+    if !is_record && let Err(error) = check_known(member, &token).await {
         drain_body::arrive(&mut request).await;
         return answer::of_error(member, &error);
     }
@@ -80,7 +86,8 @@ pub async fn serve(
         *request.uri_mut() = uri;
     }
     // Whatever a client asks for, it takes nobody's place.
-    keys::serve(member, connection, request, Puts::Create).await
+    let puts = if is_record { Puts::AsAsked } else { Puts::Create };
+    keys::serve(member, connection, request, puts).await
 }
 
 /// Gives a new token, and says how many founders it is for.

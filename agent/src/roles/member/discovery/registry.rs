@@ -1,29 +1,15 @@
-//! A token of a discovery service: a directory of v2 keys, at whatever path.
+//! Registering under a token of a discovery service, and waiting for the other founders.
 
 use std::time::Duration;
 
 use http::Method;
-use serde::Deserialize;
-use tls::ClientFiles;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::entries::{CompleteCluster, Entry, Standing, judge};
 use super::{Own, Progress, members};
 use crate::config::FoundingMember;
-use crate::roles::web_client::WebClient;
-
-/// What is not a member in the directory.
-const CONFIG: &str = "_config";
-
-/// Codes of the v2 API.
-const KEY_NOT_FOUND: u16 = 100;
-const KEY_EXISTS: u16 = 105;
-
-/// A question may take this long, as in etcd.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
-
-/// A wait for the next member is begun anew after this time: nobody is told when the other end is gone.
-const WAIT_MAX: Duration = Duration::from_secs(60);
+use crate::roles::discovery_token::{KEY_EXISTS, KEY_NOT_FOUND, NoReply, Node, Reply, SIZE, Token};
+use crate::roles::web_client::encoded;
 
 /// The first pause before a service that does not answer is asked again; it doubles.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
@@ -39,8 +25,7 @@ pub async fn founders(
     own: Option<&Own>,
     progress: &Progress,
 ) -> anyhow::Result<Vec<FoundingMember>> {
-    let client = WebClient::new(ClientFiles::default(), proxy)?;
-    let registry = Registry { client, url, progress };
+    let registry = Registry { token: Token::new(url, proxy)?, url, progress };
     let size = registry.size().await?;
     loop {
         let (entries, index) = registry.entries().await?;
@@ -61,57 +46,20 @@ pub async fn founders(
 }
 
 struct Registry<'a> {
-    client: WebClient,
+    token: Token,
     url: &'a str,
     progress: &'a Progress,
 }
 
-/// An answer of the v2 API, as far as it matters here.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Reply {
-    error_code: u16,
-    message: String,
-    node: Node,
-    #[serde(skip)]
-    index: u64,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Node {
-    key: String,
-    value: String,
-    nodes: Vec<Node>,
-    created_index: u64,
-}
-
-impl Node {
-    /// Only the end of a key is the same everywhere: services keep tokens where they like.
-    fn name(&self) -> &str {
-        self.key.rsplit('/').next().unwrap_or_default()
-    }
-}
-
 impl Registry<'_> {
     async fn size(&self) -> anyhow::Result<usize> {
-        let url = self.url;
-        let reply = self.ask(&Method::GET, "/_config/size", None).await?;
-        match reply.error_code {
-            0 => {}
-            KEY_NOT_FOUND => anyhow::bail!(
-                "--discovery: nobody knows the token {url}: take a new one from the service's \
-                 /new?size=N, or write the number of members to {url}/_config/size"
-            ),
-            _ => anyhow::bail!("--discovery: {url}: {}", reply.message),
-        }
-        let value = reply.node.value;
-        match value.trim().parse() {
-            Ok(size @ 1..) => Ok(size),
-            _ => anyhow::bail!(
-                "--discovery: {url}/_config/size is {value:?}, not a number of members"
-            ),
-        }
+        let reply = self.ask(&Method::GET, SIZE, None).await?;
+        let found = match reply.error_code {
+            0 => Some(&reply.node),
+            KEY_NOT_FOUND => None,
+            _ => anyhow::bail!("--discovery: {}: {}", self.url, reply.message),
+        };
+        self.token.size_in(found).map_err(|line| anyhow::anyhow!("--discovery: {line}"))
     }
 
     /// Who has registered, and the index of the directory then.
@@ -121,7 +69,7 @@ impl Registry<'_> {
             anyhow::bail!("--discovery: {}: {}", self.url, reply.message);
         }
         let index = reply.index;
-        let nodes = reply.node.nodes.into_iter().filter(|node| node.name() != CONFIG);
+        let nodes = reply.node.into_registrations();
         let entry = |node: Node| Entry {
             id: node.name().to_owned(),
             created: node.created_index,
@@ -150,78 +98,22 @@ impl Registry<'_> {
 
     /// Waits until something happens in the directory, for a bounded time. What came of it is seen by looking.
     async fn wait(&self, since: u64) {
-        let url = format!("{}?wait=true&recursive=true&waitIndex={since}", self.url);
-        let waited = timeout(WAIT_MAX, self.client.ask(&Method::GET, &url, None)).await;
-        if !matches!(waited, Ok(Ok(page)) if page.status.is_success()) {
+        if !self.token.wait(since).await {
             sleep(PAUSE_MIN).await;
         }
     }
 
     /// Asks until there is an answer: a service may be started after its members.
     async fn ask(&self, method: &Method, rest: &str, form: Option<&str>) -> anyhow::Result<Reply> {
-        let url = format!("{}{rest}", self.url);
         let mut pause = PAUSE_MIN;
         loop {
-            let asked = timeout(ANSWER_MAX, self.client.ask(method, &url, form)).await;
-            let reason = match asked {
-                Ok(Ok(page)) if page.status.is_server_error() => format!("answers {}", page.status),
-                Ok(Ok(page)) => {
-                    let index = page.headers.get("x-etcd-index");
-                    let index = index.and_then(|index| index.to_str().ok()?.parse().ok());
-                    let reply = serde_json::from_slice::<Reply>(&page.body).map_err(|_| {
-                        anyhow::anyhow!(
-                            "--discovery: {} is no discovery service: it answers {} without JSON",
-                            self.url,
-                            page.status
-                        )
-                    })?;
-                    return Ok(Reply { index: index.unwrap_or_default(), ..reply });
-                }
-                Ok(Err(error)) => format!("does not answer ({error})"),
-                Err(_) => "does not answer".to_owned(),
-            };
-            self.progress.waits(format!("the discovery service at {} {reason}", self.url));
+            match self.token.ask(method, rest, form).await {
+                Ok(reply) => return Ok(reply),
+                Err(error @ NoReply::OtherService { .. }) => anyhow::bail!("--discovery: {error}"),
+                Err(error) => self.progress.waits(error.to_string()),
+            }
             sleep(pause).await;
             pause = (2 * pause).min(PAUSE_MAX);
         }
-    }
-}
-
-/// A value in a form. URLs and names have few characters that mean something there.
-fn encoded(text: &str) -> String {
-    let mut encoded = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' => {
-                encoded.push(char::from(byte));
-            }
-            _ => encoded.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    encoded
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_value_is_one_whatever_is_in_it() {
-        assert_eq!(encoded("a b=http://ü:1"), "a%20b%3Dhttp%3A%2F%2F%C3%BC%3A1");
-    }
-
-    #[test]
-    fn answers_are_read_wherever_the_token_is_kept() {
-        let json = r#"{"action":"get","node":{"key":"/_etcd/registry/t","dir":true,"nodes":[
-            {"key":"/_etcd/registry/t/ab","value":"m=http://a:1","modifiedIndex":5,"createdIndex":4}]}}"#;
-        let reply: Reply = serde_json::from_str(json).expect("an answer");
-        let node = &reply.node.nodes[0];
-        assert_eq!(
-            (node.name(), node.value.as_str(), node.created_index),
-            ("ab", "m=http://a:1", 4)
-        );
-        let json = r#"{"errorCode":100,"message":"Key not found","cause":"/t","index":3}"#;
-        let reply: Reply = serde_json::from_str(json).expect("an answer");
-        assert_eq!((reply.error_code, reply.message.as_str()), (KEY_NOT_FOUND, "Key not found"));
     }
 }

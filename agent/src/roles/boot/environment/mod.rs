@@ -1,0 +1,129 @@
+//! Completes the arguments and variables of a container before they are read as a member's settings.
+
+mod address;
+mod expand;
+mod pod;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use super::deis;
+use crate::config::ConfigError;
+
+/// Settings in which variables are expanded, beside lists of URLs. A password may hold a `$`.
+const EXPANDED: [&str; 5] =
+    ["ETCD_NAME", "ETCD_INITIAL_CLUSTER", "ETCD_DISCOVERY", "ETCD_JOIN_SEEDS", "ETCD_WITNESS"];
+
+/// The entry points of the image.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Entry {
+    /// A member that operates itself.
+    Boot,
+    /// A discovery service.
+    Discovery,
+}
+
+/// Arguments and variables.
+pub type Prepared = (Vec<String>, Vec<(String, String)>);
+
+/// Environment variables. An empty one counts as unset.
+#[derive(Clone, Debug, Default)]
+pub struct Variables(BTreeMap<String, String>);
+
+/// What a container was started with.
+pub(super) struct Container {
+    args: Vec<String>,
+    pub variables: Variables,
+}
+
+/// Adds what a pod of deis/etcd takes for granted, and expands `$MY_IP` and the like. Blocks.
+///
+/// # Errors
+/// When a variable that is needed has no value.
+pub fn prepare(
+    entry: Entry,
+    args: &[String],
+    variables: &[(String, String)],
+) -> Result<Prepared, ConfigError> {
+    let variables = Variables(variables.iter().cloned().collect());
+    let mut container = Container { args: args.to_vec(), variables };
+    if !container.has_flag("ETCD_HELP") && !container.has_flag("ETCD_H") {
+        deis::complete(entry, &mut container).map_err(ConfigError::Rule)?;
+        container.expand().map_err(ConfigError::Rule)?;
+    }
+    Ok((container.args, container.variables.0.into_iter().collect()))
+}
+
+/// An address as it stands in a URL.
+pub(super) fn as_host(address: &str) -> String {
+    match address.parse::<std::net::Ipv6Addr>() {
+        Ok(_) => format!("[{address}]"),
+        Err(_) => address.to_owned(),
+    }
+}
+
+impl Variables {
+    /// Those of this process that are text.
+    pub fn of_process() -> Self {
+        let texts = std::env::vars_os()
+            .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        Self(texts.collect())
+    }
+
+    /// A value, without blanks and line ends around it.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+}
+
+impl Container {
+    /// Whether a setting is given, by this variable or by its flag.
+    pub fn has(&self, variable: &str) -> bool {
+        self.variables.get(variable).is_some() || self.has_flag(variable)
+    }
+
+    /// Sets what is not given.
+    pub fn set_default(&mut self, variable: &str, value: &str) {
+        if !self.has(variable) {
+            self.set(variable, value);
+        }
+    }
+
+    /// Sets what no flag gives.
+    pub fn set(&mut self, variable: &str, value: &str) {
+        if !self.has_flag(variable) {
+            self.variables.0.insert(variable.to_owned(), value.to_owned());
+        }
+    }
+
+    fn has_flag(&self, variable: &str) -> bool {
+        self.args.iter().any(|arg| variable_of(arg).as_deref() == Some(variable))
+    }
+
+    fn expand(&mut self) -> Result<(), String> {
+        let given = self.variables.clone();
+        let expand = |setting: &str, text: &mut String| {
+            if EXPANDED.contains(&setting)
+                || setting.starts_with("ETCD_") && setting.ends_with("_URLS")
+            {
+                *text = expand::expand(text, &|name| pod::value(name, &given))
+                    .map_err(|reason| format!("cannot expand {text:?}: {reason}"))?;
+            }
+            Ok::<(), String>(())
+        };
+        let mut setting = String::new();
+        for arg in &mut self.args {
+            // A value stands in its flag, or after it.
+            setting = variable_of(arg).unwrap_or(setting);
+            expand(&setting, arg)?;
+        }
+        self.variables.0.iter_mut().try_for_each(|(name, value)| expand(name, value))
+    }
+}
+
+/// The variable that means the same as a flag.
+fn variable_of(arg: &str) -> Option<String> {
+    let flag = arg.strip_prefix('-')?.trim_start_matches('-').split('=').next()?;
+    Some(format!("ETCD_{}", flag.to_uppercase().replace('-', "_")))
+}

@@ -1,0 +1,51 @@
+//! The `MY_*` variables: what a container knows about itself without being told.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::{Variables, address};
+use crate::roles::boot::kubernetes::{Api, Pod, Resource};
+
+/// The value of a variable: as it is set, else as it can be found out. Blocks.
+pub fn value(name: &str, given: &Variables) -> Result<String, String> {
+    let get = |name: &str| given.get(name).map(str::to_owned);
+    if let Some(value) = get(name) {
+        return Ok(value);
+    }
+    let found = match name {
+        "HOSTNAME" => Some(rustix::system::uname().nodename().to_string_lossy().into_owned()),
+        "MY_IP" => get("POD_IP").or_else(|| address::own().map(|address| address.to_string())),
+        "MY_NAME" => get("POD_NAME").or(value("HOSTNAME", given).ok()),
+        "MY_NAMESPACE" => get("POD_NAMESPACE").or(Some("default".to_owned())),
+        "MY_APISERVER" => Some(api(given)?.server().to_owned()),
+        "MY_SELFLINK" => {
+            Some(format!("{}/{}", api(given)?.path(Resource::Pods), value("MY_NAME", given)?))
+        }
+        "MY_NODEIP" => own_pod(given)?.status.host_ip,
+        "MY_UID" => Some(own_pod(given)?.metadata.uid),
+        _ => match (name.strip_prefix("MY_LABEL_"), name.strip_prefix("MY_ANNOTATION_")) {
+            (Some(key), _) => find(own_pod(given)?.metadata.labels, key),
+            (_, Some(key)) => find(own_pod(given)?.metadata.annotations, key),
+            _ => None,
+        },
+    };
+    found.ok_or_else(|| format!("the variable {name} is not set"))
+}
+
+fn api(given: &Variables) -> Result<Api, String> {
+    Api::in_cluster(given, given.get("ETCD_KUBERNETES_SERVICE_ACCOUNT_DIR").map(Path::new))
+}
+
+fn own_pod(given: &Variables) -> Result<Pod, String> {
+    let (api, name) = (api(given)?, value("MY_NAME", given)?);
+    let found = client::block_on(api.get(Resource::Pods, &name));
+    found
+        .map_err(|error| error.to_string())??
+        .ok_or_else(|| format!("Kubernetes has no pod {name}; set POD_NAME"))
+}
+
+/// `APP_KUBERNETES_IO_NAME` finds `app.kubernetes.io/name`.
+fn find(entries: BTreeMap<String, String>, variable: &str) -> Option<String> {
+    let is_meant = |key: &str| key.replace(['.', '/', '-'], "_").eq_ignore_ascii_case(variable);
+    entries.into_iter().find(|(key, _)| is_meant(key)).map(|(_, value)| value)
+}

@@ -1,0 +1,176 @@
+//! Requests to the API server, as the pod's service account and within its namespace.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use tls::ClientFiles;
+use tokio::time::timeout;
+
+use crate::config::read_text;
+use crate::roles::boot::environment::{Variables, as_host};
+use crate::roles::web_client::{Page, WebClient, encoded};
+
+/// Where the kubelet mounts `token`, `ca.crt` and `namespace`.
+const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+const FILE_BYTES_MAX: u64 = 64 << 10;
+const ANSWER_MAX: Duration = Duration::from_secs(5);
+
+const JSON: HeaderValue = HeaderValue::from_static("application/json");
+const AGENT: HeaderValue = HeaderValue::from_static(concat!("quorate/", env!("CARGO_PKG_VERSION")));
+
+/// The kinds of objects that are asked for.
+#[derive(Clone, Copy, Debug)]
+pub enum Resource {
+    ConfigMaps,
+    Pods,
+    StatefulSets,
+}
+
+/// The API server. Each error is one line that names it.
+#[derive(Clone, Debug)]
+#[cfg_attr(test, derive(Default))]
+pub struct Api {
+    server: String,
+    namespace: String,
+    account: PathBuf,
+}
+
+impl Api {
+    /// Finds the server by the variables that every pod has. Blocks; sends nothing.
+    ///
+    /// # Errors
+    /// Outside a pod, or in one without a service account.
+    pub fn in_cluster(variables: &Variables, account: Option<&Path>) -> Result<Self, String> {
+        let host = variables.get("KUBERNETES_SERVICE_HOST");
+        let host = host.ok_or("KUBERNETES_SERVICE_HOST is not set: this works in a pod only")?;
+        let port = variables.get("KUBERNETES_SERVICE_PORT").unwrap_or("443");
+        let account = account.unwrap_or(Path::new(SERVICE_ACCOUNT)).to_owned();
+        let namespace = match variables.get("POD_NAMESPACE") {
+            Some(namespace) => namespace.to_owned(),
+            None => read(&account, "namespace")?,
+        };
+        Ok(Self { server: format!("https://{}:{port}", as_host(host)), namespace, account })
+    }
+
+    /// Its URL.
+    pub fn server(&self) -> &str {
+        &self.server
+    }
+
+    /// The path of the namespace's objects of one kind.
+    pub fn path(&self, resource: Resource) -> String {
+        let (group, plural) = match resource {
+            Resource::ConfigMaps => ("api", "configmaps"),
+            Resource::Pods => ("api", "pods"),
+            Resource::StatefulSets => ("apis/apps", "statefulsets"),
+        };
+        format!("/{group}/v1/namespaces/{}/{plural}", self.namespace)
+    }
+
+    /// One object; `None` when the server says that there is none.
+    pub async fn get<T: DeserializeOwned>(
+        &self,
+        resource: Resource,
+        name: &str,
+    ) -> Result<Option<T>, String> {
+        let page = self.send(&Method::GET, resource, &format!("/{}", encoded(name)), "").await?;
+        // The 404 of something that stands before the server says nothing about the object.
+        if page.status == StatusCode::NOT_FOUND && status(&page)["reason"] == "NotFound" {
+            return Ok(None);
+        }
+        self.decode(&page).map(Some)
+    }
+
+    /// The objects with these labels.
+    pub async fn list<T: DeserializeOwned>(
+        &self,
+        resource: Resource,
+        selector: &str,
+    ) -> Result<Vec<T>, String> {
+        #[derive(serde::Deserialize)]
+        struct List<T> {
+            items: Vec<T>,
+        }
+        let query = format!("?labelSelector={}", encoded(selector));
+        let page = self.send(&Method::GET, resource, &query, "").await?;
+        self.decode::<List<T>>(&page).map(|list| list.items)
+    }
+
+    /// Updates an object that has a `resourceVersion`, and creates one that has none; `false` when
+    /// somebody else was first.
+    pub async fn save(&self, resource: Resource, object: &Value) -> Result<bool, String> {
+        let metadata = &object["metadata"];
+        let (method, rest) = match (metadata["resourceVersion"].as_str(), metadata["name"].as_str())
+        {
+            (Some(_), Some(name)) => (Method::PUT, format!("/{}", encoded(name))),
+            _ => (Method::POST, String::new()),
+        };
+        let page = self.send(&method, resource, &rest, &object.to_string()).await?;
+        if page.status == StatusCode::CONFLICT {
+            return Ok(false);
+        }
+        self.decode::<Value>(&page).map(|_| true)
+    }
+
+    async fn send(
+        &self,
+        method: &Method,
+        resource: Resource,
+        rest: &str,
+        body: &str,
+    ) -> Result<Page, String> {
+        let url = format!("{}{}{rest}", self.server, self.path(resource));
+        let url: Uri = url.parse().map_err(|_| format!("{url:?} is no URL"))?;
+        let account = self.account.clone();
+        let opened = tokio::task::spawn_blocking(move || credentials(&account)).await;
+        let (client, headers) = opened.map_err(|error| error.to_string())??;
+        let sent = timeout(ANSWER_MAX, client.send(method, &url, headers, body)).await;
+        let sent = sent.unwrap_or_else(|_| Err("timed out".to_owned()));
+        sent.map_err(|error| format!("Kubernetes at {} does not answer ({error})", self.server))
+    }
+
+    fn decode<T: DeserializeOwned>(&self, page: &Page) -> Result<T, String> {
+        let server = &self.server;
+        if page.status.is_success() {
+            return serde_json::from_slice(&page.body)
+                .map_err(|error| format!("Kubernetes at {server} gives an odd answer: {error}"));
+        }
+        let mut line = format!("Kubernetes at {server} answers {}", page.status);
+        if let Some(message) = status(page)["message"].as_str() {
+            line += &format!(": {}", message.replace('\n', " "));
+        }
+        if page.status == StatusCode::FORBIDDEN {
+            line += "; allow it in the Role of the pod's service account";
+        }
+        Err(line)
+    }
+}
+
+/// The `Status` object of a failure; null when the body is something else.
+fn status(page: &Page) -> Value {
+    serde_json::from_slice(&page.body).unwrap_or_default()
+}
+
+/// Read for every request: the kubelet replaces the token every hour, and the authority when it changes.
+fn credentials(account: &Path) -> Result<(WebClient, HeaderMap), String> {
+    let bearer = HeaderValue::try_from(format!("Bearer {}", read(account, "token")?));
+    let mut bearer = bearer.map_err(|_| format!("{}/token holds no token", account.display()))?;
+    bearer.set_sensitive(true);
+    let files = ClientFiles { ca: Some(account.join("ca.crt")), ..ClientFiles::default() };
+    let client = WebClient::new(files, None).map_err(|error| format!("{error:#}"))?;
+    let headers =
+        [(AUTHORIZATION, bearer), (ACCEPT, JSON), (CONTENT_TYPE, JSON), (USER_AGENT, AGENT)];
+    Ok((client, headers.into_iter().collect()))
+}
+
+fn read(account: &Path, file: &str) -> Result<String, String> {
+    let path = account.join(file);
+    read_text(&path, FILE_BYTES_MAX).map(|text| text.trim().to_owned()).map_err(|error| {
+        format!("cannot read {}: {error}; set automountServiceAccountToken: true", path.display())
+    })
+}

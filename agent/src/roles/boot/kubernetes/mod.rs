@@ -1,0 +1,10 @@
+//! What a pod can learn from the API server of its Kubernetes cluster.
+
+mod api;
+mod pods;
+mod stateful_set;
+mod workload;
+
+pub use self::api::{Api, Resource};
+pub use self::pods::Pod;
+pub use self::workload::{Observed, Owner, Workload};

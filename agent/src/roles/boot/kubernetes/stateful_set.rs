@@ -1,0 +1,102 @@
+//! Which pods a StatefulSet wants.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use super::pods::Metadata;
+
+/// More replicas are a typing error, not a size to grow to.
+const REPLICAS_MAX: u64 = 99;
+
+/// A StatefulSet.
+#[derive(Debug, Deserialize)]
+pub struct StatefulSet {
+    metadata: Metadata,
+    spec: Spec,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Spec {
+    replicas: u64,
+    ordinals: Ordinals,
+    selector: Selector,
+    pod_management_policy: String,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Ordinals {
+    start: u32,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Selector {
+    match_labels: BTreeMap<String, String>,
+}
+
+impl StatefulSet {
+    /// The pods that are to be members, by ordinal. A set that is scaled to zero or being deleted
+    /// has no wish: its members stop and stay members, so that their volumes make a cluster again.
+    pub fn desired_names(&self) -> Option<Vec<String>> {
+        let (start, replicas) = (u64::from(self.spec.ordinals.start), self.spec.replicas);
+        if self.metadata.deletion_timestamp.is_some() || !(1..=REPLICAS_MAX).contains(&replicas) {
+            return None;
+        }
+        let name = |ordinal| format!("{}-{ordinal}", self.metadata.name);
+        Some((start..start + replicas).map(name).collect())
+    }
+
+    /// Whether pods are made without waiting for the one before to be ready.
+    pub fn starts_in_parallel(&self) -> bool {
+        self.spec.pod_management_policy == "Parallel"
+    }
+
+    /// Selects its pods, and perhaps others: expressions are left out.
+    pub fn selector(&self) -> String {
+        let labels = self.spec.selector.match_labels.iter();
+        labels.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(",")
+    }
+}
+
+/// The number of a pod in a set; `None` for the name of another pod.
+pub fn ordinal(set: &str, pod: &str) -> Option<u32> {
+    let ordinal = pod.rsplit_once('-')?.1.parse().ok()?;
+    (pod == format!("{set}-{ordinal}")).then_some(ordinal)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn desired(spec: Value, deleted: Option<&str>) -> Option<String> {
+        let set = json!({"metadata": {"name": "q", "deletionTimestamp": deleted}, "spec": spec});
+        Some(serde_json::from_value::<StatefulSet>(set).unwrap().desired_names()?.join(" "))
+    }
+
+    #[test]
+    fn names_count_from_the_first_ordinal() {
+        assert_eq!(desired(json!({"replicas": 2}), None).unwrap(), "q-0 q-1");
+        let moved = json!({"replicas": 2, "ordinals": {"start": 9}});
+        assert_eq!(desired(moved, None).unwrap(), "q-9 q-10");
+    }
+
+    #[test]
+    fn a_set_that_is_stopped_or_deleted_sends_nobody_away() {
+        assert_eq!(desired(json!({"replicas": 0}), None), None);
+        assert_eq!(desired(json!({"replicas": 3000}), None), None);
+        assert_eq!(desired(json!({"replicas": 3}), Some("2026-01-01T00:00:00Z")), None);
+    }
+
+    #[test]
+    fn pods_of_other_sets_have_no_ordinal() {
+        assert_eq!(ordinal("a-b", "a-b-12"), Some(12));
+        for pod in ["a", "a-", "a-b-1", "a-01", "b-1"] {
+            assert_eq!(ordinal("a", pod), None, "{pod}");
+        }
+    }
+}

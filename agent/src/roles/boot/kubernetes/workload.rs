@@ -1,0 +1,228 @@
+//! The pods that make one cluster: which are wanted, which are there, and where they listen.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use super::api::{Api, Resource};
+use super::pods::Pod;
+use super::stateful_set::{StatefulSet, ordinal};
+use crate::config::{FoundingMember, Url};
+use crate::roles::boot::environment::as_host;
+
+/// Pods of a StatefulSet that are asked for a cluster before the API server has answered.
+const GUESSED_PODS: u32 = 3;
+
+/// What ties the pods together.
+pub enum Owner {
+    /// The StatefulSet of this name.
+    StatefulSet(String),
+    /// This selector of labels; names are random.
+    Labels(&'static str),
+}
+
+/// This member's pod and its siblings.
+pub struct Workload {
+    api: Api,
+    owner: Owner,
+    own: FoundingMember,
+}
+
+/// What the API server said at one moment.
+#[derive(Default)]
+pub struct Observed {
+    set: Option<StatefulSet>,
+    /// Without those that have ended.
+    pods: Vec<Pod>,
+}
+
+impl Workload {
+    /// Asks nothing yet.
+    ///
+    /// # Errors
+    /// When the member is not named after a pod of the StatefulSet: it would be taken for unwanted.
+    pub fn new(api: Api, owner: Owner, own: FoundingMember) -> Result<Self, String> {
+        if let Owner::StatefulSet(set) = &owner
+            && ordinal(set, &own.name).is_none()
+        {
+            return Err(format!(
+                "--name must be the pod's name, such as {set}-0, not {:?}",
+                own.name
+            ));
+        }
+        Ok(Self { api, owner, own })
+    }
+
+    /// Asks for the StatefulSet alone, if the pods have one.
+    pub async fn stateful_set(&self) -> Result<Option<StatefulSet>, String> {
+        let Owner::StatefulSet(name) = &self.owner else { return Ok(None) };
+        let found = self.api.get(Resource::StatefulSets, name).await?;
+        found
+            .map(Some)
+            .ok_or_else(|| format!("Kubernetes has no StatefulSet {name} in this namespace"))
+    }
+
+    /// Asks for everything.
+    pub async fn observe(&self) -> Result<Observed, String> {
+        let set = self.stateful_set().await?;
+        let selector = match &self.owner {
+            Owner::Labels(selector) => (*selector).to_owned(),
+            Owner::StatefulSet(_) => set.iter().map(StatefulSet::selector).collect(),
+        };
+        let mut pods: Vec<Pod> = self.api.list(Resource::Pods, &selector).await?;
+        pods.retain(|pod| !pod.has_ended() && self.is_sibling(&pod.metadata.name));
+        Ok(Observed { set, pods })
+    }
+
+    /// What the controller is told. A list without this very pod is the wrong list, and says nothing.
+    pub fn facts(&self, observed: &Observed) -> raft::Platform {
+        let desired = observed.desired_names();
+        let is_listed = observed.pod(&self.own.name).is_some();
+        let names = |counts: fn(&&Pod) -> bool| {
+            let pods = observed.pods.iter().filter(counts);
+            is_listed.then(|| pods.map(|pod| pod.metadata.name.clone()).collect())
+        };
+        raft::Platform {
+            desired_size: desired.as_ref().map(Vec::len),
+            desired_names: desired.map(BTreeSet::from_iter),
+            existing_names: names(|_| true),
+            ready_names: names(|pod| pod.is_ready()),
+        }
+    }
+
+    /// Peer URLs of the pods that there are or should be.
+    pub fn seeds(&self, observed: &Observed) -> Vec<Url> {
+        let mut names = observed.desired_names().unwrap_or_else(|| match &self.owner {
+            Owner::StatefulSet(set) => (0..GUESSED_PODS).map(|it| format!("{set}-{it}")).collect(),
+            Owner::Labels(_) => Vec::new(),
+        });
+        names.extend(observed.pods.iter().map(|pod| pod.metadata.name.clone()));
+        names
+            .iter()
+            .flat_map(|name| self.member(name, observed))
+            .flat_map(|it| it.peer_urls)
+            .collect()
+    }
+
+    /// The founders by the StatefulSet, sorted by name.
+    ///
+    /// # Errors
+    /// One line that says why there are none now.
+    pub fn founders(
+        &self,
+        observed: &Observed,
+        has_witness: bool,
+    ) -> Result<Vec<FoundingMember>, String> {
+        let mut names =
+            observed.desired_names().ok_or("the StatefulSet does not ask for 1 to 99 replicas")?;
+        if names.len() > 1 && !observed.set.iter().all(StatefulSet::starts_in_parallel) {
+            // The others come when the first is ready. Alone it cannot tell a first start from a lost disk.
+            if !has_witness {
+                return Err(
+                    "founding needs --witness, or podManagementPolicy: Parallel in the StatefulSet"
+                        .to_owned(),
+                );
+            }
+            names.truncate(1);
+        }
+        names.sort();
+        names.iter().map(|name| self.member(name, observed)).collect()
+    }
+
+    fn is_sibling(&self, name: &str) -> bool {
+        match &self.owner {
+            Owner::StatefulSet(set) => ordinal(set, name).is_some(),
+            Owner::Labels(_) => true,
+        }
+    }
+
+    /// All pods have one template: a sibling's URLs are ours with its name or address.
+    fn member(&self, name: &str, observed: &Observed) -> Result<FoundingMember, String> {
+        if name == self.own.name {
+            return Ok(self.own.clone());
+        }
+        let sibling = |url: &Url| {
+            let host = if url.host().parse::<IpAddr>().is_ok() {
+                let address = observed.pod(name).and_then(|pod| pod.status.pod_ip.as_deref());
+                as_host(address.ok_or_else(|| format!("waits for pod {name} to get an address"))?)
+            } else if url.host().contains(&self.own.name) {
+                url.host().replacen(&self.own.name, name, 1)
+            } else {
+                return Err(format!(
+                    "{url} has neither the pod's name nor its address: give --initial-cluster"
+                ));
+            };
+            Url::parse(&url.as_str().replacen(
+                &url.authority(),
+                &format!("{host}:{}", url.port()),
+                1,
+            ))
+        };
+        let peer_urls: BTreeSet<Url> =
+            self.own.peer_urls.iter().map(sibling).collect::<Result<_, _>>()?;
+        Ok(FoundingMember { name: name.to_owned(), peer_urls: peer_urls.into_iter().collect() })
+    }
+}
+
+impl Observed {
+    fn desired_names(&self) -> Option<Vec<String>> {
+        self.set.as_ref()?.desired_names()
+    }
+
+    fn pod(&self, name: &str) -> Option<&Pod> {
+        self.pods.iter().find(|pod| pod.metadata.name == name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    fn members(text: &str) -> Vec<FoundingMember> {
+        FoundingMember::parse_list(text).unwrap()
+    }
+
+    fn workload(own: &str) -> Result<Workload, String> {
+        Workload::new(Api::default(), Owner::StatefulSet("q".into()), members(own).remove(0))
+    }
+
+    /// Two replicas, of which the second has a pod.
+    fn observed(policy: &str) -> Observed {
+        let set = json!({"metadata": {"name": "q"}, "spec": {"replicas": 2, "podManagementPolicy": policy}});
+        let pods = json!([{"metadata": {"name": "q-1"}, "status": {"podIP": "fd00::2"}}]);
+        Observed { set: from_value(set).unwrap(), pods: from_value(pods).unwrap() }
+    }
+
+    #[test]
+    fn siblings_have_our_urls_with_their_name_or_address() {
+        let founders = |own| workload(own)?.founders(&observed("Parallel"), false);
+        for (own, other) in [
+            ("q-0=https://q-0.q-0s.svc:1", "q-1=https://q-1.q-0s.svc:1"),
+            ("q-0=http://[fd00::1]:1", "q-1=http://[fd00::2]:1"),
+        ] {
+            assert_eq!(founders(own), Ok(members(&format!("{own},{other}"))));
+        }
+        for (own, expected) in [
+            ("q-1=http://[fd00::2]:1", "waits for pod q-0"),
+            ("q-0=http://localhost:1", "give --initial-cluster"),
+            ("default=http://q-0:1", "such as q-0"),
+        ] {
+            assert!(founders(own).unwrap_err().contains(expected), "{own}");
+        }
+    }
+
+    #[test]
+    fn the_first_pod_founds_alone_only_with_a_witness() {
+        let (second, ordered) = (workload("q-1=http://q-1:1").unwrap(), observed("OrderedReady"));
+        assert_eq!(second.founders(&ordered, true), Ok(members("q-0=http://q-0:1")));
+        assert!(second.founders(&ordered, false).is_err());
+    }
+
+    #[test]
+    fn a_list_without_the_own_pod_proves_nobody_gone() {
+        let existing = |own| workload(own).unwrap().facts(&observed("")).existing_names;
+        assert_eq!(existing("q-0=http://q-0:1"), None);
+        assert_eq!(existing("q-1=http://q-1:1"), Some(["q-1".to_owned()].into()));
+    }
+}

@@ -1,0 +1,246 @@
+//! What `quorate boot` learns from outside the cluster: from Kubernetes and from a discovery service.
+//! When one of them does not answer, what it would have said is unknown; nothing follows from that.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use parking_lot::Mutex;
+use raft::{Timers, Witness};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use super::environment::Variables;
+use super::kubernetes::{Api, Observed, Owner, Workload};
+use super::witness::{ConfigMapWitness, DiscoveryWitness, FileWitness};
+use super::{deis, registration};
+use crate::config::{Config, Discovery, FoundingMember, Url, WitnessPlace};
+use crate::member::lifecycle::{Lifecycle, State};
+use crate::roles::discovery_token::Token;
+
+/// The time between two looks, before it is scaled, and at least.
+const POLL_EVERY: Duration = Duration::from_secs(5);
+const POLL_EVERY_MIN: Duration = Duration::from_millis(400);
+
+/// How much of a pod's grace period the question why it is stopped may take.
+const STOP_QUESTION_MAX: Duration = Duration::from_secs(2);
+
+/// The surroundings of one member.
+pub struct Platform {
+    own: FoundingMember,
+    timers: Timers,
+    witness: Option<Arc<dyn Witness>>,
+    token: Option<Token>,
+    workload: Option<Workload>,
+    /// The StatefulSet names the founders.
+    founds_by_workload: bool,
+    /// `--cluster-size`.
+    size: Option<usize>,
+    /// The peer URL of a Service before the members.
+    service: Option<String>,
+    /// Never held across a wait.
+    learned: Mutex<Learned>,
+    facts: watch::Sender<raft::Platform>,
+}
+
+/// The last answers. Old seeds do no harm and are kept; old facts would, and are not.
+#[derive(Default)]
+struct Learned {
+    pod_seeds: Vec<Url>,
+    registered: Vec<FoundingMember>,
+    token_size: Option<usize>,
+    pods: raft::Platform,
+}
+
+impl Platform {
+    /// Asks nobody yet. Blocks.
+    ///
+    /// # Errors
+    /// One line, when the settings name what this process cannot have.
+    pub fn open(config: &Config) -> anyhow::Result<Arc<Self>> {
+        let (boot, variables) = (&config.boot, Variables::of_process());
+        let own = FoundingMember {
+            name: config.name.clone(),
+            peer_urls: config.urls.advertise_peer.clone(),
+        };
+        let token = match &config.discovery {
+            Some(Discovery::Registry { url, proxy }) => Some(Token::new(url, proxy.as_deref())?),
+            _ => None,
+        };
+        let is_deis = token.as_ref().is_some_and(|token| deis::is_its_token(token.url()));
+        let api = || Api::in_cluster(&variables, Some(&boot.kubernetes_service_account_dir));
+        let workload = |owner| Workload::new(api()?, owner, own.clone());
+        let workload = match boot.kubernetes_statefulset.clone().map(Owner::StatefulSet) {
+            Some(set) => {
+                Some(workload(set).map_err(|line| anyhow!("--kubernetes-statefulset: {line}"))?)
+            }
+            // Its pods do without the API server, only slower.
+            None if is_deis => workload(Owner::Labels(deis::SELECTOR)).ok(),
+            None => None,
+        };
+        let pod_seeds = workload.iter().flat_map(|it| it.seeds(&Observed::default())).collect();
+        let platform = Self {
+            timers: Timers::new(boot.dead_after, boot.scaled_second.as_secs_f64()),
+            witness: witness(boot.witness.as_ref(), token.as_ref(), api)?,
+            founds_by_workload: !boot.has_initial_cluster && config.discovery.is_none(),
+            size: boot.cluster_size,
+            service: deis::service_url(&variables).filter(|_| is_deis),
+            learned: Mutex::default(),
+            facts: watch::Sender::default(),
+            own,
+            token,
+            workload,
+        };
+        platform.learn(|learned| learned.pod_seeds = pod_seeds);
+        Ok(Arc::new(platform))
+    }
+
+    /// The witness, if the settings name or imply one.
+    pub fn witness(&self) -> Option<Arc<dyn Witness>> {
+        self.witness.clone()
+    }
+
+    /// Peer URLs at which other members may be, as last heard.
+    pub fn seeds(&self) -> Vec<String> {
+        let learned = self.learned.lock();
+        // The address of a pod that is gone would cost a timeout in every round.
+        let pods = learned.pods.existing_names.as_ref();
+        let registered = learned.registered.iter().filter(|it| registration::may_exist(it, pods));
+        let urls: BTreeSet<&Url> =
+            registered.flat_map(|it| &it.peer_urls).chain(&learned.pod_seeds).collect();
+        let others = urls.into_iter().filter(|url| !self.own.peer_urls.contains(url));
+        self.service.iter().cloned().chain(others.map(Url::to_string)).collect()
+    }
+
+    /// Who is wanted and who is there, kept fresh by [`Platform::follow`].
+    pub fn facts(&self) -> watch::Receiver<raft::Platform> {
+        self.facts.subscribe()
+    }
+
+    /// Tries once to learn the founders, which may be others; `None` when the settings list them.
+    ///
+    /// # Errors
+    /// One line that says what is waited for. The member may still join a cluster by the seeds.
+    pub async fn founders(&self) -> Result<Option<Vec<FoundingMember>>, String> {
+        match (&self.token, &self.workload) {
+            (Some(token), workload) => {
+                if let Some(workload) = workload {
+                    // Without an answer every registration counts.
+                    let _ = self.observe(workload).await;
+                }
+                self.read_token(token).await?;
+                let pods = self.facts.borrow().existing_names.clone();
+                registration::founders(token, &self.own, pods.as_ref()).await.map(Some)
+            }
+            (None, Some(workload)) if self.founds_by_workload => {
+                workload.founders(&self.observe(workload).await?, self.witness.is_some()).map(Some)
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// Whether the StatefulSet was scaled in past this pod. Without an answer it was not.
+    pub async fn is_going_for_good(&self) -> bool {
+        let Some(workload) = &self.workload else { return false };
+        let Ok(Ok(Some(set))) = timeout(STOP_QUESTION_MAX, workload.stateful_set()).await else {
+            return false;
+        };
+        set.desired_names().is_some_and(|names| !names.contains(&self.own.name))
+    }
+
+    /// Keeps seeds and facts fresh until it is dropped.
+    pub async fn follow(self: Arc<Self>, lifecycle: Arc<Lifecycle>) {
+        let status = async {
+            if let Some(token) = self.token.as_ref().filter(|it| deis::is_its_token(it.url())) {
+                deis::write_status(token, &lifecycle, self.timers).await;
+            }
+        };
+        tokio::join!(self.follow_workload(), self.follow_token(&lifecycle), status);
+        std::future::pending().await
+    }
+
+    async fn follow_workload(&self) {
+        let Some(workload) = &self.workload else { return };
+        let mut was_away = false;
+        loop {
+            let error = self.observe(workload).await.err();
+            match &error {
+                Some(error) if !was_away => {
+                    tracing::warn!(error, "goes on without what Kubernetes knows")
+                }
+                None if was_away => tracing::info!("Kubernetes answers again"),
+                _ => {}
+            }
+            was_away = error.is_some();
+            self.pause().await;
+        }
+    }
+
+    /// A member that serves needs no seeds, and the size of a token does not change.
+    async fn follow_token(&self, lifecycle: &Lifecycle) {
+        let Some(token) = &self.token else { return };
+        loop {
+            let is_needed = lifecycle.stage().state != State::Member
+                || self.facts.borrow().desired_size.is_none();
+            if is_needed && let Err(error) = self.read_token(token).await {
+                tracing::debug!(error, "cannot read the discovery token");
+            }
+            self.pause().await;
+        }
+    }
+
+    async fn pause(&self) {
+        sleep(self.timers.scaled(POLL_EVERY).max(POLL_EVERY_MIN)).await;
+    }
+
+    async fn observe(&self, workload: &Workload) -> Result<Observed, String> {
+        let observed = workload.observe().await;
+        self.learn(|learned| match &observed {
+            Ok(observed) => {
+                (learned.pods, learned.pod_seeds) =
+                    (workload.facts(observed), workload.seeds(observed))
+            }
+            Err(_) => learned.pods = raft::Platform::default(),
+        });
+        observed
+    }
+
+    async fn read_token(&self, token: &Token) -> Result<(), String> {
+        let (size, members) = (token.size().await?, registration::registered(token).await?);
+        self.learn(|learned| {
+            // A StatefulSet may have grown since: the token's size must not stand in for its own.
+            learned.token_size = Some(size).filter(|_| self.workload.is_none());
+            learned.registered = members;
+        });
+        Ok(())
+    }
+
+    fn learn(&self, change: impl FnOnce(&mut Learned)) {
+        let mut learned = self.learned.lock();
+        change(&mut learned);
+        let desired_size = self.size.or(learned.pods.desired_size).or(learned.token_size);
+        let facts = raft::Platform { desired_size, ..learned.pods.clone() };
+        self.facts.send_if_modified(|known| std::mem::replace(known, facts) != *known);
+    }
+}
+
+fn witness(
+    place: Option<&WitnessPlace>,
+    token: Option<&Token>,
+    api: impl Fn() -> Result<Api, String>,
+) -> anyhow::Result<Option<Arc<dyn Witness>>> {
+    let of_token = |token: Token| {
+        Arc::new(DiscoveryWitness { is_volatile: deis::is_its_token(token.url()), token })
+    };
+    Ok(Some(match (place, token) {
+        (Some(WitnessPlace::File(path)), _) => Arc::new(FileWitness::new(path)),
+        (Some(WitnessPlace::Kubernetes(name)), _) => {
+            let api = api().map_err(|line| anyhow!("--witness: {line}"))?;
+            Arc::new(ConfigMapWitness { api, name: name.clone() })
+        }
+        (Some(WitnessPlace::Discovery(url)), _) => of_token(Token::new(url, None)?),
+        (None, Some(token)) => of_token(token.clone()),
+        (None, None) => return Ok(None),
+    }))
+}

@@ -1,0 +1,108 @@
+//! Founders by a discovery token, one try at a time: unlike a plain member, one that operates itself
+//! looks for a running cluster in between, and a place that a vanished pod took is free again.
+
+use std::collections::BTreeSet;
+
+use crate::config::FoundingMember;
+use crate::roles::discovery_token::{Node, Token};
+use crate::routes::v2::registry::FORMED;
+
+/// Who has registered, the earliest first. What is no member is left out.
+pub async fn registered(token: &Token) -> Result<Vec<FoundingMember>, String> {
+    let directory = token.get("").await?.unwrap_or_default();
+    let mut keys: Vec<Node> = directory.into_registrations().collect();
+    keys.sort_by_key(|key| key.created_index);
+    Ok(keys.iter().flat_map(|key| FoundingMember::parse_list(&key.value)).flatten().collect())
+}
+
+/// Registers `own` while there is room, and gives the founders once all have. `pods` are the names
+/// that exist, where that is known.
+///
+/// # Errors
+/// One line that says what is waited for.
+pub async fn founders(
+    token: &Token,
+    own: &FoundingMember,
+    pods: Option<&BTreeSet<String>>,
+) -> Result<Vec<FoundingMember>, String> {
+    let (size, url) = (token.size().await?, token.url());
+    let mut founders = choose(registered(token).await?, size, pods);
+    let has_room = founders.len() < size || founders.iter().any(|it| it.name == own.name);
+    if has_room && !founders.contains(own) && token.get(FORMED).await?.is_none() {
+        register(token, own).await?;
+        founders = choose(registered(token).await?, size, pods);
+    }
+    if founders.iter().any(|it| it.name == own.name && it != own) {
+        return Err(format!("{} is registered at {url} with other peer URLs", own.name));
+    }
+    match size - founders.len() {
+        0 => Ok(founders),
+        missing => Err(format!("waits for {missing} of {size} members at {url}")),
+    }
+}
+
+/// Whether its pod is among `pods`, or those are not known.
+pub fn may_exist(member: &FoundingMember, pods: Option<&BTreeSet<String>>) -> bool {
+    pods.is_none_or(|pods| pods.contains(&member.name))
+}
+
+/// With the key and the value that etcd writes.
+async fn register(token: &Token, own: &FoundingMember) -> Result<(), String> {
+    let urls: Vec<String> = own.peer_urls.iter().map(ToString::to_string).collect();
+    let parts: Vec<String> = urls.iter().map(|url| format!("{}={url}", own.name)).collect();
+    let (key, value) = (format!("/{}", raft::founder_id(&urls, token.url())), parts.join(","));
+    if !token.create(&key, &value).await? {
+        // Another name has had this address before.
+        let named = raft::founder_id(&parts, token.url());
+        token.create(&format!("/{named}"), &value).await?;
+    }
+    Ok(())
+}
+
+/// The first `size`, by name. One that comes with the name or the address of another takes its place.
+fn choose(
+    registered: Vec<FoundingMember>,
+    size: usize,
+    pods: Option<&BTreeSet<String>>,
+) -> Vec<FoundingMember> {
+    let mut founders: Vec<FoundingMember> = Vec::new();
+    for member in registered.into_iter().filter(|it| may_exist(it, pods)) {
+        let is_replaced =
+            |it: &FoundingMember| it.name == member.name || it.peer_urls == member.peer_urls;
+        let place = founders.iter().position(is_replaced).unwrap_or(founders.len());
+        founders.retain(|it| !is_replaced(it));
+        founders.insert(place, member);
+    }
+    founders.truncate(size);
+    founders.sort_by(|a, b| a.name.cmp(&b.name));
+    founders
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `a1` is the member `a` at port 1.
+    fn members(words: &str) -> Vec<FoundingMember> {
+        let text = |word: &str| format!("{}=http://host:{}", &word[..1], &word[1..]);
+        words.split(' ').flat_map(|word| FoundingMember::parse_list(&text(word)).unwrap()).collect()
+    }
+
+    #[test]
+    fn the_earliest_found_unless_they_were_replaced() {
+        for (registered, expected) in [
+            ("c1 b2 a3", "b2 c1"),
+            ("a1 b2 c3 a4", "a4 b2"),
+            ("a1 b2 c3 d1", "b2 d1"),
+            ("a1 b2 a2", "a2"),
+        ] {
+            assert_eq!(choose(members(registered), 2, None), members(expected), "{registered}");
+        }
+    }
+
+    #[test]
+    fn the_place_of_a_pod_that_is_gone_goes_to_the_next() {
+        let pods = ["b", "c"].map(str::to_owned).into();
+        assert_eq!(choose(members("a1 b2 c3"), 2, Some(&pods)), members("b2 c3"));
+    }
+}

@@ -1,0 +1,63 @@
+//! One key of a ConfigMap. The API server compares the `resourceVersion`.
+
+use futures::future::BoxFuture;
+use raft::{Witness, WitnessReading};
+use serde_json::{Value, json};
+
+use crate::roles::boot::kubernetes::{Api, Resource};
+
+const KEY: &str = "formed";
+
+/// The ConfigMap of this name in the pod's namespace; it is made when there is none.
+pub struct ConfigMapWitness {
+    pub api: Api,
+    pub name: String,
+}
+
+impl ConfigMapWitness {
+    async fn object(&self) -> Result<Value, String> {
+        let Some(object) = self.api.get::<Value>(Resource::ConfigMaps, &self.name).await? else {
+            return Ok(
+                json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": self.name}}),
+            );
+        };
+        match object["kind"] == "ConfigMap"
+            && matches!(object["data"], Value::Null | Value::Object(_))
+        {
+            true => Ok(object),
+            false => Err(format!("Kubernetes at {} answers with no ConfigMap", self.api.server())),
+        }
+    }
+}
+
+impl Witness for ConfigMapWitness {
+    fn place(&self) -> String {
+        format!("ConfigMap {}", self.name)
+    }
+
+    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>> {
+        Box::pin(async {
+            Ok(WitnessReading { text: marker(&self.object().await?), ..Default::default() })
+        })
+    }
+
+    fn swap<'a>(
+        &'a self,
+        seen: &'a WitnessReading,
+        text: &'a str,
+    ) -> BoxFuture<'a, Result<bool, String>> {
+        Box::pin(async move {
+            // An update replaces the whole object: labels and other keys go back as they are now.
+            let mut object = self.object().await?;
+            if marker(&object) != seen.text {
+                return Ok(false);
+            }
+            object["data"][KEY] = text.into();
+            self.api.save(Resource::ConfigMaps, &object).await
+        })
+    }
+}
+
+fn marker(object: &Value) -> Option<String> {
+    object["data"][KEY].as_str().filter(|text| !text.trim().is_empty()).map(str::to_owned)
+}

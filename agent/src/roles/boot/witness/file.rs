@@ -1,0 +1,138 @@
+//! A file on a volume that all members share. Writers take turns by a lock on `PATH.lock`, and a
+//! reader sees a whole marker or none.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use raft::{Witness, WitnessReading};
+use rustix::fs::{FlockOperation, flock};
+use tokio::sync::Mutex;
+
+use crate::config::read_text;
+
+const FILE_BYTES_MAX: u64 = 1 << 20;
+const ANSWER_MAX: Duration = Duration::from_secs(10);
+
+/// A file as a witness. Its directory has to be there: a volume that is not mounted is no empty one.
+pub struct FileWitness {
+    /// Locked by the thread that works on it, so that a volume that hangs costs one thread.
+    path: Arc<Mutex<PathBuf>>,
+    place: String,
+}
+
+impl FileWitness {
+    /// Touches nothing yet.
+    pub fn new(path: &Path) -> Self {
+        let place = format!("file {}", path.display());
+        Self { path: Arc::new(Mutex::new(Path::new(".").join(path))), place }
+    }
+
+    async fn run<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, String> {
+        let working = async {
+            let path = self.path.clone().lock_owned().await;
+            tokio::task::spawn_blocking(move || work(&path)).await?
+        };
+        let outcome = tokio::time::timeout(ANSWER_MAX, working).await;
+        let outcome = outcome.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into()));
+        outcome.map_err(|error| error.to_string())
+    }
+}
+
+impl Witness for FileWitness {
+    fn place(&self) -> String {
+        self.place.clone()
+    }
+
+    fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>> {
+        Box::pin(self.run(|path| Ok(WitnessReading { text: read(path)?, ..Default::default() })))
+    }
+
+    fn swap<'a>(
+        &'a self,
+        seen: &'a WitnessReading,
+        text: &'a str,
+    ) -> BoxFuture<'a, Result<bool, String>> {
+        let (seen, text) = (seen.text.clone(), text.to_owned());
+        Box::pin(self.run(move |path| swap(path, seen.as_deref(), &text)))
+    }
+}
+
+fn read(path: &Path) -> io::Result<Option<String>> {
+    match read_text(path, FILE_BYTES_MAX) {
+        Ok(text) => Ok(Some(text).filter(|text| !text.trim().is_empty())),
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        Err(_) if directory(path).is_dir() && !path.is_symlink() => Ok(None),
+        Err(_) => Err(io::Error::other("its directory is not there; mount the shared volume")),
+    }
+}
+
+fn swap(path: &Path, seen: Option<&str>, text: &str) -> io::Result<bool> {
+    let lock = File::options().create(true).append(true).open(beside(path, ".lock"))?;
+    flock(&lock, FlockOperation::LockExclusive)?;
+    // Made before the comparison: a change of the directory makes NFS drop what it has cached of it.
+    let next = beside(path, ".new");
+    let mut file = File::create(&next)?;
+    if read(path)?.as_deref() != seen {
+        return fs::remove_file(next).map(|()| false);
+    }
+    file.write_all(text.as_bytes())?;
+    file.sync_all()?;
+    fs::rename(next, path)?;
+    File::open(directory(path))?.sync_all()?;
+    Ok(true)
+}
+
+fn directory(path: &Path) -> &Path {
+    path.parent().unwrap_or(path)
+}
+
+fn beside(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::try_join_all;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn of_writers_that_saw_the_same_one_wins() {
+        let volume = tempfile::tempdir().unwrap();
+        let open = || FileWitness::new(&volume.path().join("formed"));
+        for round in 0..3 {
+            let seen = &open().read().await.unwrap();
+            let swap =
+                |writer| async move { open().swap(seen, &format!("{round} {writer}")).await };
+            let won = try_join_all((0..8).map(swap)).await.unwrap();
+            let winners = (0..8).filter(|writer| won[*writer]);
+            let written: Vec<String> = winners.map(|writer| format!("{round} {writer}")).collect();
+            assert_eq!(written, [open().read().await.unwrap().text.unwrap()]);
+        }
+    }
+
+    #[tokio::test]
+    async fn what_cannot_be_read_is_not_absent() {
+        let volume = tempfile::tempdir().unwrap();
+        let unmounted = FileWitness::new(&volume.path().join("shared/formed"));
+        assert!(unmounted.read().await.unwrap_err().contains("mount the shared volume"));
+        assert!(unmounted.swap(&WitnessReading::default(), "a").await.is_err());
+        assert!(FileWitness::new(volume.path()).read().await.is_err(), "a directory");
+    }
+
+    #[tokio::test]
+    async fn a_file_that_a_person_has_emptied_is_absent() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, "\u{feff}\r\n").unwrap();
+        assert_eq!(FileWitness::new(file.path()).read().await.unwrap().text, None);
+    }
+}

@@ -1,0 +1,229 @@
+//! Requests for a token of a discovery service: a directory of v2 keys, at whatever path.
+
+use std::time::Duration;
+
+use http::{Method, StatusCode};
+use serde::Deserialize;
+use thiserror::Error;
+use tls::ClientFiles;
+use tokio::time::timeout;
+
+use super::web_client::{WebClient, encoded};
+
+/// The v2 API's code for a key that is not there.
+pub const KEY_NOT_FOUND: u16 = 100;
+/// Its code for a key that has changed.
+const COMPARE_FAILED: u16 = 101;
+/// Its code for a key that is there already.
+pub const KEY_EXISTS: u16 = 105;
+
+/// The key with the number of founders.
+pub const SIZE: &str = "/_config/size";
+
+/// What is not a member in the directory.
+const CONFIG: &str = "_config";
+
+/// A question may take this long, as in etcd.
+const ANSWER_MAX: Duration = Duration::from_secs(5);
+
+/// A wait for a change is given up after this time: nobody is told when the other end is gone.
+const WAIT_MAX: Duration = Duration::from_secs(60);
+
+/// A token with its place.
+#[derive(Clone, Debug)]
+pub struct Token {
+    client: WebClient,
+    url: String,
+}
+
+/// Why a request has no reply.
+#[derive(Debug, Error)]
+pub enum NoReply {
+    /// Asking again may help.
+    #[error("the discovery service at {url} {reason}")]
+    Unavailable { url: String, reason: String },
+    /// Something else listens there.
+    #[error("{url} is no discovery service: it answers {status} without JSON")]
+    OtherService { url: String, status: StatusCode },
+}
+
+/// An answer of the v2 API, as far as it matters here.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Reply {
+    /// Zero for a success.
+    pub error_code: u16,
+    /// What the code means.
+    pub message: String,
+    /// What was asked for.
+    pub node: Node,
+    /// The index of the service's tree.
+    #[serde(skip)]
+    pub index: u64,
+}
+
+/// A key or a directory.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Node {
+    key: String,
+    nodes: Vec<Node>,
+    /// Empty for a directory.
+    pub value: String,
+    /// Orders keys by age.
+    pub created_index: u64,
+    /// Seconds until it expires; zero when it does not.
+    pub ttl: i64,
+}
+
+impl Token {
+    /// The token at `url`, reached straight or by an HTTP proxy. Blocks.
+    ///
+    /// # Errors
+    /// Those of [`WebClient::new`].
+    pub fn new(url: &str, proxy: Option<&str>) -> anyhow::Result<Self> {
+        let client = WebClient::new(ClientFiles::default(), proxy)?;
+        Ok(Self { client, url: url.trim_end_matches('/').to_owned() })
+    }
+
+    /// Another directory of the same service.
+    pub fn at(&self, url: String) -> Self {
+        Self { client: self.client.clone(), url }
+    }
+
+    /// Where it is.
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// Reads a key or directory below the token, through a quorum of the service.
+    ///
+    /// # Errors
+    /// One line, unless the service has it or says that it does not.
+    pub async fn get(&self, key: &str) -> Result<Option<Node>, String> {
+        let reply = self.ask(&Method::GET, &format!("{key}?quorum=true"), None).await;
+        let reply = reply.map_err(|error| error.to_string())?;
+        match reply.error_code {
+            0 if !reply.node.key.is_empty() => Ok(Some(reply.node)),
+            KEY_NOT_FOUND => Ok(None),
+            _ => Err(format!("cannot read {}{key}: {}", self.url, reply.message)),
+        }
+    }
+
+    /// Writes a key below the token; `false` when a condition among the `fields` does not hold.
+    ///
+    /// # Errors
+    /// One line; the key may have been written.
+    pub async fn put(&self, key: &str, fields: &[(&str, &str)]) -> Result<bool, String> {
+        let fields = fields.iter().map(|(name, value)| format!("{name}={}", encoded(value)));
+        let form = fields.collect::<Vec<_>>().join("&");
+        let reply = self.ask(&Method::PUT, key, Some(&form)).await;
+        let reply = reply.map_err(|error| error.to_string())?;
+        match reply.error_code {
+            0 if !reply.node.key.is_empty() => Ok(true),
+            KEY_NOT_FOUND | COMPARE_FAILED | KEY_EXISTS => Ok(false),
+            _ => Err(format!("cannot write {}{key}: {}", self.url, reply.message)),
+        }
+    }
+
+    /// Waits for a change in the directory, for a bounded time; says whether there was one.
+    pub async fn wait(&self, since: u64) -> bool {
+        let url = format!("{}?wait=true&recursive=true&waitIndex={since}", self.url);
+        let waited = timeout(WAIT_MAX, self.client.ask(&Method::GET, &url, None)).await;
+        matches!(waited, Ok(Ok(page)) if page.status.is_success())
+    }
+
+    /// Sends one request; `rest` is path and query below the token.
+    ///
+    /// # Errors
+    /// When no answer of the v2 API comes in time.
+    pub async fn ask(
+        &self,
+        method: &Method,
+        rest: &str,
+        form: Option<&str>,
+    ) -> Result<Reply, NoReply> {
+        let url = self.url.clone();
+        let reason =
+            match timeout(ANSWER_MAX, self.client.ask(method, &format!("{url}{rest}"), form)).await
+            {
+                Ok(Ok(page)) if page.status.is_server_error() => format!("answers {}", page.status),
+                Ok(Ok(page)) => {
+                    let index = page.headers.get("x-etcd-index");
+                    let index = index.and_then(|index| index.to_str().ok()?.parse().ok());
+                    let reply = serde_json::from_slice::<Reply>(&page.body)
+                        .map_err(|_| NoReply::OtherService { url, status: page.status })?;
+                    return Ok(Reply { index: index.unwrap_or_default(), ..reply });
+                }
+                Ok(Err(error)) => format!("does not answer ({error})"),
+                Err(_) => "does not answer".to_owned(),
+            };
+        Err(NoReply::Unavailable { url, reason })
+    }
+
+    /// Writes a key unless it is there.
+    ///
+    /// # Errors
+    /// As [`Token::put`].
+    pub async fn create(&self, key: &str, value: &str) -> Result<bool, String> {
+        self.put(key, &[("value", value), ("prevExist", "false")]).await
+    }
+
+    /// The number of founders.
+    ///
+    /// # Errors
+    /// Those of [`Token::get`] and [`Token::size_in`].
+    pub async fn size(&self) -> Result<usize, String> {
+        self.size_in(self.get(SIZE).await?.as_ref())
+    }
+
+    /// The number of founders, from what was found at [`SIZE`].
+    ///
+    /// # Errors
+    /// One line, when nothing was found or it is no such number.
+    pub fn size_in(&self, found: Option<&Node>) -> Result<usize, String> {
+        let url = &self.url;
+        let Some(Node { value, .. }) = found else {
+            return Err(format!(
+                "nobody knows the token {url}: take a new one from the service's /new?size=N, or \
+                 write the number of members to {url}{SIZE}"
+            ));
+        };
+        match value.trim().parse() {
+            Ok(size @ 1..) => Ok(size),
+            _ => Err(format!("{url}{SIZE} is {value:?}, not a number of members")),
+        }
+    }
+}
+
+impl Node {
+    /// Only the end of a key is the same everywhere: services keep tokens where they like.
+    pub fn name(&self) -> &str {
+        self.key.rsplit('/').next().unwrap_or_default()
+    }
+
+    /// The members that have registered in a token's directory.
+    pub fn into_registrations(self) -> impl Iterator<Item = Self> {
+        self.nodes.into_iter().filter(|node| node.name() != CONFIG)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn answers_are_read_wherever_the_token_is_kept() {
+        let json = r#"{"action":"get","node":{"key":"/_etcd/registry/t","dir":true,"nodes":[
+            {"key":"/_etcd/registry/t/ab","value":"m=http://a:1","modifiedIndex":5,"createdIndex":4}]}}"#;
+        let reply: Reply = serde_json::from_str(json).expect("an answer");
+        let node = &reply.node.nodes[0];
+        assert_eq!(
+            (node.name(), node.value.as_str(), node.created_index),
+            ("ab", "m=http://a:1", 4)
+        );
+        let json = r#"{"errorCode":100,"message":"Key not found","cause":"/t","index":3}"#;
+        let reply: Reply = serde_json::from_str(json).expect("an answer");
+        assert_eq!((reply.error_code, reply.message.as_str()), (KEY_NOT_FOUND, "Key not found"));
+    }
+}
