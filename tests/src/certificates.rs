@@ -15,6 +15,8 @@ use tempfile::TempDir;
 const AUTHORITY: &str = "authority.pem";
 const MEMBER: &str = "member";
 
+const LOOPBACK: &str = "127.0.0.1";
+
 /// Files of certificates; they go with this value.
 pub struct Certificates {
     directory: TempDir,
@@ -33,13 +35,19 @@ impl Certificates {
         let directory = tempfile::tempdir().expect("a directory");
         fs::write(directory.path().join(AUTHORITY), issuer.pem()).expect("it is writable");
         let certificates = Self { directory, issuer };
-        certificates.issue(MEMBER, "");
+        certificates.issue(MEMBER, "", LOOPBACK);
         certificates
     }
 
     /// A pair for a client with this common name, which may be empty.
     pub fn issue_client(&self, common_name: &str) {
-        self.issue(&client_file(common_name), common_name);
+        self.issue(&client_file(common_name), common_name, LOOPBACK);
+    }
+
+    /// Certificate and key for a server at this name or address.
+    pub fn issue_server(&self, host: &str) -> (PathBuf, PathBuf) {
+        self.issue(host, "", host);
+        self.pair(host)
     }
 
     /// The authority's certificate.
@@ -69,8 +77,8 @@ impl Certificates {
     }
 
     /// For both directions: etcd's gateway is a client of its own member.
-    fn issue(&self, file: &str, common_name: &str) {
-        let mut params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("an address");
+    fn issue(&self, file: &str, common_name: &str, host: &str) {
+        let mut params = CertificateParams::new(vec![host.to_owned()]).expect("an address");
         params.distinguished_name = named(common_name);
         params.extended_key_usages =
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];

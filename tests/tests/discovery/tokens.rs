@@ -17,8 +17,45 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("members_find_one_another_by_keys_of_real_etcd", skip, by_real_etcd);
     suite.on_ours("a_token_is_for_one_cluster", None, one_cluster);
     suite.on_ours("a_token_keeps_who_has_registered", None, keeps);
+    suite.on_ours("a_marker_is_swapped_even_for_a_forgotten_token", None, swaps);
     suite.on_ours("a_token_that_nobody_knows_is_told_at_once", None, unknown);
     suite.on_ours("tokens_are_given_to_whom_may_write", None, to_whom_may_write);
+    suite.on_ours("a_v2_api_is_a_witness_once_it_has_the_token", None, |ours| {
+        as_witness(with_v2.unwrap_or(ours))
+    });
+}
+
+async fn swaps(_: Server) {
+    let service = ours().await;
+    let config = format!("/{:032x}/_config", 1);
+    for (query, status) in [
+        ("value=a&prevExist=false", StatusCode::CREATED),
+        ("value=b&prevExist=false", StatusCode::PRECONDITION_FAILED),
+        ("value=b&prevValue=a", StatusCode::OK),
+        ("value=c&prevValue=a", StatusCode::PRECONDITION_FAILED),
+    ] {
+        let page = ask(&service, Method::PUT, &format!("{config}/formed?{query}")).await;
+        assert_eq!(page.status, status, "{query}");
+    }
+    let size = ask(&service, Method::GET, &format!("{config}/size")).await;
+    assert_eq!(size.status, StatusCode::NOT_FOUND, "nobody founds with it");
+}
+
+async fn as_witness(server: Server) {
+    let service = Cluster::start(&server, Shape::of(1).flag("--enable-v2")).await;
+    let token = "/v2/keys/tokens/t";
+    let witness = format!("--witness=http://{}{token}", service.members[0].client_address());
+    let mut cluster = Cluster::prepare(&Server::ours().unwrap(), Shape::of(1).flag(&witness));
+    cluster.members[0].start_as("boot");
+    start(&mut cluster);
+    let says_why =
+        async || cluster.members[0].log().contains("nobody knows the token").then_some(());
+    eventually("the member waits for its token", says_why).await;
+    ask(&service, Method::PUT, &format!("{token}/_config/size?value=1")).await;
+    cluster.all_ready().await;
+    let id = cluster.client().status(pb::Empty {}).await.unwrap().header.unwrap().cluster_id;
+    let marker = ask(&service, Method::GET, &format!("{token}/_config/formed")).await.body;
+    assert!(marker.contains(&format!("{id:x}")), "{marker}");
 }
 
 async fn to_whom_may_write(_: Server) {

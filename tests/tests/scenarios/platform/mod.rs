@@ -1,0 +1,77 @@
+//! Witnesses, and what the platform says about the members it wants.
+
+pub mod api_server;
+mod deis;
+mod rivals;
+mod stateful_set;
+mod tokens;
+
+use futures::future::join_all;
+use quorate_tests::extended;
+
+use crate::kubelet::{Kubelet, Pod, holds};
+use crate::list::List;
+
+const CHARM: &str = "quorate-model::charm_cluster";
+
+pub fn register(list: &mut List) {
+    list.run(9, "members_restart_and_rejoin_without_the_api", stateful_set::api_is_down);
+    list.run(36, "a_stateful_set_grows_and_shrinks", stateful_set::scaling);
+    list.shown_by(36, CHARM, "scale_1_3_5_3_1_under_load");
+    list.run(37, "two_pods_leave_and_one_leads", stateful_set::two_go_with_the_leader);
+    list.run(39, "zero_replicas_remove_nobody", stateful_set::ordered_start_and_scale_to_zero);
+    list.run(47, "founders_wait_for_the_discovery_service", tokens::down_at_first);
+    list.run(47, "a_founder_waits_for_its_config_map", stateful_set::config_map_is_out_of_reach);
+    list.run(48, "members_restart_and_rejoin_without_discovery", tokens::down_later);
+    list.run(48, "a_deis_pod_joins_by_the_service_alone", deis::only_the_service_is_left);
+    list.run(
+        49,
+        "the_token_of_a_living_cluster_makes_no_second",
+        tokens::token_of_a_living_cluster,
+    );
+    list.run(50, "the_token_of_a_dead_cluster_is_refused", tokens::token_of_a_dead_cluster);
+    list.run(51, "a_wiped_service_gets_its_marker_back", tokens::wiped);
+    list.run(54, "one_set_wins_the_file", rivals::by_file);
+    list.run_unless(54, "one_set_wins_the_token", extended(), rivals::by_token);
+    list.run(54, "one_set_wins_the_config_map", rivals::by_config_map);
+    list.shown_by(55, CHARM, "juju_leader_moves_inside_leader_elected");
+    list.shown_by(55, CHARM, "juju_leader_moves_between_hooks");
+    list.shown_by(30, "quorate-model::charm_operator", "storage_that_is_forgotten_is_asked_for");
+    list.note(36, "Failed writes are not counted; the longest gap is measured.");
+    list.note(48, "The replacement is given seeds.");
+    list.run(72, "deis_pods_replace_one_another", deis::pods_are_replaced);
+    list.run_unless(
+        72,
+        "deis_recovers_from_one_pod_and_from_none",
+        extended(),
+        deis::most_pods_are_lost,
+    );
+}
+
+/// Each of these says why it waits, and goes on waiting.
+async fn stay_out(pods: &[Pod], reason: &str) {
+    for pod in pods {
+        pod.logs(reason).await;
+    }
+    let waits = async |pod: &Pod| pod.is_running() && !pod.is_ready().await;
+    let all_wait = async || !join_all(pods.iter().map(waits)).await.contains(&false);
+    holds(2, &format!("{pods:?} wait"), all_wait).await;
+}
+
+/// Starts those that are stopped, then has the first lose its disk. Returns the member ids in between.
+async fn restart_and_replace(kubelet: &Kubelet, pods: &[Pod]) -> Vec<u64> {
+    kubelet.start_clock();
+    let ids = kubelet.start(pods).await;
+    kubelet.record("restarted");
+    kubelet.start_clock();
+    pods[0].delete();
+    pods[0].lose_volume();
+    assert_ne!(kubelet.start(pods).await[0], ids[0]);
+    kubelet.record("replaced");
+    ids
+}
+
+/// Whether a witness's marker names the cluster of this pod.
+async fn marker_names(marker: &str, pod: &Pod) -> bool {
+    marker.contains(&format!("{:x}", pod.header().await.cluster_id))
+}

@@ -1,0 +1,118 @@
+//! Members that know nothing but the name of their StatefulSet.
+
+use futures::future::join_all;
+use serde_json::json;
+
+use super::api_server::ApiServer;
+use super::{marker_names, stay_out};
+use crate::kubelet::{Kubelet, Pod, Spec, holds, leader, until};
+
+const SET: &str = "quorate";
+const WITNESS: &str = "quorate-witness";
+
+/// A StatefulSet, with the pods of its first five ordinals.
+struct Set {
+    kubelet: Kubelet,
+    api: ApiServer,
+    pods: Vec<Pod>,
+}
+
+impl Set {
+    /// No pod runs yet.
+    async fn new(kubelet: &Kubelet, replicas: usize, policy: &str) -> Self {
+        let api = ApiServer::start().await;
+        let labels = json!({"app.kubernetes.io/name": SET, "tier": "store"});
+        let spec = json!({"replicas": replicas, "podManagementPolicy": policy, "selector": {"matchLabels": labels}});
+        api.apply(json!({"kind": "StatefulSet", "metadata": {"name": SET}, "spec": spec}));
+        api.apply(json!({"kind": "ConfigMap", "metadata": {"name": WITNESS, "labels": labels}}));
+        let pod = |ordinal| {
+            let pod = kubelet.pod(&format!("{SET}-{ordinal}"), Spec::member());
+            pod.set_env("ETCD_KUBERNETES_STATEFULSET", SET);
+            pod.set_env("ETCD_WITNESS", format!("kubernetes:{WITNESS}"));
+            api.admit(&pod, labels.clone());
+            pod
+        };
+        Self { kubelet: kubelet.clone(), pods: (0..5).map(pod).collect(), api }
+    }
+
+    /// As `kubectl scale` does it, all pods at once. Returns the member ids.
+    async fn scale(&self, replicas: usize) -> Vec<u64> {
+        self.api.scale(SET, replicas);
+        let (staying, going) = self.pods.split_at(replicas);
+        let end = async |pod: &Pod| {
+            assert_eq!(pod.stop().await, 0, "{pod:?}");
+            pod.delete();
+        };
+        join_all(going.iter().filter(|pod| pod.exists()).map(end)).await;
+        self.kubelet.start(staying).await
+    }
+}
+
+pub async fn scaling(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 1, "Parallel").await;
+    let first = set.scale(1).await;
+    set.api.rotate_token();
+    for replicas in [3, 5, 3, 1] {
+        kubelet.start_clock();
+        assert_eq!(set.scale(replicas).await[0], first[0]);
+        kubelet.record("slowest step");
+    }
+    // The volume of a member that has left is still there.
+    set.scale(2).await;
+    let witness = set.api.get("ConfigMap", WITNESS);
+    assert!(marker_names(witness["data"]["formed"].as_str().unwrap(), &set.pods[0]).await);
+    assert_eq!(witness["metadata"]["labels"]["tier"], "store");
+    assert_eq!(set.api.denied(), [""; 0]);
+}
+
+pub async fn two_go_with_the_leader(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 5, "Parallel").await;
+    let ids = set.scale(5).await;
+    until("the last pod leads", async || {
+        let request = quorate_tests::pb::MoveLeaderRequest { target_id: ids[4] };
+        leader(&set.pods).await.client().move_leader(request).await.ok()
+    })
+    .await;
+    kubelet.start_clock();
+    assert_eq!(set.scale(3).await, ids[..3]);
+    kubelet.record("three voters");
+}
+
+pub async fn ordered_start_and_scale_to_zero(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 3, "OrderedReady").await;
+    kubelet.start(&set.pods[..1]).await;
+    kubelet.start(&set.pods[..2]).await;
+    let ids = set.scale(3).await;
+    set.scale(0).await;
+    assert_eq!(set.scale(3).await, ids);
+}
+
+pub async fn api_is_down(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 3, "Parallel").await;
+    let (ids, pods) = (set.scale(3).await, &set.pods[..3]);
+    set.api.set_down(true);
+    pods[0].logs("goes on without what Kubernetes knows").await;
+    assert_eq!(pods[2].stop().await, 0);
+    pods[2].delete();
+    let is_whole = async || pods[0].members().await.is_none_or(|members| members.len() == 3);
+    holds(8, "nobody is removed", is_whole).await;
+    assert_eq!(super::restart_and_replace(&kubelet, pods).await, ids);
+    set.api.set_down(false);
+    set.scale(4).await;
+}
+
+pub async fn config_map_is_out_of_reach(kubelet: Kubelet) {
+    let set = Set::new(&kubelet, 1, "Parallel").await;
+    let pods = &set.pods[..1];
+    pods[0].set_env("ETCD_WITNESS", "kubernetes:other");
+    pods[0].start();
+    stay_out(pods, "allow it in the Role").await;
+    kubelet.start_clock();
+    for verb in ["create", "update", "get"] {
+        set.api.allow(verb, "configmaps");
+    }
+    kubelet.healthy(pods).await;
+    kubelet.record("formed");
+    let witness = set.api.get("ConfigMap", "other");
+    assert!(marker_names(witness["data"]["formed"].as_str().unwrap(), &pods[0]).await);
+}
