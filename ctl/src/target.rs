@@ -49,7 +49,7 @@ impl Target {
     pub async fn of(global: &Global) -> Result<Self, Failure> {
         let mut files = files(&global.cert, &global.key, &global.cacert)?;
         files.skip_verify = global.insecure_skip_tls_verify;
-        let mut endpoints = global.endpoints.clone();
+        let mut endpoints = without_brackets(&global.endpoints);
         if !global.discovery_srv.is_empty() {
             let (domain, name) = (&global.discovery_srv, &global.discovery_srv_name);
             let found = dns::client_urls(domain, name, global.insecure_discovery).await;
@@ -161,4 +161,33 @@ pub fn files(
     }
     let cert_and_key = cert.clone().zip(key.clone());
     Ok(ClientFiles { ca: ca.clone(), cert_and_key, ..ClientFiles::default() })
+}
+
+/// `[a,b]` as `a,b`: etcdctl's help shows its default so, early releases took it, and guides still have it.
+fn without_brackets(endpoints: &[String]) -> Vec<String> {
+    let list = endpoints.join(",");
+    let is_address = |inner: &str| {
+        inner.split(']').next().is_some_and(|first| first.parse::<std::net::Ipv6Addr>().is_ok())
+    };
+    match list.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+        Some(inner) if !is_address(inner) => inner.split(',').map(str::to_owned).collect(),
+        _ => endpoints.to_vec(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn brackets_around_the_list_go_and_those_of_ipv6_stay() {
+        let plain = |list: &str| {
+            without_brackets(&Vec::from_iter(list.split(',').map(str::to_owned))).join(",")
+        };
+        assert_eq!(plain("[http://a:1,b:2]"), "http://a:1,b:2");
+        assert_eq!(plain("[[::1]:1]"), "[::1]:1");
+        for list in ["[::1]:1", "[::1]", "[::1]:1,[::2]", "a:1"] {
+            assert_eq!(plain(list), list);
+        }
+    }
 }
