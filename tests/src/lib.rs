@@ -37,7 +37,7 @@ pub use member::{Member, MemberFlags};
 pub use normalise::Normaliser;
 pub use ports::Port;
 pub use script::{Script, ScriptError, Step};
-pub use server::{Kind, Server, Version, etcdctl};
+pub use server::{Kind, Server, Version, etcdctl, provided};
 pub use session::{Way, run as run_script};
 pub use suite::{Suite, extended};
 pub use tmpfs::{Tmpfs, cannot_mount};

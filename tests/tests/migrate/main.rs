@@ -32,7 +32,15 @@ fn main() -> ExitCode {
     );
     suite.on_ours("what_is_no_copy_is_not_written_to", None, refusals::targets);
     suite.on_ours("unusable_snapshot_files_are_refused", None, refusals::files);
-    suite.on_each("the_storage_version_of_a_stopped_etcd_is_set", storage_version::up_and_down);
+    let name = "the_storage_version_of_a_stopped_etcd_is_set";
+    suite.on_each(name, storage_version::up_and_down);
+    if !references.iter().any(|etcd| etcd.at_least(3, 5)) {
+        let etcd = Server::etcd_3_5();
+        let skip = etcd.is_none().then(|| "no etcd 3.5; run `cargo xtask test`".to_owned());
+        suite.case(format!("etcd-3.5::{name}"), skip, || {
+            storage_version::up_and_down(etcd.expect("else it is skipped"))
+        });
+    }
     for etcd in references {
         suite.case(format!("{}::speed", etcd.label()), extended(), || speed::measure(etcd));
     }

@@ -1,0 +1,182 @@
+//! What no schema knows: the mistakes by which valid manifests stop a cluster or lose its data.
+
+use std::path::Path;
+use std::process::Command;
+
+use quorate_tests::Server;
+use serde_json::{Value, json};
+
+use crate::rendered::{Rendered, items};
+
+pub fn of_cluster(it: &Rendered) {
+    of_any(it);
+    members_find_each_other_before_they_are_ready(it);
+    a_drain_takes_one_member(it);
+    the_role_allows_only_what_a_member_calls(it);
+    only_members_reach_the_peer_port(it);
+    a_witness_guards_and_only_clusters_without_disks_recover_alone(it);
+    tls_is_everywhere_or_nowhere(it);
+}
+
+pub fn of_discovery(it: &Rendered) {
+    of_any(it);
+    assert_eq!(it.workload()["spec"]["replicas"], 1);
+    assert_eq!(it.workload()["spec"]["strategy"]["type"], "Recreate");
+    assert_eq!(it.pod()["automountServiceAccountToken"], false);
+    let claim = &it.pod()["volumes"][0]["persistentVolumeClaim"]["claimName"];
+    assert_eq!(claim, name(it.one("PersistentVolumeClaim")));
+}
+
+fn of_any(it: &Rendered) {
+    assert_eq!(it.container()["image"], concat!("quorate:", env!("CARGO_PKG_VERSION")));
+    probes_never_kill_for_a_lost_quorum(it);
+    the_pod_is_restricted(it);
+    selectors_and_ports_lead_to_the_pod(it);
+    every_variable_is_a_flag(it);
+    every_path_is_on_a_volume(it);
+}
+
+fn probes_never_kill_for_a_lost_quorum(it: &Rendered) {
+    let environment = it.environment();
+    for (kind, path, patience_s) in [
+        ("startupProbe", "/livez", 600),
+        ("livenessProbe", "/livez", 60),
+        ("readinessProbe", "/readyz", 5),
+    ] {
+        let probe = &it.container()[kind];
+        assert_eq!(probe["httpGet"]["path"], path, "{kind}");
+        let number = |key| probe[key].as_u64().expect(key);
+        assert!(number("periodSeconds") * number("failureThreshold") >= patience_s, "{kind}");
+        // The kubelet has no client certificate.
+        let url = format!("http://0.0.0.0:{}", it.port(&probe["httpGet"]["port"]));
+        assert!(environment.values().any(|value| *value == url), "nothing listens at {url}");
+    }
+    assert!(it.container()["lifecycle"].is_null(), "a stop changes no membership");
+}
+
+/// The Pod Security Standard of that name.
+fn the_pod_is_restricted(it: &Rendered) {
+    let (pod, container) = (&it.pod()["securityContext"], &it.container()["securityContext"]);
+    assert_eq!(pod["runAsNonRoot"], true);
+    assert!(pod["runAsUser"].as_u64() > Some(0) && pod["fsGroup"].as_u64() > Some(0));
+    assert_eq!(pod["seccompProfile"]["type"], "RuntimeDefault");
+    assert_eq!(container["allowPrivilegeEscalation"], false);
+    assert_eq!(container["capabilities"], json!({"drop": ["ALL"]}));
+}
+
+fn selectors_and_ports_lead_to_the_pod(it: &Rendered) {
+    assert_eq!(&it.workload()["spec"]["selector"]["matchLabels"], it.labels());
+    let policy = &it.one("NetworkPolicy")["spec"];
+    assert_eq!(&policy["podSelector"]["matchLabels"], it.labels());
+    assert_eq!(policy["policyTypes"], json!(["Ingress"]), "DNS and the API server are needed");
+    for service in it.all("Service") {
+        assert_eq!(&service["spec"]["selector"], it.labels());
+        for port in items(&service["spec"]["ports"]) {
+            assert_eq!(admitted(it, &port["targetPort"]).len(), 1, "{port}");
+        }
+    }
+}
+
+fn every_variable_is_a_flag(it: &Rendered) {
+    assert_eq!(it.pod()["enableServiceLinks"], false);
+    let help = Command::new(Server::ours().expect("it is built").path).arg("--help").output();
+    let help = String::from_utf8(help.expect("it runs").stdout).expect("text");
+    for variable in it.environment().keys().filter_map(|name| name.strip_prefix("ETCD_")) {
+        let flag = format!("--{}", variable.to_lowercase().replace('_', "-"));
+        assert!(help.split([' ', '\n', '=', '[']).any(|word| word == flag), "no flag {flag}");
+    }
+}
+
+fn every_path_is_on_a_volume(it: &Rendered) {
+    let claims = items(&it.workload()["spec"]["volumeClaimTemplates"]).iter().map(name);
+    let volumes: Vec<_> =
+        items(&it.pod()["volumes"]).iter().map(|it| &it["name"]).chain(claims).collect();
+    let environment = it.environment();
+    assert!(environment["ETCD_DATA_DIR"].starts_with('/'));
+    for path in environment.values().filter(|value| value.starts_with('/')) {
+        let holds = |mount: &&Value| Path::new(path).starts_with(text(&mount["mountPath"]));
+        let mount = items(&it.container()["volumeMounts"]).iter().find(holds).expect(path);
+        assert!(volumes.contains(&&mount["name"]) && mount["subPath"].is_null(), "{mount}");
+    }
+}
+
+fn members_find_each_other_before_they_are_ready(it: &Rendered) {
+    let (set, environment) = (&it.workload()["spec"], it.environment());
+    assert_eq!(set["podManagementPolicy"], "Parallel");
+    assert!(it.all("Service").any(|service| *name(service) == set["serviceName"]));
+    for service in it.all("Service") {
+        let is_for_peers = *name(service) == set["serviceName"];
+        assert_eq!(service["spec"]["clusterIP"] == "None", is_for_peers);
+        assert_eq!(service["spec"]["publishNotReadyAddresses"] == true, is_for_peers);
+    }
+    let host = format!("//metadata.name.{}.metadata.namespace.svc:", text(&set["serviceName"]));
+    assert!(environment["ETCD_INITIAL_ADVERTISE_PEER_URLS"].contains(&host));
+    assert_eq!(environment["ETCD_NAME"], "metadata.name");
+    assert_eq!(environment["ETCD_KUBERNETES_STATEFULSET"], text(name(it.workload())));
+}
+
+fn a_drain_takes_one_member(it: &Rendered) {
+    let budget = json!({"maxUnavailable": 1, "selector": {"matchLabels": it.labels()}});
+    assert_eq!(it.one("PodDisruptionBudget")["spec"], budget);
+    assert!(it.workload()["spec"]["replicas"].as_u64() >= Some(3));
+}
+
+fn the_role_allows_only_what_a_member_calls(it: &Rendered) {
+    let rules = [
+        json!({"apiGroups": ["apps"], "resources": ["statefulsets"], "verbs": ["get"],
+            "resourceNames": [name(it.workload())]}),
+        json!({"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]}),
+        json!({"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get", "update"],
+            "resourceNames": [name(it.one("ConfigMap"))]}),
+    ];
+    assert_eq!(items(&it.one("Role")["rules"]), rules);
+    let (binding, account) = (it.one("RoleBinding"), name(it.one("ServiceAccount")));
+    assert_eq!(&binding["roleRef"]["name"], name(it.one("Role")));
+    assert_eq!(binding["subjects"], json!([{"kind": "ServiceAccount", "name": account}]));
+    assert_eq!(&it.pod()["serviceAccountName"], account);
+}
+
+fn only_members_reach_the_peer_port(it: &Rendered) {
+    assert_eq!(
+        admitted(it, &json!("peer")),
+        [&json!([{"podSelector": {"matchLabels": it.labels()}}])]
+    );
+}
+
+fn a_witness_guards_and_only_clusters_without_disks_recover_alone(it: &Rendered) {
+    let environment = it.environment();
+    let has_disks = it.workload()["spec"]["volumeClaimTemplates"].is_array();
+    assert_eq!(environment["ETCD_QUORUM_LOSS_POLICY"], if has_disks { "manual" } else { "auto" });
+    let witness = it.one("ConfigMap");
+    assert_eq!(environment["ETCD_WITNESS"], format!("kubernetes:{}", text(name(witness))));
+    assert!(witness["data"].is_null(), "applying it again would erase what members wrote");
+}
+
+fn tls_is_everywhere_or_nowhere(it: &Rendered) {
+    let environment = it.environment();
+    let has_tls = environment.contains_key("ETCD_CERT_FILE");
+    for urls in ["LISTEN_CLIENT", "LISTEN_PEER", "ADVERTISE_CLIENT", "INITIAL_ADVERTISE_PEER"] {
+        assert_eq!(environment[&*format!("ETCD_{urls}_URLS")].starts_with("https:"), has_tls);
+    }
+    for demand in ["ETCD_CLIENT_CERT_AUTH", "ETCD_PEER_CLIENT_CERT_AUTH"] {
+        assert_eq!(environment.get(demand).is_some_and(|value| value == "true"), has_tls);
+    }
+}
+
+/// The `from` of every rule that opens the port of this name.
+fn admitted<'a>(it: &'a Rendered, port: &Value) -> Vec<&'a Value> {
+    let opens = |rule: &&Value| {
+        let ports = items(&rule["ports"]);
+        ports.is_empty() || ports.iter().any(|open| open["port"] == *it.port(port))
+    };
+    let rules = items(&it.one("NetworkPolicy")["spec"]["ingress"]);
+    rules.iter().filter(opens).map(|rule| &rule["from"]).collect()
+}
+
+fn name(object: &Value) -> &Value {
+    &object["metadata"]["name"]
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().expect("text")
+}
