@@ -327,9 +327,20 @@ impl Charm<'_> {
         if lock == RestartLock::NotNeeded {
             return self.change_over(run, wanted, step, outcome);
         }
-        let result = self.try_change(run, wanted, step, outcome);
+        let result = match self.obstacle_to_release(wanted) {
+            None => self.try_change(run, wanted, step, outcome),
+            problem => Ok(Outcome { problem, ..outcome }),
+        };
         restart::release_lock(&self.agent);
         result
+    }
+
+    /// A release that fails beside a member that is down would cost the quorum. Other changes go
+    /// ahead: they may be what brings that member back.
+    fn obstacle_to_release(&self, wanted: &Generation) -> Option<String> {
+        self.stored.running.as_ref().filter(|running| running.release != wanted.release)?;
+        let silent = restart::silent_voters(&self.agent, &self.limits)?;
+        Some(format!("the new release waits, {silent}"))
     }
 
     /// The settings that the last good options make.

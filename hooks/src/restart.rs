@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::agent::{Agent, AgentError, AgentStatus, State};
 use crate::clock::wait_for;
 use crate::command::CommandError;
+use crate::health::{self, Reason};
 use crate::limits::{LOCK_TTL, Limits};
 use crate::service::Service;
 
@@ -75,6 +76,17 @@ pub fn take_lock(agent: &Agent, limits: &Limits) -> Result<RestartLock, AgentErr
             }
         });
     held.unwrap_or(Ok(last))
+}
+
+/// The voters that do not answer, if there are any. One that has just had its turn is waited for.
+pub fn silent_voters(agent: &Agent, limits: &Limits) -> Option<Reason> {
+    let mut silent = None;
+    wait_for(limits.settle_max, limits.poll, || {
+        let (_, reasons) = health::judge(&agent.status().ok()??, None);
+        silent = reasons.into_iter().find(|reason| matches!(reason, Reason::Silent(_)));
+        silent.is_none().then_some(())
+    });
+    silent
 }
 
 /// Releases the lock. One that cannot be released expires.

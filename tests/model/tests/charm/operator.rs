@@ -35,6 +35,7 @@ fn main() -> ExitCode {
     suite.case("config_machine_addresses_change_one_after_another", config::addresses);
     suite.case("config_juju_without_leader_election_is_refused_by_name", config::old_juju);
     suite.case("upgrade_good_release_rolls_and_data_are_intact", upgrade::good);
+    suite.extended("upgrade_waits_while_a_member_is_down", upgrade::with_a_member_down);
     suite.case("upgrade_wrong_sum_blocks_with_both_sums_and_changes_nothing", upgrade::bad_sum);
     suite.case("upgrade_damaged_and_harmful_archives_change_nothing", upgrade::bad_archives);
     suite.case("upgrade_release_that_ends_at_once_is_tried_by_one_unit", upgrade::crashing);

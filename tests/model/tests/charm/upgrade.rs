@@ -43,6 +43,33 @@ pub fn good() {
     }
 }
 
+/// Nobody restarts for a release while a member is down; all take it when that one is back.
+pub fn with_a_member_down() {
+    let etcd = Etcd::healthy(29, 3);
+    let down = etcd.others(&etcd.juju_leader()).remove(0);
+    let others = etcd.others(&down);
+    let running = || others.iter().map(|unit| main_pid(&etcd.model, unit)).collect::<Vec<_>>();
+    let all_say = |text: &str| {
+        etcd.settle(text, |etcd| {
+            let status = etcd.model.status();
+            others.iter().all(|unit| status.units[unit].status.message.contains(text))
+        });
+    };
+    let before = running();
+    etcd.model.kill_machine(&down).unwrap();
+    etcd.only_time_tells();
+    all_say(&format!("{down} does not answer"));
+    let (archive, web) = (archive::of_wrapper("member down"), WebServer::start());
+    let sum = archive::sha256(&archive);
+    take(&etcd, &web.publish("/r.tar.gz", archive), &sum);
+    all_say(&format!("the new release waits, {down} does not answer"));
+    assert_eq!(running(), before);
+    etcd.model.start_machine(&down).unwrap();
+    etcd.only_time_tells();
+    etcd.becomes_healthy();
+    assert!(etcd.units().iter().all(|unit| current(&etcd, unit) == sum[..12]));
+}
+
 /// A wrong sum blocks with both sums and changes nothing; the right one mends it.
 pub fn bad_sum() {
     let etcd = Etcd::healthy(22, 1);
