@@ -5,7 +5,6 @@
 //! every member while the case runs, and its history is checked when the case returns.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
-#![allow(dead_code, unused_imports)]
 
 mod boot;
 mod hosts;

@@ -21,8 +21,6 @@ pub enum Kept {
 pub(super) struct Record {
     /// With the cluster id in each, in the order of their arrival.
     pub answers: Vec<(u64, Operation)>,
-    /// The client of each write that was not acknowledged.
-    pub failed: Vec<usize>,
     /// One for each new cluster that the case expects.
     pub successions: Vec<Kept>,
 }
@@ -120,7 +118,7 @@ pub fn test_history() {
             (cluster, Operation { client: 0, began: now, ended: now, outcome })
         };
         let answers = writes.iter().map(answer).collect();
-        Record { answers, successions: successions.to_vec(), failed: Vec::new() }
+        Record { answers, successions: successions.to_vec() }
     };
     let stored = [2, 9].map(|revision: i64| pb::KeyValue {
         key: revision.to_string().into(),

@@ -40,7 +40,7 @@ pub use observe::{followers, holds, leader, until, voters, without};
 pub use pod::Pod;
 pub use probes::{Probe, Probes, Supervisor};
 pub use secret::{Issuer, secret_directory};
-pub use spec::{Mount, Spec, TIME_SCALE, USER};
+pub use spec::{Spec, TIME_SCALE};
 pub use verdict::play;
 pub use volume::Volume;
 
@@ -152,12 +152,6 @@ impl Kubelet {
         let record = self.0.writer.record.lock();
         let writes = record.writes().map(|write| write.operation);
         writes.filter(|write| write.client == number && write.began > since).count()
-    }
-
-    /// How many writes through this pod were refused, or not answered within a second.
-    pub fn failed_writes(&self, pod: &Pod) -> usize {
-        let number = self.number(pod);
-        self.0.writer.record.lock().failed.iter().filter(|&&client| client == number).count()
     }
 
     /// Allows the history one more cluster id, after the present one has answered its last.

@@ -15,6 +15,8 @@ use super::{Spec, Volume, until};
 
 /// The exit code after SIGKILL.
 const KILLED: i32 = 137;
+/// What `unshare` 2.38 says when its child was killed.
+const NOISE: &str = "unshare: sigprocmask unblock failed: Invalid argument\n";
 
 /// A handle; clones are the same pod.
 #[derive(Clone)]
@@ -193,7 +195,7 @@ impl Pod {
 
     /// What it has printed over all starts.
     pub fn whole_log(&self) -> String {
-        String::from_utf8_lossy(&fs::read(self.log_path()).unwrap_or_default()).into_owned()
+        String::from_utf8_lossy(&fs::read(self.log_path()).unwrap_or_default()).replace(NOISE, "")
     }
 
     fn log_path(&self) -> String {

@@ -61,12 +61,9 @@ async fn work(number: usize, pod: Pod, record: Arc<Mutex<Record>>) {
             note(began, answer);
         }
         let began = Instant::now();
-        match write(&client, format!("{}-{round}", pod.name())).await {
-            Some(answer) => {
-                note(began, answer);
-                connection = Some(client);
-            }
-            None => record.lock().failed.push(number),
+        if let Some(answer) = write(&client, format!("{}-{round}", pod.name())).await {
+            note(began, answer);
+            connection = Some(client);
         }
     }
 }

@@ -99,6 +99,7 @@ async fn two_nodes_drained(kubelet: Kubelet) {
 async fn probes(kubelet: Kubelet) {
     let mut set = Workload::apply(&kubelet, "base").await;
     set.probes.liveness.timeout = Duration::from_millis(500);
+    set.probes.liveness.period /= 5;
     let ids = set.healthy().await;
     kubelet.partition(&set.pods, &set.pods);
     until("no pod is Ready", async || (set.unavailable() == set.pods.len()).then_some(())).await;
