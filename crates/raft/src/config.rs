@@ -9,6 +9,7 @@ use crate::founding::BootstrapPolicy;
 use crate::join::JoinSettings;
 use crate::observers::Observers;
 use crate::peer::{Dialer, PeerSocket};
+use crate::upkeep::Upkeep;
 
 /// An open peer socket.
 #[derive(Debug)]
@@ -75,6 +76,8 @@ pub struct Config {
     /// How this member comes to its membership by itself; `None` keeps etcd's ways: members are
     /// added by hand.
     pub join: Option<JoinSettings>,
+    /// The settings of the membership controller.
+    pub upkeep: Upkeep,
 }
 
 /// How and where a member writes.

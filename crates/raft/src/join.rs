@@ -8,19 +8,19 @@
 //! - [`mod@probe`]: asking the seeds, and making the claim.
 //! - [`mod@facts`]: gathering what is decided on.
 //! - [`mod@claiming`], [`mod@witnessed`], [`mod@recovering`]: carrying decisions out.
-//! - [`mod@vigil`], [`mod@loss`]: what makes a running member come here again.
+//! - [`mod@monitor`], [`mod@loss`]: what makes a running member come here again.
 
 mod boot;
 mod claiming;
 mod comeback;
+mod debounce;
 mod decide;
 mod directory;
 mod facts;
 mod loss;
-mod patience;
+mod monitor;
 mod probe;
 mod recovering;
-mod vigil;
 mod witnessed;
 
 use std::fmt;
@@ -36,10 +36,10 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 pub use self::boot::{Backup, Backups, BootSettings, Finding};
+use self::debounce::Debounce;
 use self::decide::{Action, decide};
-use self::patience::Patience;
-pub use self::vigil::QUORUM_LOST;
-pub(crate) use self::vigil::Vigil;
+pub(crate) use self::monitor::Monitor;
+pub use self::monitor::QUORUM_LOST;
 use crate::config::Config;
 use crate::fail_point::fail_point;
 use crate::founding::{Agreement, Founding};
@@ -175,7 +175,7 @@ async fn join_by(
         progress,
         dialer,
         reception,
-        patience: Patience::default(),
+        debounce: Debounce::default(),
         successor: None,
         refused_since: None,
     }
@@ -246,7 +246,7 @@ struct Joiner<'a> {
     dialer: Dialer,
     /// Where the other founders are answered meanwhile.
     reception: &'a Reception,
-    patience: Patience,
+    debounce: Debounce,
     /// The incarnation that takes the place of corrupt data.
     successor: Option<Incarnation>,
     /// When a claim was first refused.
@@ -268,7 +268,7 @@ impl Joiner<'_> {
             if self.settings.boot.iter().any(|it| it.is_outdated.swap(false, Ordering::AcqRel)) {
                 return Err(StartError::Outdated);
             }
-            self.patience.next_round();
+            self.debounce.next_round();
             match self.round(&mut founding).await? {
                 Round::Done => return Ok(()),
                 Round::AtOnce => pause = first,

@@ -207,7 +207,7 @@ impl Node {
         });
         let (read_index, reads) = ReadIndex::new();
         shared.learn_members().await?;
-        let vigil = crate::join::Vigil::new(&shared, &config);
+        let monitor = crate::join::Monitor::new(&shared, &config);
         let mut tasks = spawn_tasks(&shared, leadership, reads, config.peer_listeners);
         tasks.spawn(answer_calls(shared.clone(), calls));
         if let Some((join, notes)) = config.join.zip(notes) {
@@ -217,8 +217,8 @@ impl Node {
             tasks.spawn(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));
             tasks.spawn(announce_addresses(shared.clone(), advertised, join.seeds));
         }
-        if let Some(vigil) = vigil {
-            tasks.spawn(vigil.run());
+        if let Some(monitor) = monitor {
+            tasks.spawn(monitor.run());
         }
         if let Some(founders) = opened.founders {
             found(&shared, founders).await?;

@@ -161,6 +161,10 @@ fn begin(now: &Situation<'_>) -> Action {
     clusters.dedup();
     // Members of a cluster that was recovered without them have not heard of it yet.
     clusters.retain(|cluster| !now.is_over(*cluster));
+    // A member that is left over beside a restored cluster could admit nobody.
+    if now.boot.is_some() && clusters.iter().any(|cluster| now.quorate(*cluster).is_some()) {
+        clusters.retain(|cluster| now.quorate(*cluster).is_some());
+    }
     match clusters[..] {
         [] => genesis::decide(now),
         [found] => match now

@@ -19,7 +19,7 @@ use crate::witness::WitnessReading;
 
 /// How long a valid directory waits for the witness, and then for its peers. What it misses, it hears when
 /// it runs.
-const GLANCE: Duration = Duration::from_secs(1);
+const RESUME_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A witness that forgets must have run this long, unscaled: a living leader publishes three times in it.
 const VOLATILE_UPTIME_MIN: Duration = Duration::from_secs(90);
@@ -74,7 +74,8 @@ impl Joiner<'_> {
             reading: WitnessReading::default(),
         };
         let own = self.as_founder(directory, &facts)?;
-        let limit = if facts.state == DirectoryState::Valid { GLANCE } else { PROBE_TIMEOUT };
+        let limit =
+            if facts.state == DirectoryState::Valid { RESUME_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
         if let Some(settings) = &self.settings.boot {
             let mut boot = self.surroundings(settings, directory, own);
             self.show(&facts, &boot);

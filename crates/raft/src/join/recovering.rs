@@ -62,7 +62,7 @@ impl Joiner<'_> {
         let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
         let limit = settings.recovers_after.filter(|_| !is_forced).unwrap_or(Duration::ZERO);
         let limit = self.config.upkeep.timers.scaled(limit);
-        if !self.patience.has_lasted(&marker.to_text(), limit) {
+        if !self.debounce.has_lasted(&marker.to_text(), limit) {
             return Ok(Round::after(format!(
                 "all disks of cluster {parent:x} are lost; begins it anew when that has lasted {limit:.0?}"
             )));

@@ -27,7 +27,7 @@ const USED_TOKEN_MIN: Duration = Duration::from_secs(3);
 impl Joiner<'_> {
     pub(super) async fn propose(&mut self, facts: &Facts, ready: Vec<(Agent, [u8; 16])>) -> Round {
         let is_complete = ready.len() == self.config.initial_cluster.len();
-        if !is_complete && !self.patience.has_lasted("a majority of founders", STRAGGLERS_FOR) {
+        if !is_complete && !self.debounce.has_lasted("a majority of founders", STRAGGLERS_FOR) {
             let reason = "waits a moment for the last founders".to_owned();
             return Round::After { reason, hint: Some(PAUSE_MIN) };
         }
@@ -73,7 +73,7 @@ impl Joiner<'_> {
     /// The cluster may only be restarting.
     pub(super) fn refuse_token(&mut self, reason: String) -> Result<Round, StartError> {
         let limit = self.config.upkeep.timers.scaled(USED_TOKEN_FOR).max(USED_TOKEN_MIN);
-        match self.patience.has_lasted(&reason, limit) {
+        match self.debounce.has_lasted(&reason, limit) {
             true => Err(StartError::Refused { fault: StartFault::Foreign, reason }),
             false => Ok(Round::after(reason)),
         }

@@ -11,16 +11,20 @@ mod dial;
 mod discover;
 mod frame;
 mod halves;
+mod high_water;
 mod install;
 mod link;
 mod message;
 mod network;
+mod notes;
 mod opening;
 mod origin;
 mod path;
 mod pool;
+mod presence;
 mod recall;
 mod reception;
+mod resolver;
 mod server;
 mod socket;
 mod traffic;
@@ -34,15 +38,17 @@ pub use discover::DiscoverError;
 #[cfg(test)]
 pub(crate) use discover::Speaker;
 pub(crate) use discover::{
-    Discovered, DiscoveredMember, Founder, Word, ask, discover, discover_as, discover_at,
+    Discovered, DiscoveredMember, Founder, Word, ask, discover, discover_as, discover_at, survey,
 };
 pub(crate) use frame::{Frame, Kind};
 pub(crate) use install::Gate;
 pub(crate) use link::{Link, ProposalWay};
-pub(crate) use message::{KNOWS_COMMAND, Method};
+pub(crate) use message::{KNOWS_COMMAND, Method, REACHES, REPORT};
 pub(crate) use network::NetworkFactory;
+pub(crate) use notes::keep_notes;
 pub(crate) use pool::{Local, Pool};
-pub use pool::{REMOVED, SUPERSEDED};
+pub use pool::{REMOVED, ROLLED_BACK, SUPERSEDED};
+pub(crate) use presence::{Holding, Presence, Running};
 pub(crate) use reception::Reception;
 pub(crate) use server::serve;
 pub use socket::PeerSocket;

@@ -213,6 +213,13 @@ fn rule_13_a_newcomer_claims_whatever_the_witness_says() {
 }
 
 #[test]
+fn rule_13_of_two_clusters_only_one_may_have_a_quorum() {
+    let other = answer(9, &[(4, true)]);
+    assert_eq!(plainly(New, &[leaderless(), other.clone()]), Action::Claim { cluster: 9 });
+    waits(&plainly(New, &[quorate(), other]), "different clusters");
+}
+
+#[test]
 fn rule_14_whether_a_full_cluster_has_a_place_is_for_its_leader_to_say() {
     let full = [running(&[2, 3, 4], quorum())];
     assert_eq!(decided(New, &full, |it| it.platform.desired_size = Some(3)), CLAIM);

@@ -102,6 +102,7 @@ pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -
         snapshot_catchup_entries: plan.catchup,
         log_bytes_max: 256 << 20,
         max_learners: 1,
+        upkeep: quorate_raft::Upkeep::default(),
         strict_reconfig_check: true,
         disk: quorate_raft::DiskSettings::default(),
         store: store::Options { value_bytes_max: u64::MAX, max_txn_ops: 128 },
@@ -142,6 +143,8 @@ pub fn with_seeds(config: Config, name: &str, seeds: &[String]) -> Config {
         name: name.to_owned(),
         client_urls: Vec::new(),
         seeds: Arc::new(move || seeds.clone()),
+        finding: None,
+        boot: None,
     };
     Config { join: Some(join), ..config }
 }

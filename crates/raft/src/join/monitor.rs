@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use storage::{BootRecord, KnownCluster};
 
+use super::debounce::Debounce;
 use super::loss::Leaderless;
-use super::patience::Patience;
 use super::probe::{PROBE_TIMEOUT, probe};
 use super::{BootSettings, PAUSE_MIN, SeedSource};
 use crate::config::Config;
@@ -30,7 +30,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// thousand times as many.
 const REVISION_STEP: i64 = 1_000_000;
 
-pub(crate) struct Vigil {
+pub(crate) struct Monitor {
     shared: Arc<Shared>,
     boot: BootSettings,
     seeds: SeedSource,
@@ -38,7 +38,7 @@ pub(crate) struct Vigil {
     is_forced: bool,
 }
 
-impl Vigil {
+impl Monitor {
     /// `None` without `boot`.
     pub(crate) fn new(shared: &Arc<Shared>, config: &Config) -> Option<Self> {
         let join = config.join.as_ref()?;
@@ -118,12 +118,12 @@ impl Vigil {
 
     async fn watch_for_loss(&self) {
         let Some(after) = self.boot.recovers_after else { return };
-        let mut patience = Patience::default();
+        let mut debounce = Debounce::default();
         loop {
             self.pause().await;
-            patience.next_round();
+            debounce.next_round();
             let is_lost = !self.shared.sees_quorum() && self.is_to_recover().await;
-            if is_lost && patience.has_lasted(QUORUM_LOST, self.upkeep.timers.scaled(after)) {
+            if is_lost && debounce.has_lasted(QUORUM_LOST, self.upkeep.timers.scaled(after)) {
                 return self.shared.stopped(QUORUM_LOST);
             }
         }

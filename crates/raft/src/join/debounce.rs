@@ -6,12 +6,12 @@ use tokio::time::Instant;
 
 /// What has been found without a break, and since when.
 #[derive(Default)]
-pub(super) struct Patience {
+pub(super) struct Debounce {
     before: Option<(String, Instant)>,
     now: Option<(String, Instant)>,
 }
 
-impl Patience {
+impl Debounce {
     /// Begins a round; what the last one did not find is forgotten.
     pub(super) fn next_round(&mut self) {
         self.before = self.now.take();
@@ -32,12 +32,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_round_that_finds_something_else_or_nothing_starts_the_time_again() {
-        let (mut patience, limit) = (Patience::default(), Duration::from_secs(1));
+        let (mut debounce, limit) = (Debounce::default(), Duration::from_secs(1));
         for (found, has_lasted) in
             [("a", false), ("a", true), ("b", false), ("", false), ("b", false)]
         {
-            patience.next_round();
-            assert_eq!(!found.is_empty() && patience.has_lasted(found, limit), has_lasted);
+            debounce.next_round();
+            assert_eq!(!found.is_empty() && debounce.has_lasted(found, limit), has_lasted);
             tokio::time::advance(limit).await;
         }
     }
