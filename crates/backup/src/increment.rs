@@ -81,6 +81,19 @@ impl Change {
 }
 
 impl Trailer {
+    /// That of one incremental backup.
+    ///
+    /// # Errors
+    /// When the file is damaged.
+    pub fn read(path: &Path) -> Result<Self, ReadError> {
+        for frame in Frames::open(path)? {
+            if let Frame::Trailer(trailer) = frame? {
+                return Ok(trailer);
+            }
+        }
+        Err(ReadError::content(path, "it has no trailer"))
+    }
+
     /// Ends a file with it.
     ///
     /// # Errors

@@ -36,6 +36,6 @@ pub use increment::{AuthState, Change, Trailer};
 pub use read::{AuthStanding, BackupFile, ReadError, Row, Rows};
 pub use restore::{Restore, Restored};
 pub use room::bytes_free;
-pub use source::PointInTime;
+pub use source::{PointInTime, UNKNOWN_LEASE_TTL_S};
 pub use status::{Format, Status};
 pub use write::{WriteError, storage_version, write};

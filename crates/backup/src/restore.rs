@@ -40,7 +40,7 @@ pub struct Restore {
 }
 
 /// What came of it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Restored {
     /// The new cluster.
     pub cluster: u64,
@@ -50,6 +50,8 @@ pub struct Restored {
     pub revision: i64,
     /// Versions of keys.
     pub rows: u64,
+    /// Leases of restored keys that no backup lists; they got [`crate::UNKNOWN_LEASE_TTL_S`].
+    pub unknown_leases: Vec<i64>,
 }
 
 impl Restore {
@@ -109,7 +111,14 @@ impl Restore {
         staged.identify(cluster, self.founders.own, self.wal_dir.as_deref())?;
         staged.put_in_place()?;
         let member = self.founders.own;
-        Ok(Restored { cluster, member, revision: filled.revision, rows: filled.rows })
+        let unknown_leases = source.unknown_leases.into_iter().collect();
+        Ok(Restored {
+            cluster,
+            member,
+            revision: filled.revision,
+            rows: filled.rows,
+            unknown_leases,
+        })
     }
 
     /// What the state was made of.

@@ -1,6 +1,6 @@
 //! What a restore reads: a full backup, alone or with incremental ones up to a revision.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 
@@ -10,7 +10,7 @@ use crate::increment::{AuthState, Frame, Frames};
 use crate::read::{BackupFile, ReadError, Row};
 
 /// For a lease that came and went between two backups, so that none knows its time to live.
-const UNKNOWN_LEASE_TTL_S: i64 = 60;
+pub const UNKNOWN_LEASE_TTL_S: i64 = 60;
 
 /// How far a full backup is carried on, or cut back.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,7 +19,9 @@ pub struct PointInTime {
     pub increments: PathBuf,
     /// The last revision that is restored.
     pub revision: i64,
-    /// Tells these incremental backups from any others; becomes part of the id of the cluster.
+    /// Ids and TTLs from the backup before a full one that is cut back, for leases that ended in between.
+    pub earlier_leases: BTreeMap<i64, i64>,
+    /// Tells these backups from any others; becomes part of the id of the cluster.
     pub id: u64,
 }
 
@@ -28,6 +30,7 @@ pub(crate) struct Source<'a> {
     pub file: &'a BackupFile,
     pub point: Option<&'a PointInTime>,
     pub leases: BTreeMap<i64, i64>,
+    pub unknown_leases: BTreeSet<i64>,
     pub auth: AuthState,
     pub compacted: Option<i64>,
 }
@@ -39,9 +42,11 @@ impl<'a> Source<'a> {
     ) -> Result<Self, ReadError> {
         let leases = file.leases()?.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect();
         let (auth, compacted) = (AuthState::of(file)?, file.compacted_revision()?);
-        let mut source = Self { file, point, leases, auth, compacted };
+        let mut source =
+            Self { file, point, leases, unknown_leases: BTreeSet::new(), auth, compacted };
         if let Some(point) = point {
-            let nearby = source.apply_trailers(point)?;
+            let mut nearby = point.earlier_leases.clone();
+            nearby.extend(source.apply_trailers(point)?);
             source.add_missing_leases(&nearby)?;
         }
         Ok(source)
@@ -100,6 +105,9 @@ impl<'a> Source<'a> {
             }
         }
         for id in missing.into_values() {
+            if !nearby.contains_key(&id) {
+                self.unknown_leases.insert(id);
+            }
             self.leases.insert(id, nearby.get(&id).copied().unwrap_or(UNKNOWN_LEASE_TTL_S));
         }
         Ok(())

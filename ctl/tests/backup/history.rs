@@ -13,6 +13,14 @@ fn assert_lease(site: &Site, lease: &str, ttl_s: u32, key: &str) {
     assert!(told.contains(&format!("TTL({ttl_s}s)")) && told.contains(key), "{told}");
 }
 
+async fn wipe(site: &mut Site) {
+    let member = &mut site.cluster.members[0];
+    member.kill();
+    std::fs::remove_dir_all(member.data_dir()).unwrap();
+    member.start();
+    member.ready().await;
+}
+
 pub async fn points_in_time(server: Server) {
     let site = Site::start(&server).await;
     site.put("a 1");
@@ -77,6 +85,7 @@ pub async fn compaction(server: Server) {
     let revision = &site.back_up("incremental")["revision"];
     site.run(&format!("compaction --physical {revision}"));
     site.put("a 1");
+    site.put("lasting 1");
     site.back_up("incremental");
     let (restored, _) = site.restore("").await;
     assert_eq!(restored.state(), site.state());
@@ -101,11 +110,7 @@ pub async fn lines(server: Server) {
     site.put("b same");
     let (first, before) = (site.back_up("full"), site.state());
 
-    let member = &mut site.cluster.members[0];
-    member.kill();
-    std::fs::remove_dir_all(member.data_dir()).unwrap();
-    member.start();
-    member.ready().await;
+    wipe(&mut site).await;
     for words in ["a new", "b same", "c more"] {
         site.put(words);
     }
@@ -118,4 +123,54 @@ pub async fn lines(server: Server) {
     assert_eq!(restored.state(), before);
     let third = restored.back_up("full");
     assert_eq!(site.list(), [first, second, third]);
+}
+
+pub async fn wiped_and_compacted(server: Server) {
+    let mut site = Site::start(&server).await;
+    // After the first: another value, other create revisions, none of the keys, compacted just at the backup.
+    let histories = [
+        "a 1,b 1",
+        "a 1,b 2,c 1",
+        "b 2,a 1,c 1,a 2,b 3",
+        "d 1,d 2,d 3,d 4,d 5,d 6",
+        "e 1,e 2,e 3,e 4,e 5,e 6",
+    ];
+    for (index, history) in histories.into_iter().enumerate() {
+        wipe(&mut site).await;
+        let revision = history.split(',').map(|words| site.put(words)).max().unwrap();
+        site.run(&format!("compaction {revision}"));
+        assert_eq!(site.json("backup create --to STORE --keep 1")["line"], index + 1);
+    }
+    site.run(&format!("compaction {}", site.put("e 7")));
+    assert_eq!(site.json("backup create --to STORE --keep 1")["line"], histories.len());
+    assert_eq!(site.list().len(), histories.len());
+}
+
+pub async fn expired_time(server: Server) {
+    let site = Site::start(&server).await;
+    let first = site.back_up("full");
+    let (restored, _) = site.restore("").await;
+    let expired = restored.back_up("full");
+    restored.run("backup create --to STORE --keep 1");
+    let time = expired["time"].as_str().unwrap();
+    let line = format!("backup restore --from STORE --data-dir d --time {time}");
+    site.refuses(&line, "--line 1 takes");
+    assert_eq!(site.json(&format!("{line} --line 1"))["id"], first["id"]);
+}
+
+pub async fn revoked_leases(server: Server) {
+    let site = Site::start(&server).await;
+    for kind in ["full", "incremental"] {
+        let known = grant(&site, 5000);
+        site.back_up(kind);
+        let brief = grant(&site, 6000);
+        site.put(&format!("known 1 --lease {known}"));
+        let revision = site.put(&format!("brief 1 --lease {brief}"));
+        site.run(&format!("lease revoke {known}"));
+        site.run(&format!("lease revoke {brief}"));
+        site.run("backup create --to STORE");
+        let (restored, told) = site.restore(&format!("--revision {revision}")).await;
+        assert_lease(&restored, &known, 5000, "[known]");
+        assert_eq!(told["unknown_leases"], serde_json::json!([brief]));
+    }
 }

@@ -19,6 +19,10 @@ fn main() -> ExitCode {
     suite.on_each("users_and_passwords_are_in_incremental_backups", history::users);
     suite.on_each("only_a_compaction_past_the_backup_makes_it_full", history::compaction);
     suite.on_each("a_wiped_cluster_with_the_old_id_begins_a_new_line", history::lines);
+    suite.on_ours("a_compaction_does_not_hide_a_wipe", None, history::wiped_and_compacted);
+    suite.on_ours("an_expired_time_takes_no_earlier_line", None, history::expired_time);
+    suite.on_ours("a_revoked_lease_is_restored_with_its_ttl", None, history::revoked_leases);
+    suite.on_ours("retention_runs_when_the_store_takes_nothing", None, schedule::refusing_store);
     suite.on_ours("damage_falls_back_and_reports_the_loss", None, damage::fallback);
     suite.on_ours("a_damaged_backup_is_retaken_before_old_ones_go", None, damage::retention);
     suite.on_ours("what_is_killed_is_finished_by_the_next_run", None, damage::killed);

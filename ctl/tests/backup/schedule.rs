@@ -76,3 +76,21 @@ pub async fn full_spool(server: Server) {
     until("the spool is empty", || metrics().contains("quorate_backup_spool_bytes 0")).await;
     site.assert_restorable().await;
 }
+
+pub async fn refusing_store(server: Server) {
+    let mut site = Site::start(&server).await;
+    site.back_up("full");
+    let newest = site.json("backup create --to STORE");
+    // The spooled backup cannot be stored: directories have the names of its files.
+    let waiting = site.path("spool/waiting").display().to_string();
+    let store = std::mem::replace(&mut site.store, waiting);
+    site.back_up("full");
+    for file in site.files() {
+        fs::create_dir(file.to_str().unwrap().replace(&site.store, &store)).unwrap();
+    }
+    site.store = store;
+    let runner = site.runner(0, "spool", "--keep 1");
+    runner.says(&["backups wait in the spool"]).await;
+    runner.says(&["removed old backups"]).await;
+    assert_eq!(site.list(), [newest]);
+}

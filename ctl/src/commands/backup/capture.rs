@@ -12,6 +12,7 @@ use super::entry::{Entry, Line, now_ms};
 use super::error::{Error, note};
 use super::head::Head;
 use super::manifest::{self, FORMAT, Manifest, Tail, leases_sum};
+use super::samples::Samples;
 use super::scratch::Scratch;
 use super::store::Store;
 use super::{cluster, history};
@@ -76,7 +77,7 @@ impl Capture<'_> {
         let last = &head.entry;
         match self.relation(head, start).await? {
             Relation::Diverged => {
-                note(format!("the cluster has another history than {last}: a new line begins"));
+                note(format!("the cluster does not show the history of {last}: a new line begins"));
                 return self.full(None, start).await;
             }
             _ if !head.is_younger_than(self.full_every) => {
@@ -98,20 +99,33 @@ impl Capture<'_> {
         if start.header.revision < revision {
             return Ok(Relation::Diverged);
         } else if cluster::is_compacted(self.session, revision).await? {
-            return Ok(Relation::Compacted);
+            return self.relation_by_samples(head).await;
         }
         let compacted = cluster::compacted(self.session, head.manifest.compacted, revision).await?;
         let (expected, mut found) = (head.manifest.tail.after(compacted), Tail::default());
+        let samples = &head.manifest.samples;
+        let needs_samples = expected.first().is_none() && !samples.is_empty();
+        if needs_samples && !samples.are_found(self.session, revision, revision).await? {
+            return Ok(Relation::Diverged);
+        }
         let after = expected.first().map_or(revision, |first| first - 1);
         let reading = history::read(self.session, after, revision, |change| {
             found.add(change);
             Ok(())
         });
         Ok(match reading.await? {
-            false => Relation::Compacted,
+            false => self.relation_by_samples(head).await?,
             true if found == expected => Relation::Continues { compacted },
             true => Relation::Diverged,
         })
+    }
+
+    /// In doubt the line ends: that costs room, while a wrong guess lets retention delete the lost data.
+    async fn relation_by_samples(&self, head: &Head) -> Result<Relation, Error> {
+        let (samples, revision) = (&head.manifest.samples, head.entry.revision);
+        // Every history begins with the empty revision 1.
+        let is_same = revision == 1 || samples.are_found(self.session, revision, 0).await?;
+        Ok(if is_same { Relation::Compacted } else { Relation::Diverged })
     }
 
     async fn incremental(
@@ -123,8 +137,10 @@ impl Capture<'_> {
         let (last, before, revision) = (head.entry, &head.manifest, start.header.revision);
         let leases = cluster::leases(self.session).await?;
         let (mut data, mut tail) = (Scratch::new(self.directory, 0)?, before.tail.clone());
+        let mut samples = before.samples.clone();
         let reading = history::read(self.session, last.revision, revision, |change| {
             tail.add(change);
+            samples.add(change);
             change.write(&mut data)
         });
         if !reading.await? {
@@ -136,7 +152,7 @@ impl Capture<'_> {
             trailer.auth = Some(self.snapshot(|file| Ok(AuthState::of(file)?)).await?.1);
         }
         trailer.write(&mut data)?;
-        let manifest = describe(&data, start, &trailer, tail);
+        let manifest = describe(&data, start, &trailer, tail, samples);
         let is_unchanged =
             revision == last.revision && trailer.auth.is_none() && manifest.leases == before.leases;
         let (sequence, parent) = (last.sequence + 1, Some(last.id));
@@ -146,12 +162,12 @@ impl Capture<'_> {
     }
 
     async fn full(&self, last: Option<&Entry>, start: &Start) -> Result<Captured, Error> {
-        let (data, (state, tail)) = self.snapshot(inspect).await?;
+        let (data, (state, tail, samples)) = self.snapshot(inspect).await?;
         let new = Line { number: self.next_line, cluster: start.header.cluster_id };
         let (line, sequence) = last.map_or((new, 1), |last| (last.line, last.sequence + 1));
         let (revision, time_ms) = (state.revision, now_ms());
         let entry = Entry { line, revision, sequence, time_ms, bytes: 0, parent: None, id: 0 };
-        let manifest = describe(&data, start, &state, tail);
+        let manifest = describe(&data, start, &state, tail, samples);
         Ok(Captured::seal(Head { entry, manifest, full_time_ms: Some(time_ms) }, data))
     }
 
@@ -184,20 +200,30 @@ impl Captured {
     }
 }
 
-fn describe(data: &Scratch, start: &Start, state: &Trailer, tail: Tail) -> Manifest {
+fn describe(
+    data: &Scratch,
+    start: &Start,
+    state: &Trailer,
+    tail: Tail,
+    samples: Samples,
+) -> Manifest {
     let (sha256, auth, leases) = (data.sha256(), start.auth.clone(), leases_sum(&state.leases));
-    Manifest { format: FORMAT, sha256, compacted: state.compacted, auth, leases, tail }
+    Manifest { format: FORMAT, sha256, compacted: state.compacted, auth, leases, tail, samples }
 }
 
 /// Reads all that a restore will read, so that a snapshot that cannot be restored is never stored.
-fn inspect(file: &BackupFile) -> Result<(Trailer, Tail), Error> {
+fn inspect(file: &BackupFile) -> Result<(Trailer, Tail, Samples), Error> {
     let compacted = file.compacted_revision()?.unwrap_or(0);
     let (mut revision, mut tail) = (compacted.max(1), Tail::default());
+    let mut samples = Samples::default();
     for row in file.rows()? {
         let row = row?;
         revision = revision.max(row.main_revision());
-        Change::of(row).iter().for_each(|change| tail.add(change));
+        if let Some(change) = Change::of(row) {
+            tail.add(&change);
+            samples.add(&change);
+        }
     }
     let leases = file.leases()?.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect();
-    Ok((Trailer { revision, compacted, leases, auth: Some(AuthState::of(file)?) }, tail))
+    Ok((Trailer { revision, compacted, leases, auth: Some(AuthState::of(file)?) }, tail, samples))
 }

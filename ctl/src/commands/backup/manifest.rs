@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::entry::Entry;
 use super::error::Error;
+use super::samples::Samples;
 
 /// Of names, manifest and data together.
 pub const FORMAT: u32 = 1;
@@ -30,6 +31,9 @@ pub struct Manifest {
     pub leases: String,
     /// The end of its history.
     pub tail: Tail,
+    /// Some of its keys.
+    #[serde(default, skip_serializing_if = "Samples::is_empty")]
+    pub samples: Samples,
 }
 
 /// A CRC of each of the last revisions. A cluster can be restored or wiped and keep its id; then these differ.

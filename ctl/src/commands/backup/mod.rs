@@ -19,6 +19,7 @@ mod retention;
 mod run;
 mod runner;
 mod s3;
+mod samples;
 mod scratch;
 mod selection;
 mod spool;

@@ -1,13 +1,14 @@
 //! `backup restore`
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use backup::command::MemberFlags;
-use backup::{BackupFile, PointInTime};
+use backup::{BackupFile, PointInTime, Trailer, UNKNOWN_LEASE_TTL_S};
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::catalog::Catalog;
 use super::entry::Entry;
 use super::error::{Error, note};
 use super::flags::Origin;
@@ -62,17 +63,25 @@ impl Restore {
             selection: &self.selection,
             skip_hash_check: restore.skip_hash_check,
         };
-        let (wanted, Downloaded { last, mut full, mut increments }) = download.best().await?;
+        let catalog = download.store.catalog().await?;
+        let (wanted, Downloaded { last, mut full, mut increments }) =
+            download.best(&catalog).await?;
         let revision = self.selection.revision.unwrap_or(last.revision);
         restore.file = full.path().map_err(Error::from)?;
         let increments = increments.path().map_err(Error::from)?;
-        let point = PointInTime { increments, revision, id: last.id };
+        let (earlier_id, earlier_leases) =
+            download.earlier_leases(&catalog, &last).await.unwrap_or_default();
+        let point = PointInTime { increments, revision, earlier_leases, id: last.id ^ earlier_id };
         let restored = progress::during("restoring", || restore.run_to(Some(&point)));
         let restored = restored.map_err(failed)?;
 
         let mut object = Entry { revision, ..last }.json();
         object["restored_revision"] = restored.revision.into();
         object["restored_cluster_id"] = format!("{:x}", restored.cluster).into();
+        if !restored.unknown_leases.is_empty() {
+            object["unknown_leases"] =
+                restored.unknown_leases.iter().copied().map(report_lease).collect();
+        }
         if last < wanted {
             object["lost"] = report_loss(&last, &wanted);
         }
@@ -85,9 +94,8 @@ impl Restore {
 
 impl Download<'_> {
     /// The backup that was asked for, and the nearest that can be used.
-    async fn best(&self) -> Result<(Entry, Downloaded), Error> {
-        let catalog = self.store.catalog().await?;
-        let candidates = self.selection.candidates(&catalog)?;
+    async fn best(&self, catalog: &Catalog) -> Result<(Entry, Downloaded), Error> {
+        let candidates = self.selection.candidates(catalog)?;
         let (mut damaged, mut reasons) = (HashSet::new(), Vec::new());
         for candidate in &candidates {
             let outcome = match catalog.chain(candidate) {
@@ -106,6 +114,29 @@ impl Download<'_> {
             }
         }
         Err(Error::Other(format!("{}; backup verify tells which can be used", reasons.join("; "))))
+    }
+
+    /// When a full backup is cut back: the id and the leases of the backup before that revision.
+    async fn earlier_leases(
+        &self,
+        catalog: &Catalog,
+        last: &Entry,
+    ) -> Option<(u64, BTreeMap<i64, i64>)> {
+        let revision =
+            self.selection.revision.filter(|it| last.is_full() && *it < last.revision)?;
+        let earlier = catalog.of(last.line).rfind(|entry| entry.revision <= revision)?;
+        let warn = |error: &Error| note(format!("warning: cannot read earlier leases: {error}"));
+        Some((earlier.id, self.leases(earlier).await.inspect_err(warn).ok()?))
+    }
+
+    async fn leases(&self, entry: &Entry) -> Result<BTreeMap<i64, i64>, Error> {
+        let mut data = Scratch::new(self.directory, entry.bytes)?;
+        self.store.read(entry, &mut data, &progress::bytes(entry.bytes)).await?;
+        if !entry.is_full() {
+            return Ok(Trailer::read(&data.path()?)?.leases);
+        }
+        let leases = BackupFile::open(&data.path()?)?.leases()?;
+        Ok(leases.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect())
     }
 
     async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
@@ -139,4 +170,12 @@ fn report_loss(used: &Entry, wanted: &Entry) -> Value {
     let (after, until, since, till) = (used.revision, wanted.revision, used.time(), wanted.time());
     note(format!("warning: lost: all after revision {after} ({since}) up to {until} ({till})"));
     json!({ "after_revision": after, "to_revision": until, "after_time": since, "to_time": till })
+}
+
+/// Says that the TTL of a lease is a guess.
+fn report_lease(id: i64) -> String {
+    note(format!(
+        "warning: the TTL of lease {id:016x} is unknown; it gets {UNKNOWN_LEASE_TTL_S} s"
+    ));
+    format!("{id:016x}")
 }

@@ -4,7 +4,7 @@
 //! away does a runner go by its own note of the newest backup.
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 
@@ -22,6 +22,9 @@ use crate::target::Target;
 
 /// How often in a row a full backup is taken again because it read back damaged.
 const RETAKES_MAX: u32 = 3;
+
+/// How often retention is tried while backups fail: an attempt may read a full backup.
+const MAKE_ROOM_EVERY: Duration = Duration::from_secs(600);
 
 /// What a runner takes and keeps.
 #[derive(Args, Debug)]
@@ -54,6 +57,7 @@ pub struct Runner<'a> {
     is_store_away: bool,
     is_spool_full: bool,
     is_retention_due: bool,
+    make_room_at: Instant,
     /// Full backups in a row that read back damaged.
     damaged_fulls: u32,
     /// When the store last had all that it should; Unix time.
@@ -76,6 +80,7 @@ impl<'a> Runner<'a> {
             is_store_away: false,
             is_spool_full: false,
             is_retention_due: true,
+            make_room_at: Instant::now(),
             damaged_fulls: 0,
             success_s: 0,
             outage: None,
@@ -97,11 +102,19 @@ impl<'a> Runner<'a> {
             note(if is_idle { "the member does not lead: idle" } else { "the member leads" });
         }
         if is_idle {
-            self.stand_by(&session).await?
-        } else {
-            self.back_up(&session).await?
+            return Ok(self.stand_by(&session).await?);
         }
-        Ok(())
+        let outcome = self.back_up(&session).await;
+        // A spool on the disk of the store fails before the store is tried.
+        let may_be_full =
+            self.is_store_away || matches!(outcome, Err(Error::Local(_) | Error::Other(_)));
+        if may_be_full && self.make_room_at <= Instant::now() {
+            self.make_room_at = Instant::now() + MAKE_ROOM_EVERY;
+            if let Err(error) = self.make_room(&session).await {
+                note(format!("warning: retention has to wait: {error}"));
+            }
+        }
+        Ok(outcome?)
     }
 
     /// Names and values of its metrics.
@@ -142,6 +155,14 @@ impl<'a> Runner<'a> {
         };
         self.spool.remember(&head)?;
         if self.is_store_away { Ok(()) } else { self.finish(&head).await }
+    }
+
+    /// A store that is full still lists and deletes. Only what it holds counts for `--keep`.
+    async fn make_room(&self, session: &Session) -> Result<(), Error> {
+        let cluster = cluster::header(session).await?.cluster_id;
+        let catalog = self.store.catalog().await?;
+        let Some(newest) = catalog.newest_of(cluster) else { return Ok(()) };
+        retention::apply(&self.store, newest.line, self.policy.keep).await
     }
 
     fn full_every(&self) -> Duration {

@@ -36,6 +36,13 @@ impl Selection {
             (.., Some(line)) => none(&format!("the store has no line {line}")),
             _ => none("the store has no backups"),
         })?;
+        if let Some(next) = self.expired_before(catalog, newest) {
+            let (line, since) = (next.line.number, next.time());
+            let (earlier, end) = (newest.line.number, newest.time());
+            return Err(none(&format!(
+                "line {line} has no backups left from before {since}; --line {earlier} takes the earlier line, which ended at {end}"
+            )));
+        }
         let line = catalog.of(newest.line).filter(|entry| self.admits(entry)).copied();
         let Some(revision) = self.revision else { return Ok(line.rev().collect()) };
         if revision > newest.revision {
@@ -45,6 +52,13 @@ impl Selection {
             )));
         }
         Ok(line.filter(|entry| entry.revision >= revision).collect())
+    }
+
+    /// The oldest backup of the line that follows `found`, if the time may lie in what was removed of that line.
+    fn expired_before<'a>(&self, catalog: &'a Catalog, found: &Entry) -> Option<&'a Entry> {
+        let is_later = self.line.is_none() && self.time? > found.time_ms;
+        let next = catalog.entries.iter().skip_while(|entry| *entry != found).nth(1)?;
+        (is_later && next.line != found.line && next.sequence > 1).then_some(next)
     }
 
     fn admits(&self, entry: &Entry) -> bool {
