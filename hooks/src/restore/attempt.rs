@@ -55,11 +55,12 @@ pub fn restore(
     let highest = revision_seen
         .max(facts.agent.as_ref().map_or(0, |agent| agent.revision))
         .max(last.as_ref().map_or(0, |last| last.revision));
-    let bump = REVISION_BUMP + highest.saturating_sub(point.revision_min(&quoratectl.list()?));
+    let bump = bump(point, highest, &quoratectl.list()?);
 
     drop(unit.tools.action_log("fetching and verifying the backup"));
     let staged = staging(&data.path).join("data");
     files::make_private_folder(&staging(&data.path))?;
+    // No --wal-dir: the member creates its log there at its first start, under its own account.
     let backup = quoratectl.restore(point, &staged, peer_url, &facts.fresh_token, bump)?;
     let cluster_id = DataDir::read(staged.clone())?.cluster_id;
     let cluster_id = cluster_id.ok_or_else(|| format!("no member in {}", staged.display()))?;
@@ -116,6 +117,12 @@ pub(super) fn conclude(
     Ok(true)
 }
 
+/// Backups of every line count: a new application knows its predecessors only through them.
+fn bump(point: &Point, revision_seen: u64, backups: &[Backup]) -> u64 {
+    let highest = backups.iter().map(|backup| backup.revision).fold(revision_seen, u64::max);
+    REVISION_BUMP + highest.saturating_sub(point.revision_min(backups))
+}
+
 /// True as well when a later restore has made it pointless to go back.
 fn is_announced(attempt: &Attempt, peer: &PeerRelation) -> bool {
     Restore::newest(peer).is_some_and(|newest| newest >= attempt.restore)
@@ -163,4 +170,18 @@ fn exchange(
 /// On the disk of the data directory, so that a rename puts it in place.
 fn staging(data_dir: &Path) -> PathBuf {
     data_dir::beside(data_dir, ".restoring")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_restore_of_an_old_line_goes_on_above_every_backup() {
+        let later = REVISION_BUMP + 500;
+        let backups = [7, later, 1].map(|revision| Backup { revision, ..Backup::default() });
+        let point = Point::Revision(7, Some(1));
+        assert_eq!(7 + bump(&point, 1, &backups), later + REVISION_BUMP);
+        assert_eq!(7 + bump(&point, later + 9, &backups), later + 9 + REVISION_BUMP);
+    }
 }
