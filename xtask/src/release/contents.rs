@@ -9,11 +9,12 @@ use super::tree::File;
 use crate::step::root;
 
 /// Files of the workspace, and their names in the archive.
-const IN_ARCHIVE: [(&str, &str); 9] = [
+const IN_ARCHIVE: [(&str, &str); 10] = [
     ("LICENSE", "LICENSE"),
     ("README.md", "README.md"),
     ("deploy/quorate.yaml", "quorate.yaml"),
     ("deploy/quorate.service", "quorate.service"),
+    ("deploy/quorate-backup.service", "examples/quorate-backup.service"),
     ("deploy/quorate.1", "quorate.1"),
     ("deploy/quoratectl.1", "quoratectl.1"),
     ("deploy/completions/quorate.bash", "completions/quorate.bash"),
@@ -22,13 +23,14 @@ const IN_ARCHIVE: [(&str, &str); 9] = [
 ];
 
 /// The same in a package, where Debian has such files. What ends with `.gz` there is compressed.
-const IN_PACKAGE: [(&str, &str); 10] = [
+const IN_PACKAGE: [(&str, &str); 11] = [
     ("deploy/quorate.yaml", "etc/quorate/quorate.yaml"),
     ("deploy/quorate.service", "lib/systemd/system/quorate.service"),
     ("deploy/completions/quorate.bash", "usr/share/bash-completion/completions/quorate"),
     ("deploy/debian/copyright", "usr/share/doc/quorate/copyright"),
     ("CHANGELOG.md", "usr/share/doc/quorate/changelog.gz"),
     ("README.md", "usr/share/doc/quorate/README.md"),
+    ("deploy/quorate-backup.service", "usr/share/doc/quorate/examples/quorate-backup.service"),
     ("deploy/completions/quorate.fish", "usr/share/fish/vendor_completions.d/quorate.fish"),
     ("deploy/quorate.1", "usr/share/man/man1/quorate.1.gz"),
     ("deploy/quoratectl.1", "usr/share/man/man1/quoratectl.1.gz"),
