@@ -178,6 +178,7 @@ async fn join_by(
         debounce: Debounce::default(),
         successor: None,
         refused_since: None,
+        started: Instant::now(),
     }
     .join()
     .await
@@ -251,6 +252,7 @@ struct Joiner<'a> {
     successor: Option<Incarnation>,
     /// When a claim was first refused.
     refused_since: Option<Instant>,
+    started: Instant,
 }
 
 impl Joiner<'_> {
@@ -289,8 +291,14 @@ impl Joiner<'_> {
             return self.archive(directory);
         }
         let facts = self.gather(&directory).await?;
+        // A cluster that no seed leads to shows only by its calls.
+        let listens = facts.boot.is_some() && self.started.elapsed() < self.config.election_timeout;
         match decide(&facts.situation(self.config)) {
             Action::Resume => Ok(Round::Done),
+            Action::Found | Action::Reseed if listens => {
+                let reason = "listens for a cluster that has a member at this address".to_owned();
+                Ok(Round::After { reason, hint: Some(PAUSE_MIN) })
+            }
             Action::Found => self.found(&directory, founding).await,
             Action::Propose(ready) => Ok(self.propose(&facts, ready).await),
             Action::Begin(member) => self.begin_as(&directory, &facts, member),

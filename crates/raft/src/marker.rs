@@ -74,7 +74,7 @@ pub(crate) struct Marker {
     /// Clusters that must never run again.
     #[serde(default)]
     pub(crate) superseded: Vec<Id>,
-    /// Its leader ran with `--bootstrap-policy force`, which is thereby used up.
+    /// A leader has run with `--bootstrap-policy force`, which is thereby used up.
     #[serde(default)]
     pub(crate) is_forced: bool,
 }

@@ -37,7 +37,7 @@ use crate::machine::{FrozenState, Machine};
 use crate::members::MemberInfo;
 use crate::peer::{
     CALLS_QUEUED_MAX, Call, Gate, LinkError, Local, Method, Notice, PeerStats, Pool, answer_calls,
-    keep_in_touch, keep_notes, serve,
+    keep_in_touch, keep_notes, note_peers, serve,
 };
 use crate::read_index::{ReadIndex, ReadIndexTask};
 use crate::snapshot_trigger::SnapshotTrigger;
@@ -212,6 +212,7 @@ impl Node {
         tasks.spawn(answer_calls(shared.clone(), calls));
         if let Some((join, notes)) = config.join.zip(notes) {
             tasks.spawn(notes);
+            tasks.spawn(note_peers(shared.clone()));
             tasks.spawn(run_leader_loop(shared.clone()));
             let advertised = config.advertise_peer_urls;
             tasks.spawn(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));

@@ -12,6 +12,8 @@ use crate::timers::Timers;
 pub struct Platform {
     /// Voters that there are to be.
     pub desired_size: Option<usize>,
+    /// The size of the discovery token. The cluster may have been grown since, so nobody is removed for it.
+    pub founding_size: Option<usize>,
     /// Members that there are to be.
     pub desired_names: Option<BTreeSet<String>>,
     /// Those whose pod, unit or container exists.
@@ -21,6 +23,11 @@ pub struct Platform {
 }
 
 impl Platform {
+    /// The size up to which newcomers are admitted.
+    pub fn admitted_size(&self) -> Option<usize> {
+        self.desired_size.or(self.founding_size)
+    }
+
     /// Whether it knows which members are desired, and this is none of them.
     pub(crate) fn excludes(&self, name: &str) -> bool {
         self.desired_names.as_ref().is_some_and(|names| !names.contains(name))

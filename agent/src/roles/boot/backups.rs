@@ -17,21 +17,26 @@ struct Listed {
     revision: i64,
 }
 
+impl Listed {
+    fn backup(&self) -> Result<Backup, String> {
+        let cluster =
+            u64::from_str_radix(&self.cluster_id, 16).map_err(|error| error.to_string())?;
+        Ok(Backup { cluster, revision: self.revision })
+    }
+}
+
 impl Backups for BackupStore {
     fn newest(&self) -> Result<Option<Backup>, String> {
         let list = output(self.command("list").args(["-w", "json"]))?;
         let list: Vec<Listed> = serde_json::from_slice(&list).map_err(|error| error.to_string())?;
-        let Some(newest) = list.last() else { return Ok(None) };
-        let cluster =
-            u64::from_str_radix(&newest.cluster_id, 16).map_err(|error| error.to_string())?;
-        Ok(Some(Backup { cluster, revision: newest.revision }))
+        list.last().map(Listed::backup).transpose()
     }
 
-    fn restore(&self, data_dir: &Path) -> Result<(), String> {
+    fn restore(&self, data_dir: &Path) -> Result<Backup, String> {
         let report =
             output(self.command("restore").args(["-w", "json", "--data-dir"]).arg(data_dir))?;
         tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
-        Ok(())
+        serde_json::from_slice::<Listed>(&report).map_err(|error| error.to_string())?.backup()
     }
 }
 

@@ -182,7 +182,7 @@ impl Platform {
         let Some(token) = &self.token else { return };
         loop {
             let is_needed = lifecycle.stage().state != State::Member
-                || self.facts.borrow().desired_size.is_none();
+                || self.facts.borrow().admitted_size().is_none();
             if is_needed && let Err(error) = self.read_token(token).await {
                 tracing::debug!(error, "cannot read the discovery token");
             }
@@ -219,8 +219,12 @@ impl Platform {
     fn learn(&self, change: impl FnOnce(&mut Learned)) {
         let mut learned = self.learned.lock();
         change(&mut learned);
-        let desired_size = self.size.or(learned.pods.desired_size).or(learned.token_size);
-        let facts = raft::Platform { desired_size, ..learned.pods.clone() };
+        let desired_size = self.size.or(learned.pods.desired_size);
+        let facts = raft::Platform {
+            desired_size,
+            founding_size: learned.token_size,
+            ..learned.pods.clone()
+        };
         self.facts.send_if_modified(|known| std::mem::replace(known, facts) != *known);
     }
 }

@@ -197,7 +197,10 @@ fn voters(now: &Circumstances) -> usize {
 
 /// Nobody has its name or address: it gets a free place, or that of a member that is dead.
 fn place(now: &Circumstances, probed: &Probed) -> Result<Decision, Unprobed> {
-    let desired = now.platform.desired_size.filter(|size| *size <= VOTERS_MAX);
+    // Beyond its founding size, an even number of voters is taken for a vacancy, as it is for removals.
+    let grown = |size| if voters(now) > size { voters(now) | 1 } else { size };
+    let desired = now.platform.desired_size.or(now.platform.founding_size.map(grown));
+    let desired = desired.filter(|size| *size <= VOTERS_MAX);
     if voters(now) < desired.unwrap_or(VOTERS_MAX) {
         return Ok(Decision::Join);
     }

@@ -32,7 +32,7 @@ impl BootSettings {
         spawn_blocking(move || backups.newest()).await.map_err(|error| error.to_string())?
     }
 
-    pub(super) async fn restore_backup(&self, to: PathBuf) -> Result<(), String> {
+    pub(super) async fn restore_backup(&self, to: PathBuf) -> Result<Backup, String> {
         let backups = self.backups.clone().ok_or("there is no store")?;
         spawn_blocking(move || backups.restore(&to)).await.map_err(|error| error.to_string())?
     }
@@ -55,11 +55,11 @@ pub trait Backups: Send + Sync {
     /// One line; it never means that there is none.
     fn newest(&self) -> Result<Option<Backup>, String>;
 
-    /// Makes a data directory of the newest one that is whole.
+    /// Makes a data directory of the newest one that is whole, and says which that was.
     ///
     /// # Errors
     /// One line.
-    fn restore(&self, data_dir: &Path) -> Result<(), String>;
+    fn restore(&self, data_dir: &Path) -> Result<Backup, String>;
 }
 
 /// What a backup is of.

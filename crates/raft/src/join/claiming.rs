@@ -71,7 +71,7 @@ impl Joiner<'_> {
         if is_known { ClaimKind::ReplaceSelf } else { ClaimKind::Join }
     }
 
-    /// Corrupt data stay where they are until the claim is granted, so that claim's incarnation is not on
+    /// Damaged data stay where they are until the claim is granted, so that claim's incarnation is not on
     /// disk: after a crash it is a newcomer that never started.
     fn incarnation(&mut self, directory: &DataDir) -> Result<Incarnation, StartError> {
         if directory.identity().is_none() {

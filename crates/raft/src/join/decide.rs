@@ -62,6 +62,10 @@ pub(super) struct Surroundings {
     /// `--quorum-loss-policy auto`.
     pub(super) recovers: bool,
     pub(super) has_backup: bool,
+    /// Only a backup tells of the cluster, and not of its members: the marker has the founders instead.
+    pub(super) is_backup_only: bool,
+    /// Clusters that call for a member at this address.
+    pub(super) callers: Vec<u64>,
 }
 
 /// What witness and backups remember.
@@ -96,6 +100,18 @@ impl Situation<'_> {
     fn is_over(&self, cluster: u64) -> bool {
         self.answers.iter().any(|it| it.found.lineage.goes_on_for(cluster))
             || self.marker().is_some_and(|marker| marker.supersedes(cluster))
+    }
+
+    /// Why no cluster may be begun here, though nobody with data answers.
+    fn veto(&self) -> Option<String> {
+        let boot = self.boot?;
+        if let Some(cluster) = boot.callers.iter().filter(|it| !self.is_over(**it)).min() {
+            return Some(format!(
+                "cluster {cluster:x} runs and calls for a member at this address; name one of its members with --join-seeds"
+            ));
+        }
+        let reason = "the cluster of the backups may have grown, and run without this member; name its members with --join-seeds, or give --cluster-size";
+        (boot.is_backup_only && boot.platform.desired_size.is_none()).then(|| reason.to_owned())
     }
 
     fn quorate(&self, cluster: u64) -> Option<&Answer> {
@@ -139,7 +155,9 @@ pub(super) enum Action {
 /// Decides.
 pub(super) fn decide(now: &Situation<'_>) -> Action {
     match now.state {
-        DirectoryState::Valid | DirectoryState::Corrupt => used::of_member(now),
+        DirectoryState::Valid | DirectoryState::Corrupt | DirectoryState::RolledBack { .. } => {
+            used::of_member(now)
+        }
         DirectoryState::Removed | DirectoryState::Left => used::of_former_member(now),
         DirectoryState::New => begin(now),
     }

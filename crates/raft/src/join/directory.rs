@@ -12,15 +12,35 @@ pub(super) enum DirectoryState {
     Valid,
     /// It belongs to a member whose log or database was found to be wrong.
     Corrupt,
+    /// It is an older copy of a member's, whose log ends at this term and index.
+    RolledBack { last: (u64, u64) },
     /// Its member has learnt that it was removed.
     Removed,
     /// Its member left by itself.
     Left,
 }
 
-/// Tells from the identity, and from what the last attempt to run has found.
-pub(super) fn state_of(identity: Option<&Identity>, is_corrupt: bool) -> DirectoryState {
+impl DirectoryState {
+    /// Whether its next step is a claim, once there is a cluster to grant it.
+    pub(super) fn needs_place(self) -> bool {
+        matches!(self, Self::New | Self::Corrupt | Self::RolledBack { .. })
+    }
+}
+
+/// Tells from the identity, the record of a rollback, and from what the last attempt to run has found.
+pub(super) fn state_of(
+    identity: Option<&Identity>,
+    rollback: Option<&str>,
+    is_corrupt: bool,
+) -> DirectoryState {
     let Some(identity) = identity else { return DirectoryState::New };
+    if let Some(line) = rollback {
+        let last = line
+            .split_once(' ')
+            .and_then(|(term, index)| term.parse().ok().zip(index.parse().ok()));
+        // A log of unknown length may be the longest.
+        return DirectoryState::RolledBack { last: last.unwrap_or((u64::MAX, u64::MAX)) };
+    }
     match identity.standing {
         Standing::Member if is_corrupt => DirectoryState::Corrupt,
         Standing::Member => DirectoryState::Valid,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use storage::{DataDir, Identity, Past};
+use storage::{BootRecord, DataDir, Identity, Note, Past};
 
 use super::decide::{Memory, Situation, Surroundings};
 use super::directory::{DirectoryState, state_of};
@@ -15,6 +15,7 @@ use crate::marker::{self, Agent, Id, Marker};
 use crate::owner::{Owner, tokens_differ};
 use crate::peer::{Founder, Holding, Presence};
 use crate::start::{StartError, founder_identity, founders_of, peers};
+use crate::url::PeerAddress;
 use crate::witness::WitnessReading;
 
 /// How long a valid directory waits for the witness, and then for its peers. What it misses, it hears when
@@ -23,6 +24,9 @@ const RESUME_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A witness that forgets must have run this long, unscaled: a living leader publishes three times in it.
 const VOLATILE_UPTIME_MIN: Duration = Duration::from_secs(90);
+
+/// Election timeouts for which a call shows that its cluster runs; a member calls several times in each.
+const CALL_COUNTS_FOR: u32 = 5;
 
 /// What one round has found.
 pub(super) struct Facts {
@@ -52,6 +56,16 @@ impl Facts {
         }
     }
 
+    /// A former peer's address may have gone to a stranger: unless it is a seed, only our cluster counts there.
+    fn drop_reused_addresses(&mut self, seeds: &[String]) {
+        let own = self.identity.map(|it| it.cluster_id).or(self.past.and_then(|it| it.cluster));
+        let seeds: Vec<_> = seeds.iter().filter_map(|url| PeerAddress::parse(url)).collect();
+        self.answers.retain(|Answer { address, found, .. }| {
+            seeds.contains(address)
+                || own.is_some_and(|own| found.cluster == own || found.lineage.goes_on_for(own))
+        });
+    }
+
     pub(super) fn marker(&self) -> Option<&Marker> {
         self.boot.as_ref()?.memory.marker()
     }
@@ -63,8 +77,9 @@ impl Joiner<'_> {
         let identity = directory.identity();
         let is_corrupt = matches!(self.settings.finding, Some(Finding::Corrupt(_)));
         let heir = blocking(|| directory.heir())?;
+        let rollback = blocking(|| directory.boot_record(BootRecord::RolledBack))?;
         let mut facts = Facts {
-            state: state_of(identity.as_ref(), is_corrupt),
+            state: state_of(identity.as_ref(), rollback.as_deref(), is_corrupt),
             identity,
             may_found: self.may_found() && heir.is_none(),
             has_seeds: false,
@@ -87,19 +102,23 @@ impl Joiner<'_> {
         seeds.extend(facts.marker().into_iter().flat_map(Marker::peer_urls));
         facts.has_seeds = seeds.iter().any(|url| !config.advertise_peer_urls.contains(url));
         // One of the founders may know of a cluster that no seed leads to.
-        if facts.may_found || facts.boot.is_some() || is_corrupt {
+        if facts.may_found || facts.boot.is_some() || is_corrupt || rollback.is_some() {
             seeds.extend(peers(config));
         }
-        let needs_place = matches!(facts.state, DirectoryState::New | DirectoryState::Corrupt);
+        let needs_place = facts.state.needs_place();
         if needs_place || facts.boot.is_some() {
-            let urls = &config.advertise_peer_urls;
-            facts.answers = probe(&self.dialer, &seeds, urls, own.as_ref(), limit).await;
+            let former = former_peers(directory, facts.state);
+            facts.has_seeds |= !former.is_empty();
+            let (all, urls) = ([&seeds[..], &former].concat(), &config.advertise_peer_urls);
+            facts.answers = probe(&self.dialer, &all, urls, own.as_ref(), limit).await;
+            facts.drop_reused_addresses(&seeds);
         }
         if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {
             drop_strangers(&mut facts.answers, boot);
             if needs_place && !facts.answers.iter().any(Answer::has_data) {
                 ask_backups(settings, boot).await;
             }
+            boot.callers = self.reception.callers(CALL_COUNTS_FOR * config.election_timeout);
         }
         Ok(facts)
     }
@@ -143,7 +162,7 @@ impl Joiner<'_> {
             memory: Memory::None,
             platform: config.upkeep.platform.borrow().clone(),
             recovers: settings.recovers_after.is_some(),
-            has_backup: false,
+            ..Surroundings::default()
         }
     }
 
@@ -154,6 +173,7 @@ impl Joiner<'_> {
             }
             DirectoryState::Valid => Holding::Starting,
             DirectoryState::Corrupt => Holding::Corrupt,
+            DirectoryState::RolledBack { last } => Holding::RolledBack { last },
             DirectoryState::Removed | DirectoryState::Left => Holding::Retired,
         };
         let presence = Presence { agent: boot.agent.clone(), token: boot.token.clone(), holding };
@@ -186,6 +206,15 @@ impl Joiner<'_> {
     }
 }
 
+/// Where the other members were when this directory last ran. A valid one has them in its log.
+fn former_peers(directory: &DataDir, state: DirectoryState) -> Vec<String> {
+    if state == DirectoryState::Valid {
+        return Vec::new();
+    }
+    let note = blocking(|| directory.note(Note::Peers)).unwrap_or_default();
+    note.lines().map(str::to_owned).collect()
+}
+
 /// Whoever has another token is not joined; and as it may be a typo, nothing is founded beside it.
 fn drop_strangers(answers: &mut Vec<Answer>, boot: &mut Surroundings) {
     answers.retain(|answer| {
@@ -205,6 +234,7 @@ async fn ask_backups(settings: &BootSettings, boot: &mut Surroundings) {
         Ok(Some(backup)) => {
             boot.has_backup = true;
             if matches!(boot.memory, Memory::None | Memory::Absent { .. }) {
+                boot.is_backup_only = true;
                 boot.memory = match &boot.fault {
                     // Who may still have data is not known then.
                     Some(fault) => Memory::Unknown(fault.clone()),

@@ -25,7 +25,7 @@ pub(super) fn absentee(
     }
     let names: BTreeSet<&String> = present.iter().map(|it| &it.name).collect();
     let named = platform.desired_names.iter().flatten().find(|name| !names.contains(name));
-    let size = platform.desired_size.filter(|size| names.len() < *size);
+    let size = platform.admitted_size().filter(|size| names.len() < *size);
     named.cloned().or_else(|| size.map(|size| format!("one of {size} members")))
 }
 
@@ -49,6 +49,7 @@ impl Leaderless {
         for answer in answers {
             match (answer.holding(), answer.found.speaker) {
                 (Some(Holding::Empty { .. } | Holding::Retired | Holding::Corrupt), _) => {}
+                (Some(Holding::RolledBack { last }), _) if *last <= self.last => {}
                 (Some(Holding::Running(other)), Some(speaker))
                     if answer.found.cluster == self.cluster
                         && !other.has_quorum

@@ -177,6 +177,8 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
         own.supersede(parent.0);
     }
     own.revision = own.revision.max(known.revision);
+    // Another member than the leader may still have the flag.
+    own.is_forced |= known.is_forced;
     Ok(own)
 }
 
@@ -199,6 +201,12 @@ impl Shared {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn force_stays_used_up_under_a_leader_without_the_flag() {
+        let known = Marker { is_forced: true, ..Marker::default() };
+        assert_eq!(renewed(Marker::default(), Some(&known)), Ok(known));
+    }
 
     #[test]
     fn a_leader_replaces_the_marker_of_its_parent_and_never_that_of_a_stranger() {

@@ -53,7 +53,13 @@ impl Answer {
     /// Whether it has data of a cluster, usable or not.
     pub(super) fn has_data(&self) -> bool {
         !self.found.members.is_empty()
-            || matches!(self.holding(), Some(Holding::Starting | Holding::Corrupt))
+            || self.holding() == Some(&Holding::Starting)
+            || self.is_damaged()
+    }
+
+    /// Whether it has data that it cannot run with, and keeps until there is a quorum.
+    pub(super) fn is_damaged(&self) -> bool {
+        matches!(self.holding(), Some(Holding::Corrupt | Holding::RolledBack { .. }))
     }
 
     /// Whether a claim is worth making there. A member that does not say is taken to have one.

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use storage::{BootRecord, DataDir};
+use storage::DataDir;
 
 use super::decide::{Action, decide};
 use super::facts::Facts;
-use super::probe::Answer;
-use super::{Finding, Joiner, Round, now_s};
+use super::probe::{Answer, PROBE_TIMEOUT, probe};
+use super::{Backup, BootSettings, Finding, Joiner, Round, now_s};
 use crate::fail_point::fail_point;
 use crate::founding::BootstrapPolicy;
 use crate::machine::blocking;
@@ -24,12 +24,16 @@ impl Joiner<'_> {
             return Ok(());
         }
         // What else is wrong with the directory, the start finds out.
-        let Ok(survivor) = blocking(|| Survivor::open(self.config)) else { return Ok(()) };
+        let open = || blocking(|| Survivor::open(self.config));
+        let Ok(found) = open().map(|survivor| survivor.findings()) else { return Ok(()) };
+        // This may take long, so the others are asked after it.
+        let prefers_backup = self.prefers_backup(&found).await;
+        let Ok(survivor) = open() else { return Ok(()) };
         let others = survivor.ask_others(self.config).await;
         if survivor.situation(&others) != Situation::Lost {
             return Ok(());
         }
-        if self.has_newer_backup(survivor.findings()).await {
+        if prefers_backup {
             // Once nobody has data, that is restored.
             drop(survivor);
             return self.archive(self.open().await?).map(drop);
@@ -37,16 +41,53 @@ impl Joiner<'_> {
         self.go_on_from(survivor, 0, others.len() + 1).await
     }
 
-    async fn has_newer_backup(&self, found: Findings) -> bool {
+    async fn prefers_backup(&self, found: &Findings) -> bool {
         let Some(boot) = self.settings.boot.as_ref().filter(|_| self.may_found()) else {
             return false;
         };
+        self.has_newer_backup(boot, found).await.unwrap_or_else(|error| {
+            tracing::warn!(error, "recovers from its own data, though a backup may be newer");
+            false
+        })
+    }
+
+    /// Shown by restoring it: the newest in the list may be damaged, and an older one be taken for it.
+    async fn has_newer_backup(
+        &self,
+        boot: &BootSettings,
+        found: &Findings,
+    ) -> Result<bool, String> {
         let reached = found.revision.saturating_add_unsigned(found.entries_after_database);
-        let newest = boot.newest_backup().await.unwrap_or_else(|error| {
-            tracing::warn!(error, "recovers without knowing whether a backup is newer");
-            None
-        });
-        newest.is_some_and(|it| it.cluster == found.cluster && it.revision > reached)
+        let is_newer = |it: Backup| it.cluster == found.cluster && it.revision > reached;
+        if !boot.newest_backup().await?.is_some_and(is_newer) {
+            return Ok(false);
+        }
+        self.check_may_reseed(boot, found).await?;
+        self.wait("verifies the newest backup".to_owned());
+        let directory = self.open().await.map_err(|error| error.to_string())?;
+        let clear = || blocking(|| directory.clear_scratch()).map_err(|error| error.to_string());
+        let restored = boot.restore_backup(clear()?).await;
+        clear()?;
+        restored.map(is_newer)
+    }
+
+    /// What would keep the backup from being restored once this member's data are archived.
+    async fn check_may_reseed(&self, boot: &BootSettings, found: &Findings) -> Result<(), String> {
+        let config = self.config;
+        let has_size = config.upkeep.platform.borrow().desired_size.is_some();
+        if boot.witness.is_none() && (!has_size || config.bootstrap_fault.is_some()) {
+            return Err("a restore needs --witness, or the founders and --cluster-size".to_owned());
+        }
+        let mut seeds = blocking(|| (self.settings.seeds)());
+        seeds.extend(found.others.iter().flat_map(|member| member.peer_urls.clone()));
+        let answers =
+            probe(&self.dialer, &seeds, &config.advertise_peer_urls, None, PROBE_TIMEOUT).await;
+        match answers.iter().find(|answer| answer.is_damaged()) {
+            Some(peer) => {
+                Err(format!("{} keeps damaged data until there is a quorum", peer.address))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Goes on from the newest backup, or from nothing, when all disks have been empty for long enough.
@@ -99,17 +140,17 @@ impl Joiner<'_> {
     /// `reached` is a revision that the old cluster of `size` members is known to have had.
     async fn go_on_from(
         &self,
-        survivor: Survivor,
+        mut survivor: Survivor,
         reached: i64,
         size: usize,
     ) -> Result<(), StartError> {
         let found = survivor.findings();
         self.wait(format!("recovers cluster {:x}", found.cluster));
         let skipped = REVISIONS_SKIPPED.saturating_add((reached - found.revision).max(0));
+        let size = self.config.upkeep.platform.borrow().admitted_size().unwrap_or(size);
+        survivor.quarantine = Some(size / 2 + 1);
         let recovered = survivor.recover(self.config.store.clone(), skipped, now_s()).await?;
-        let size = self.config.upkeep.platform.borrow().desired_size.unwrap_or(size);
-        let (directory, voters) = (self.open().await?, (size / 2 + 1).to_string());
-        blocking(|| directory.set_boot_record(BootRecord::Quarantine, Some(&voters)))?;
+        fail_point("recovery:replaced");
         tracing::error!(
             parent = format!("{:x}", found.cluster),
             cluster = format!("{:x}", recovered.cluster),
@@ -117,7 +158,6 @@ impl Joiner<'_> {
             revision = recovered.revision,
             "recovered from the loss of a majority: writes after last_revision are lost"
         );
-        fail_point("recovery:replaced");
         recovery::check_parent(self.config).await
     }
 }

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bytes::{Bytes, BytesMut};
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
-use storage::{Incarnation, Log, Standing};
+use storage::{BootRecord, Incarnation, Log, Standing};
 use tokio::sync::Notify;
 
 use super::message::Refusal;
@@ -137,7 +137,13 @@ impl Local {
             return;
         }
         tracing::error!(held, acknowledged = mark.index, "this member's disk was rolled back");
-        if let Err(error) = blocking(|| self.data_dir.retire(Standing::Removed)) {
+        let last = format!("{} {held}", log.state().1.map_or(0, |position| position.term));
+        let noted = blocking(|| {
+            self.data_dir.set_boot_record(BootRecord::RolledBack, Some(&last))?;
+            // For a start that does not read the record: a plain one, or that of an earlier release.
+            self.data_dir.retire(Standing::Removed)
+        });
+        if let Err(error) = noted {
             tracing::warn!(%error, "the rollback is not noted on disk; the peers will tell again");
         }
         self.machine.waiters.give_up();

@@ -45,7 +45,7 @@ pub(crate) use install::Gate;
 pub(crate) use link::{Link, ProposalWay};
 pub(crate) use message::{KNOWS_COMMAND, Method, REACHES, REPORT};
 pub(crate) use network::NetworkFactory;
-pub(crate) use notes::keep_notes;
+pub(crate) use notes::{keep_notes, note_peers};
 pub(crate) use pool::{Local, Pool};
 pub use pool::{REMOVED, ROLLED_BACK, SUPERSEDED};
 pub(crate) use presence::{Holding, Presence, Running};

@@ -1,14 +1,16 @@
-//! Keeps high-water marks and resolved names on disk, off the path of any request.
+//! Keeps high-water marks, resolved names and peer URLs on disk, off the path of any request.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use openraft::async_runtime::watch::WatchReceiver;
 use storage::{Log, Note};
 use tokio::sync::Notify;
 
 use super::pool::Local;
 use super::resolver::Resolver;
 use crate::machine::blocking;
+use crate::node::Shared;
 
 /// Has a member go on from its notes, at once. What is returned writes each when it has changed, `pause`
 /// apart, until it is dropped.
@@ -27,6 +29,33 @@ pub(crate) fn keep_notes(
             keep(&local, Note::Addresses, &resolver.changed, || resolver.lines(), pause),
         );
     }
+}
+
+/// Notes where the other members are, for the day when this one needs a new place and has no seeds.
+pub(crate) async fn note_peers(shared: Arc<Shared>) {
+    let (local, changed) = (&shared.local, Notify::new());
+    let membership = || shared.raft.server_metrics().borrow_watched().membership_config.clone();
+    let lines = || {
+        let members = membership();
+        let others = members.nodes().filter(|(id, _)| **id != local.member);
+        others
+            .flat_map(|(_, peer)| &peer.peer_urls)
+            .map(|url| url.clone() + "\n")
+            .collect::<String>()
+    };
+    let follow = async {
+        let (mut metrics, mut noted) = (shared.raft.server_metrics(), read(local, Note::Peers));
+        loop {
+            let knows_members = membership().nodes().next().is_some();
+            if knows_members && std::mem::replace(&mut noted, lines()) != noted {
+                changed.notify_one();
+            }
+            if metrics.changed().await.is_err() {
+                return;
+            }
+        }
+    };
+    tokio::join!(follow, keep(local, Note::Peers, &changed, &lines, shared.election_timeout));
 }
 
 fn read(local: &Local, note: Note) -> String {

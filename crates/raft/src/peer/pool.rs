@@ -31,7 +31,7 @@ pub const REMOVED: &str = "this member has been removed from the cluster; to joi
 pub const SUPERSEDED: &str = "a majority of this member's cluster was lost, and another member has recovered it without this one; started again, this member joins the recovered cluster, and its data are kept beside the new ones";
 
 /// What a member says whose disk has lost entries that it had acknowledged.
-pub const ROLLED_BACK: &str = "the data directory is an older copy: it lacks entries that this member has acknowledged, so it must not vote; started again, it keeps these data in an archive and joins as a new member";
+pub const ROLLED_BACK: &str = "the data directory is an older copy: it lacks entries that this member has acknowledged, so it must not vote; started again, it joins as a new member once the others have a quorum, and keeps these data in an archive";
 
 /// What a member says whose data directory is not the one the cluster knows.
 fn other_incarnation(member: u64, pinned: Incarnation) -> String {

@@ -35,6 +35,8 @@ pub(crate) enum Holding {
     Retired,
     /// Data that cannot be used.
     Corrupt,
+    /// An older copy, which does not vote; with term and index of the end of its log.
+    RolledBack { last: (u64, u64) },
     /// Data of a member that is about to start.
     Starting,
     /// Its raft runs.

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::future::join_all;
@@ -18,6 +18,7 @@ use tokio::sync::{Notify, watch};
 
 use super::discover::{Discovered, Founder, Speaker, Word};
 use super::frame::{self, Frame, Kind, PREFACE};
+use super::message::Hello;
 use super::presence::{Presence, TAG};
 use super::server::{Entrance, first_frame};
 use crate::codec::Wire;
@@ -33,7 +34,7 @@ const CONVERSATION_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause after a failed accept, so that running out of file descriptors does not spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// Founders remembered; there are fewer, unless somebody makes them up.
+/// Founders, and calling clusters, remembered; there are fewer, unless somebody makes them up.
 const VISITORS_MAX: usize = 64;
 
 /// What there is to say.
@@ -51,13 +52,15 @@ pub(crate) struct Reception {
     visitors: Mutex<HashMap<u64, Incarnation>>,
     /// One that had not asked before, or with another directory, is there.
     newcomer: Notify,
+    /// The clusters that have called for a member at this address, and when they last did.
+    callers: Mutex<HashMap<u64, Instant>>,
 }
 
 impl Reception {
     /// One that says nothing yet: connections wait.
     pub(crate) fn new() -> Self {
         let (visitors, newcomer) = (Mutex::default(), Notify::new());
-        Self { shown: watch::Sender::default(), visitors, newcomer }
+        Self { shown: watch::Sender::default(), visitors, newcomer, callers: Mutex::default() }
     }
 
     /// From now on it answers that `founder` is here and has nothing; `None` ends that.
@@ -73,6 +76,13 @@ impl Reception {
     /// Returns when a founder has asked that had not been heard of.
     pub(crate) async fn newcomer(&self) {
         self.newcomer.notified().await;
+    }
+
+    /// The clusters that have called for one of their members here in the last `period`.
+    pub(crate) fn callers(&self, period: Duration) -> Vec<u64> {
+        let mut callers = self.callers.lock();
+        callers.retain(|_, heard| heard.elapsed() < period);
+        callers.keys().copied().collect()
     }
 
     /// Answers on all sockets; never returns. Dropped, it leaves them open with whoever waits there.
@@ -131,6 +141,14 @@ impl Reception {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "not the peer protocol"));
         }
         let asked = first_frame(&mut stream).await?;
+        if asked.kind == Kind::Hello
+            && let Ok(hello) = Hello::parse(&mut asked.payload.clone())
+        {
+            let mut callers = self.callers.lock();
+            if callers.len() < VISITORS_MAX {
+                callers.insert(hello.cluster, Instant::now());
+            }
+        }
         if asked.kind != Kind::Discover {
             // A member of a cluster, which this one is not yet: it tries again.
             return Err(io::Error::new(io::ErrorKind::InvalidData, "no question who is here"));

@@ -11,7 +11,7 @@ use futures::stream;
 use openraft::EntryPayload;
 use openraft::storage::RaftStateMachine;
 use rand::RngExt;
-use storage::{Backend, BackendOptions, DataDir, Done, Log, LogPosition, Replacement};
+use storage::{Backend, BackendOptions, BootRecord, DataDir, Done, Log, LogPosition, Replacement};
 use store::{Change, MemberId, SharedStore};
 
 use super::survivor::READ_BYTES_MAX;
@@ -84,6 +84,9 @@ impl Survivor {
             Backend::raise_revision(&made.database_directory(), revision)?;
         }
         begin_log(&made, last)?;
+        if let Some(voters) = self.quarantine {
+            made.set_boot_record(BootRecord::Quarantine, &voters.to_string())?;
+        }
         let kept = self.directory.replace(made, now_s)?;
         Ok(Recovered { cluster, last_revision, revision, kept })
     }

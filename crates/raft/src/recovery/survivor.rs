@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use storage::{
-    Backend, DataDir, DataDirError, Identity, LogError, LogPosition, LogRecord, Standing,
-    StoredLog, StoredState,
+    Backend, BootRecord, DataDir, DataDirError, Identity, LogError, LogPosition, LogRecord,
+    Standing, StoredLog, StoredState,
 };
 use store::{MemberAttributes, MemberId};
 
@@ -29,6 +29,8 @@ pub struct Survivor {
     pub(super) database: StoredState,
     /// The newest in the log.
     pub(super) membership: ClusterMembership,
+    /// The voters that the recovered cluster needs before it serves clients.
+    pub(crate) quarantine: Option<usize>,
 }
 
 /// What a survivor has, for people.
@@ -66,7 +68,9 @@ impl Survivor {
         if let Some(heir) = directory.heir()? {
             return Err(RecoverError::HasHeir { cluster: heir.cluster });
         }
-        if identity.standing != Standing::Member {
+        if identity.standing != Standing::Member
+            && directory.boot_record(BootRecord::RolledBack)?.is_none()
+        {
             return Err(RecoverError::Removed { path });
         }
         if !identity.has_log {
@@ -92,7 +96,7 @@ impl Survivor {
         if membership.stored.nodes().next().is_none() {
             return Err(RecoverError::Empty { path });
         }
-        Ok(Self { path, directory, identity, log, database, membership })
+        Ok(Self { path, directory, identity, log, database, membership, quarantine: None })
     }
 
     /// The last entry it has, in its log or only in the database.

@@ -9,6 +9,8 @@ pub enum Note {
     Acknowledged,
     /// What the names in peer URLs resolved to.
     Addresses,
+    /// The peer URLs of the other members.
+    Peers,
 }
 
 impl Note {
@@ -16,6 +18,7 @@ impl Note {
         match self {
             Self::Acknowledged => "acknowledged",
             Self::Addresses => "addresses",
+            Self::Peers => "peers",
         }
     }
 
@@ -25,12 +28,14 @@ impl Note {
 }
 
 impl DataDir {
-    /// The lines of a note; none when there is no such file.
+    /// The lines of a note; none when there is no such file. A directory without a member has those of its
+    /// newest archive.
     ///
     /// # Errors
     /// When it cannot be read, is damaged, or is of a later release.
     pub fn note(&self, note: Note) -> Result<String, DataDirError> {
-        let path = self.path.join(MEMBER).join(note.file());
+        let archive = if self.identity().is_none() { self.archives()?.pop() } else { None };
+        let path = archive.unwrap_or_else(|| self.path.join(MEMBER)).join(note.file());
         let Some(text) = sealed::read(&path)? else { return Ok(String::new()) };
         text.strip_prefix(&note.title()).map(str::to_owned).ok_or(DataDirError::Newer { path })
     }

@@ -1,6 +1,6 @@
 //! What a member that operates itself writes down about how it came to be; the texts are its own business.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::claim::{self, Purpose};
@@ -20,11 +20,17 @@ pub enum BootRecord {
     Reseed,
     /// How many voters a recovered cluster needs before it serves clients.
     Quarantine,
+    /// The member is marked as removed only because its disk is an older copy.
+    RolledBack,
 }
 
 impl BootRecord {
     /// Those that are written before the identity.
     pub(super) const EARLY: [Self; 2] = [Self::Genesis, Self::Reseed];
+
+    pub(super) fn write(self, member: &Path, line: &str) -> Result<(), DataDirError> {
+        sealed::write(&member.join(self.file()), &format!("{line}\n"))
+    }
 
     pub(super) fn file(self) -> &'static str {
         match self {
@@ -32,6 +38,7 @@ impl BootRecord {
             Self::Genesis => "genesis",
             Self::Reseed => "reseed",
             Self::Quarantine => "quarantine",
+            Self::RolledBack => "rolled-back",
         }
     }
 }
@@ -58,7 +65,7 @@ impl DataDir {
         let member = self.path.join(MEMBER);
         let path = member.join(record.file());
         if let Some(line) = line {
-            return sealed::write(&path, &format!("{line}\n"));
+            return record.write(&member, line);
         }
         fs::remove_file(&path).map_err(|error| DataDirError::io("removing", &path, &error))?;
         sealed::sync_directory(&member)

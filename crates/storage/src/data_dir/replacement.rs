@@ -20,7 +20,8 @@ use store::MemberId;
 use super::identity::{Identity, Incarnation, Standing};
 use super::kin::{self, KnownCluster};
 use super::{
-    DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, lock, log_place, sealed,
+    BootRecord, DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, lock,
+    log_place, sealed,
 };
 use crate::backend::{Backend, BackendError};
 use crate::files::free_bytes;
@@ -51,6 +52,14 @@ impl Replacement {
     /// Who it belongs to.
     pub fn identity(&self) -> Identity {
         self.identity
+    }
+
+    /// Records a line that comes into force together with the folder.
+    ///
+    /// # Errors
+    /// When that cannot be written.
+    pub fn set_boot_record(&self, record: BootRecord, line: &str) -> Result<(), DataDirError> {
+        record.write(&self.path, line)
     }
 
     /// Where its log is to be begun.

@@ -85,7 +85,7 @@ pub async fn database_with_seeds(kubelet: Kubelet) {
         spec.command = vec!["quorate".into(), "--join-seeds=http://m1:2380".into()]
     });
     let ids = marked(&kubelet, &pods).await;
-    files::flip(&files::database(&pods[0]), "SQLite format");
+    files::flip(&files::checkpointed(&pods[0]), "SQLite format");
     pods[0].start();
     is_rebuilt(&kubelet, &pods, ids[0]).await;
 }
@@ -114,7 +114,7 @@ pub async fn changed_value(kubelet: Kubelet) {
     let pods = kubelet.founders(3);
     set_env(&pods, "ETCD_CORRUPT_CHECK_TIME", "1s");
     let ids = marked(&kubelet, &pods).await;
-    files::flip(&files::database(&pods[0]), MARK);
+    files::flip(&files::checkpointed(&pods[0]), MARK);
     pods[0].start();
     is_rebuilt(&kubelet, &pods, ids[0]).await;
 }

@@ -37,6 +37,14 @@ pub fn database(pod: &Pod) -> PathBuf {
     newest(pod, "snap", "db")
 }
 
+/// The database of a stopped member, all in one file: a stop may leave pages in the write-ahead file.
+pub fn checkpointed(pod: &Pod) -> PathBuf {
+    let path = database(pod);
+    let connection = rusqlite::Connection::open(&path).unwrap();
+    connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(())).unwrap();
+    path
+}
+
 pub fn segment(pod: &Pod) -> PathBuf {
     newest(pod, "wal", "wal")
 }

@@ -3,7 +3,7 @@
 use quorate_tests::pb;
 
 use super::{files, set_env, waits, with_auto, with_backup, with_witness};
-use crate::kubelet::{Kept, Kubelet, Pod, Volume, holds};
+use crate::kubelet::{Kept, Kubelet, Pod, SHARED, Volume, holds};
 
 const REVISIONS_SKIPPED: i64 = 1_000_000_000;
 
@@ -104,16 +104,50 @@ pub async fn all_with_backups(kubelet: Kubelet) {
     go_on(&kubelet, &pods, &before).await;
 }
 
-pub async fn stale_survivor(kubelet: Kubelet) {
+/// The last of three has stopped, with the header that is returned, and the others have gone on.
+async fn one_behind(kubelet: &Kubelet) -> (Vec<Pod>, pb::Header) {
     let pods = kubelet.founders(3);
     with_witness(&pods);
     with_auto(&pods);
     kubelet.start(&pods).await;
+    let before = pods[2].header().await;
     pods[2].stop().await;
     // More than its log may hold beyond its database.
     for _ in 0..10 {
         kubelet.writes(&pods[..2]).await;
     }
+    (pods, before)
+}
+
+pub async fn damaged_backup(kubelet: Kubelet) {
+    let (pods, before) = one_behind(&kubelet).await;
+    with_backup(&pods).await;
+    let store = format!("{SHARED}/backups");
+    let stored = files::contents(store.as_ref());
+    let (path, bytes) = stored.iter().max_by_key(|(_, bytes)| bytes.len()).unwrap();
+    files::overwrite(path, bytes.len() / 2, b"damage");
+    wipe(&pods[..2]);
+    survivor_goes_on(&kubelet, &pods, &before).await;
+}
+
+pub async fn corrupt_peer(kubelet: Kubelet) {
+    let (pods, before) = one_behind(&kubelet).await;
+    with_backup(&pods).await;
+    pods[1].stop().await;
+    files::flip(&files::checkpointed(&pods[1]), "SQLite format");
+    wipe(&pods[..1]);
+    survivor_goes_on(&kubelet, &pods, &before).await;
+}
+
+async fn survivor_goes_on(kubelet: &Kubelet, pods: &[Pod], before: &pb::Header) {
+    kubelet.expect_new_cluster(Kept::UpTo(before.revision));
+    go_on(kubelet, pods, before).await;
+    pods[2].logs("though a backup may be newer").await;
+    assert_eq!(files::archives(&pods[2]), 0);
+}
+
+pub async fn stale_survivor(kubelet: Kubelet) {
+    let (pods, _) = one_behind(&kubelet).await;
     let before = pods[0].header().await;
     kubelet.expect_new_cluster(Kept::UpTo(with_backup(&pods).await));
     wipe(&pods[..2]);
@@ -153,6 +187,7 @@ pub async fn all_with_auto(kubelet: Kubelet) {
         pods[0].start();
         assert!(pods[0].exits().await > 128, "{}", pods[0].log());
     }
+    assert!(pods[0].volume().path().join("member/quarantine").exists());
     pods[0].unset_env("QUORATE_FAILPOINT");
     go_on(&kubelet, &pods, &before).await;
 

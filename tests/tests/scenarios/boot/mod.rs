@@ -3,6 +3,7 @@
 mod damage;
 mod files;
 mod first_days;
+mod grown;
 mod lost_disks;
 mod lost_majorities;
 mod refusals;
@@ -17,6 +18,8 @@ pub fn register(list: &mut List) {
     list.run(11, "a_lost_disk_rejoins_from_a_new_address", lost_disks::at_a_new_address);
     list.run(13, "a_wrong_disk_is_refused_untouched", refusals::wrong_disks);
     list.run(14, "a_missing_mount_founds_nothing", lost_disks::missing_mount);
+    list.run_unless(14, "a_founder_without_seeds_hears_its_cluster", extended(), grown::lost_disk);
+    list.run_unless(18, "a_founder_without_seeds_remembers_its_peers", extended(), grown::alarm);
     list.run(16, "a_torn_tail_is_cut", damage::torn_tail);
     list.run(17, "a_corrupt_log_is_rebuilt", damage::flipped_bit);
     list.run(17, "a_corrupt_database_is_rebuilt_with_seeds_alone", damage::database_with_seeds);
@@ -37,6 +40,10 @@ pub fn register(list: &mut List) {
     );
     list.run(25, "a_forbidden_directory_is_no_empty_one", refusals::permissions);
     list.run(26, "a_second_process_is_refused", refusals::second_process);
+    register_losses(list);
+}
+
+fn register_losses(list: &mut List) {
     list.run(27, "manual_waits_and_auto_recovers", lost_majorities::two_disks);
     list.run_unless(
         27,
@@ -53,6 +60,8 @@ pub fn register(list: &mut List) {
     );
     list.run(29, "auto_restores_the_newest_backup", lost_majorities::all_with_backups);
     list.run(29, "a_backup_that_is_newer_than_the_survivor_wins", lost_majorities::stale_survivor);
+    list.run_unless(29, "a_damaged_backup_loses", extended(), lost_majorities::damaged_backup);
+    list.run_unless(29, "a_corrupt_peer_blocks_nothing", extended(), lost_majorities::corrupt_peer);
     list.run(30, "force_begins_anew_once", lost_majorities::all_then_forced);
     list.run(
         30,
@@ -85,6 +94,7 @@ async fn with_backup(pods: &[Pod]) -> i64 {
     let made = pods[0].exec(&["quoratectl", "backup", "create", "--to", &store]).await;
     assert!(made.status.success(), "{made:?}");
     set_env(pods, "ETCD_RESTORE_FROM", &store);
+    set_env(pods, "ETCD_CLUSTER_SIZE", &pods.len().to_string());
     revision
 }
 

@@ -8,7 +8,7 @@ use tokio::process::Command;
 use tonic::Code;
 
 use super::status::{archives, reasons, set_all};
-use crate::kubelet::{Kubelet, Pod, followers, holds, leader, until, without};
+use crate::kubelet::{Kept, Kubelet, Pod, followers, holds, leader, until, without};
 
 /// The worst case: with the leader away, the old copy would make a majority with a member that lacks the
 /// last writes, and that knows of the rollback only from its own disk.
@@ -35,6 +35,40 @@ pub async fn rolled_back(kubelet: Kubelet) {
     assert!(!kubelet.start(&pods).await.contains(&old));
     kubelet.record("replaced");
     assert_eq!(archives(&reverted), 1);
+}
+
+/// With seeds alone, as under the charm. The newest disk finds out the two others, and is lost then.
+pub async fn two_old_copies(kubelet: Kubelet) {
+    let pods = kubelet.founders(3);
+    let ids = kubelet.start(&pods).await;
+    let kept = pods[1].header().await.revision;
+    pods[1..].iter().for_each(Pod::kill);
+    let copies = [1, 2].map(|n| pods[n].volume().snapshot());
+    kubelet.start(&pods).await;
+    let beyond = pods[0].status().await.unwrap().raft_index;
+    let is_noted = |id: &u64| mark(&pods[0], *id) >= Some(beyond);
+    until("the marks are on disk", async || ids[1..].iter().all(is_noted).then_some(())).await;
+    pods[1..].iter().for_each(Pod::kill);
+    let run = |pod: &Pod, command: &str| {
+        pod.configure(|spec| spec.command = command.split(' ').map(Into::into).collect());
+        pod.start();
+    };
+    for (pod, copy) in pods[1..].iter().zip(copies) {
+        pod.set_volume(copy);
+        run(pod, "quorate --join-seeds=http://m0:2380");
+        pod.exits().await;
+        pod.start();
+        pod.logs("keeps its data").await;
+        assert_eq!(archives(pod), 0);
+    }
+    kubelet.expect_new_cluster(Kept::UpTo(kept));
+    pods[..2].iter().for_each(Pod::kill);
+    pods[0].lose_volume();
+    run(&pods[1], "quorate recover --yes");
+    assert_eq!(pods[1].exits().await, 0, "{}", pods[1].log());
+    run(&pods[1], "quorate boot");
+    kubelet.start(&pods).await;
+    assert_eq!(archives(&pods[2]), 1);
 }
 
 fn mark(pod: &Pod, member: u64) -> Option<u64> {

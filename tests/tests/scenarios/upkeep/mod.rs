@@ -22,6 +22,12 @@ pub fn register(list: &mut List) {
 
 fn register_disks(list: &mut List) {
     list.run(15, "a_disk_that_was_rolled_back_does_not_vote", disks::rolled_back);
+    list.run_unless(
+        15,
+        "old_copies_are_kept_and_can_be_recovered",
+        extended(),
+        disks::two_old_copies,
+    );
     list.run(18, "a_leader_that_an_alarm_names_is_rebuilt", disks::corrupt_leader);
     list.run(20, "a_full_disk_sheds_leadership_and_resumes", disks::one_is_full);
     list.run(21, "full_disks_serve_reads_and_resume", disks::all_are_full);

@@ -198,3 +198,13 @@ fn a_new_claim_takes_the_place_of_its_predecessor_that_died_while_it_joined() {
     assert!(matches!(decided_in(&joining("aaa", "new")), Decision::Wait(_)));
     assert!(matches!(decided_in(&joining("aas", "other")), Decision::Wait(_)));
 }
+
+#[test]
+fn the_size_of_a_token_limits_admission_and_removes_nobody() {
+    for (states, has_room) in [("aa", true), ("aaa", false), ("aaaa", true), ("aaaaa", false)] {
+        let mut now = cluster(states, None);
+        now.platform.founding_size = Some(3);
+        assert_eq!(decided_in(&now) == Decision::Join, has_room, "{states}");
+        assert_eq!(crate::controller::removals::due(&now, HOUR), []);
+    }
+}

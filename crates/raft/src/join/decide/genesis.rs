@@ -42,6 +42,9 @@ pub(super) fn decide(now: &Situation<'_>) -> Action {
             answer.address, answer.found.cluster
         ));
     }
+    if let Some(reason) = now.veto() {
+        return Action::Wait(reason);
+    }
     now.boot.map_or(Action::Found, |boot| first_day(now, boot))
 }
 
@@ -68,19 +71,15 @@ fn formed(now: &Situation<'_>, boot: &Surroundings, marker: &Marker) -> Action {
     }
     let present: Vec<&Agent> =
         now.answers.iter().filter_map(Answer::agent).chain([&boot.agent]).collect();
-    // Whoever forces it answers for the members that there were, but not for one that is at it already.
-    let awaited = match (is_forced && !marker.supersedes(marker.cluster.0), &boot.fault) {
-        (true, None) => &boot.founders[..],
-        (true, Some(_)) if boot.platform.desired_size.is_some() => &[],
-        _ => &marker.members[..],
-    };
-    if let Some(absent) = absentee(awaited, &present, &boot.platform) {
+    let founders = if is_forced && boot.fault.is_none() { &boot.founders[..] } else { &[] };
+    let awaited = [&marker.members, founders].concat();
+    if let Some(absent) = absentee(&awaited, &present, &boot.platform) {
         return Action::Wait(format!("{used}; {absent} does not answer and may have them"));
     }
     let empty = now.answers.iter().filter(|it| it.is_empty()).filter_map(Answer::agent);
     match empty.map(|it| &it.name).min().filter(|first| **first <= boot.agent.name) {
         Some(first) => Action::Wait(format!("{used}; {first} is to begin it anew")),
-        None => Action::Reseed,
+        None => now.veto().map_or(Action::Reseed, Action::Wait),
     }
 }
 

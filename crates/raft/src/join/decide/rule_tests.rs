@@ -158,11 +158,11 @@ fn rule_6_one_that_was_removed_comes_back_when_it_is_wanted() {
     assert_eq!(decided(Removed, &told, |it| it.platform.desired_size = Some(3)), Action::Archive);
 }
 
-/// The hand-shake has marked it as removed, and the cluster still lists it.
 #[test]
-fn rule_7_a_disk_that_was_rolled_back_is_archived_once_there_is_a_quorum() {
-    waits(&plainly(Removed, &[leaderless()]), "quorum");
-    assert_eq!(plainly(Removed, &[quorate()]), Action::Archive);
+fn rule_7_a_disk_that_was_rolled_back_is_kept_until_a_claim_is_granted() {
+    let state = DirectoryState::RolledBack { last: (1, 1) };
+    waits(&plainly(state, &[leaderless()]), "keeps its data");
+    assert_eq!(plainly(state, &[quorate()]), CLAIM);
 }
 
 #[test]
@@ -228,7 +228,8 @@ fn rule_14_whether_a_full_cluster_has_a_place_is_for_its_leader_to_say() {
 #[test]
 fn rule_15_nothing_is_founded_beside_anybody_with_data() {
     waits(&plainly(New, &[leaderless(), empty("c")]), "1 of 3 members");
-    for peer in [leaderless(), holder("b", Holding::Corrupt), holder("b", Holding::Starting)] {
+    let old = holder("b", Holding::RolledBack { last: (1, 1) });
+    for peer in [leaderless(), old, holder("b", Holding::Corrupt), holder("b", Holding::Starting)] {
         for memory in [Memory::None, ABSENT, Memory::Formed(marker())] {
             let eager = |it: &mut Surroundings| {
                 (it.policy, it.recovers, it.memory) = (BootstrapPolicy::Force, true, memory)
@@ -265,13 +266,32 @@ fn rule_16_auto_and_force_begin_anew_when_all_are_empty_and_only_the_first_does(
 }
 
 #[test]
-fn rule_16_force_waits_while_it_does_not_know_the_others_or_one_of_them_is_at_it() {
-    for (fault, superseded) in [(Some(String::new()), vec![]), (None, vec![Id(CLUSTER)])] {
+fn rule_16_force_waits_for_all_members_of_the_marker() {
+    for (fault, superseded) in
+        [(None, vec![]), (Some(String::new()), vec![]), (None, vec![Id(CLUSTER)])]
+    {
         let action = decided(New, &[], |it| {
             (it.policy, it.founders, it.fault) = (BootstrapPolicy::Force, vec![agent("a")], fault);
             it.memory = Memory::Formed(Marker { superseded, ..marker() });
         });
         waits(&action, "b at http://b:1 does not answer");
+    }
+}
+
+#[test]
+fn rules_11_and_16_a_backup_alone_is_restored_only_with_a_size_and_when_nobody_calls() {
+    for (state, step) in [(New, Action::Reseed), (Corrupt, Action::Archive)] {
+        let alone = |size, callers| {
+            decided(state, &[], |it| {
+                it.founders.truncate(1);
+                it.memory = Memory::Formed(Marker { members: it.founders.clone(), ..marker() });
+                (it.recovers, it.has_backup, it.is_backup_only) = (true, true, true);
+                (it.platform.desired_size, it.callers) = (size, callers);
+            })
+        };
+        waits(&alone(None, vec![]), "--cluster-size");
+        waits(&alone(Some(1), vec![CLUSTER]), "calls for a member");
+        assert_eq!(alone(Some(1), vec![]), step);
     }
 }
 
@@ -324,6 +344,10 @@ fn a_majority_is_lost_only_when_everybody_says_so_and_the_longest_log_goes_on() 
     assert!(!recovers(3, &[empty("b"), holder("c", Holding::Starting)], &unknown));
     assert!(!recovers(3, &[leaderless(), empty("c")], &unknown), "two are a quorum");
     assert!(!recovers(3, &[empty("b"), empty("x")], &unknown), "c is silent");
+    for (last, is_best) in [((2, 5), true), ((2, 6), false)] {
+        let old = holder("c", Holding::RolledBack { last });
+        assert_eq!(recovers(3, &[empty("b"), old], &unknown), is_best);
+    }
     let renamed =
         Platform { existing_names: names("abx"), desired_size: Some(3), ..unknown.clone() };
     assert!(recovers(3, &[empty("b"), empty("x")], &renamed));

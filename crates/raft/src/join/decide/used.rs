@@ -16,6 +16,13 @@ pub(super) fn of_member(now: &Situation<'_>) -> Action {
         |it: &Answer| it.found.cluster == cluster && it.found.removed.contains(&member.0);
     match now.state {
         DirectoryState::Corrupt => corrupt(now, cluster),
+        DirectoryState::RolledBack { .. } if now.quorate(cluster).is_some() => {
+            Action::Claim { cluster }
+        }
+        DirectoryState::RolledBack { .. } => Action::Wait(format!(
+            "its disk was rolled back; keeps its data until cluster {cluster:x} has a quorum; if most disks \
+             were, stop the member with the newest and run quorate recover"
+        )),
         _ if now.answers.iter().any(has_removed) => Action::Retire,
         _ => Action::Resume,
     }
@@ -43,7 +50,7 @@ pub(super) fn of_former_member(now: &Situation<'_>) -> Action {
         false
     } else if told().any(|it| it.dismissed.contains(&member.0)) {
         let is_listed = !now.is_lone && is_founder(boot, &boot.agent.name);
-        boot.platform.desired_size.map_or(is_listed, |size| peer.found.members.len() < size)
+        boot.platform.admitted_size().map_or(is_listed, |size| peer.found.members.len() < size)
     } else {
         true
     };
@@ -99,7 +106,7 @@ fn corrupt(now: &Situation<'_>, cluster: u64) -> Action {
         return Action::Claim { cluster };
     }
     let may_have_others = now.boot.is_some_and(|boot| {
-        boot.platform.desired_size > Some(1)
+        boot.platform.admitted_size() > Some(1)
             || boot.fault.is_some()
             || matches!(boot.memory, Memory::Unknown(_))
     });
@@ -110,7 +117,7 @@ fn corrupt(now: &Situation<'_>, cluster: u64) -> Action {
     }
     match now.may_found && now.boot.is_some_and(|boot| boot.recovers && boot.has_backup) {
         // Empty, it has lost all disks of its cluster.
-        true => Action::Archive,
+        true => now.veto().map_or(Action::Archive, Action::Wait),
         false => Action::GiveUp,
     }
 }

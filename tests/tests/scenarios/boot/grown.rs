@@ -1,0 +1,34 @@
+//! A cluster that has grown from one founder, whose settings name nobody else.
+
+use quorate_tests::pb;
+
+use super::{files, is_replaced, waits};
+use crate::kubelet::{Kubelet, Pod, holds};
+
+/// Returns the founder's id too.
+async fn grown(kubelet: &Kubelet) -> (Vec<Pod>, u64) {
+    let mut pods = kubelet.founders(1);
+    pods[0].unset_env("ETCD_OTHER_PEERS_CLIENT_URLS");
+    pods.extend(["m1", "m2"].map(|name| kubelet.joiner(name, &pods)));
+    let founder = kubelet.start(&pods).await[0];
+    (pods, founder)
+}
+
+pub async fn lost_disk(kubelet: Kubelet) {
+    let (pods, old) = grown(&kubelet).await;
+    pods[0].kill();
+    pods[0].lose_volume();
+    pods[0].start();
+    waits(&pods[0], "calls for a member").await;
+    holds(4, "it founds nothing", async || !files::has_identity(&pods[0])).await;
+    pods[0].kill();
+    pods[0].set_env("ETCD_JOIN_SEEDS", "http://m1:2380");
+    pods[0].start();
+    is_replaced(&kubelet, &pods, &pods[0], old).await;
+}
+
+pub async fn alarm(kubelet: Kubelet) {
+    let (pods, member_id) = grown(&kubelet).await;
+    pods[0].client().alarm(pb::AlarmRequest { action: 1, member_id, alarm: 2 }).await.unwrap();
+    is_replaced(&kubelet, &pods, &pods[0], member_id).await;
+}
