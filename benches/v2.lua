@@ -8,17 +8,22 @@ local KEYS = 10000
 local VALUE_BYTES = 256
 
 local number = 0
-local method, headers, body = "GET", {}, nil
+-- Made beforehand: the generator shares the cores with the server.
+local requests = {}
 
 function init(words)
+    local method, headers, body = "GET", {}, nil
     if words[1] == "put" then
         method = "PUT"
         headers["Content-Type"] = "application/x-www-form-urlencoded"
         body = "value=" .. string.rep("x", VALUE_BYTES)
     end
+    for key = 1, KEYS do
+        requests[key] = wrk.format(method, "/v2/keys/k" .. key, headers, body)
+    end
 end
 
 function request()
-    number = number + 1
-    return wrk.format(method, "/v2/keys/k" .. number % KEYS, headers, body)
+    number = number % KEYS + 1
+    return requests[number]
 end

@@ -14,6 +14,9 @@ const INDEX: HeaderName = HeaderName::from_static("x-etcd-index");
 const RAFT_INDEX: HeaderName = HeaderName::from_static("x-raft-index");
 const RAFT_TERM: HeaderName = HeaderName::from_static("x-raft-term");
 
+/// Those above, those of CORS, length and date.
+const HEADERS_MAX: usize = 10;
+
 /// Something about keys: the tree's index, and where the log stands.
 pub fn of_keys(
     member: &Member,
@@ -51,6 +54,7 @@ pub fn of_json(status: StatusCode, body: Answer) -> Response<Answer> {
     let has_type = !matches!(body, Answer::Empty);
     let mut response = Response::new(body);
     *response.status_mut() = status;
+    response.headers_mut().reserve(HEADERS_MAX);
     if has_type {
         response.headers_mut().insert(CONTENT_TYPE, JSON);
     }

@@ -14,9 +14,9 @@ pub enum Plus {
 /// # Errors
 /// In the words of Go's library, with the piece that is wrong.
 pub fn decode(encoded: &[u8], plus: Plus) -> Result<String, String> {
-    let is_encoded = |byte: &u8| *byte == b'%' || (*byte == b'+' && plus == Plus::Space);
-    if !encoded.iter().any(is_encoded) {
-        return Ok(String::from_utf8_lossy(encoded).into_owned());
+    let is_encoded = encoded.contains(&b'%') || (plus == Plus::Space && encoded.contains(&b'+'));
+    if !is_encoded && let Ok(text) = str::from_utf8(encoded) {
+        return Ok(text.to_owned());
     }
     let mut decoded = Vec::with_capacity(encoded.len());
     let mut rest = encoded;

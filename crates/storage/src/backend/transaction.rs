@@ -16,7 +16,7 @@ pub(super) struct Transaction<'a> {
     position: Option<LogPosition>,
     /// Newest main revision written.
     current: Option<i64>,
-    v2_events: v2::NewEvents,
+    v2: v2::Changes,
     rows: usize,
 }
 
@@ -26,8 +26,8 @@ impl<'a> Transaction<'a> {
         position: Option<LogPosition>,
     ) -> rusqlite::Result<Self> {
         connection.execute_batch("BEGIN IMMEDIATE")?;
-        let v2_events = v2::NewEvents::default();
-        Ok(Self { connection, position, current: None, v2_events, rows: 0 })
+        let v2 = v2::Changes::default();
+        Ok(Self { connection, position, current: None, v2, rows: 0 })
     }
 
     pub fn apply(&mut self, change: &Change) -> rusqlite::Result<()> {
@@ -70,8 +70,8 @@ impl<'a> Transaction<'a> {
             Change::Auth(change) => auth::write(self.connection, change),
             Change::V2(applied) => {
                 self.rows += applied.rows();
-                self.v2_events.add(applied);
-                v2::write_nodes(self.connection, applied)
+                self.v2.add(applied);
+                Ok(())
             }
         }
     }
@@ -105,7 +105,7 @@ impl<'a> Transaction<'a> {
     }
 
     fn finish_transaction(&mut self) -> rusqlite::Result<()> {
-        self.v2_events.write(self.connection)?;
+        self.v2.write(self.connection)?;
         if let Some(position) = self.position {
             schema::set_meta(self.connection, schema::META_POSITION, position.to_bytes())?;
         }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use rusqlite::types::Type;
 use rusqlite::{Connection, Row, params};
 use store::Loader;
-use store::v2::{Applied, Event, Index, Malformed};
+use store::v2::{Applied, Event, Index, Malformed, Node, Path};
 
 use super::schema;
 
@@ -35,31 +35,22 @@ fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
-/// Carries out what a write has changed, but for its event.
-pub(super) fn write_nodes(connection: &Connection, applied: &Applied) -> rusqlite::Result<()> {
-    upgrade(connection)?;
-    for path in &applied.removed {
-        connection
-            .prepare_cached("DELETE FROM v2_node WHERE path = ?1")?
-            .execute([path.as_str()])?;
-    }
-    for (path, node) in &applied.written {
-        put_node(connection, path.as_str(), &node.to_bytes())?;
-    }
-    Ok(())
-}
-
-/// The events of a transaction. They are written at its end: of thousands only the last ones are kept.
+/// What a transaction changes in the tree. It is written at its end: each node once and in the order of
+/// the table, and of thousands of events only those that the history keeps.
 #[derive(Default)]
-pub(super) struct NewEvents {
+pub(super) struct Changes {
+    /// In the order of the writes; `None` removes the node.
+    nodes: Vec<(Path, Option<Node>)>,
     /// As many as the history holds, at most.
     events: VecDeque<Arc<Event>>,
     /// Events before this one are no longer kept.
     from: Index,
 }
 
-impl NewEvents {
+impl Changes {
     pub fn add(&mut self, applied: &Applied) {
+        self.nodes.extend(applied.removed.iter().map(|path| (path.clone(), None)));
+        self.nodes.extend(applied.written.iter().cloned().map(|(path, node)| (path, Some(node))));
         self.from = applied.events_from;
         while self.events.front().is_some_and(|event| event.index() < self.from) {
             self.events.pop_front();
@@ -71,13 +62,28 @@ impl NewEvents {
         if self.events.is_empty() {
             return Ok(());
         }
-        for event in self.events.drain(..) {
-            put_event(connection, event.index().0, &event.to_bytes())?;
-        }
+        upgrade(connection)?;
+        self.write_nodes(connection)?;
+        // First, so that the new ones take their pages.
         connection
             .prepare_cached("DELETE FROM v2_event WHERE idx < ?1")?
-            .execute([self.from.0.cast_signed()])
-            .map(drop)
+            .execute([self.from.0.cast_signed()])?;
+        let mut events = self.events.drain(..);
+        events.try_for_each(|event| put_event(connection, event.index().0, &event.to_bytes()))
+    }
+
+    fn write_nodes(&mut self, connection: &Connection) -> rusqlite::Result<()> {
+        let mut nodes = std::mem::take(&mut self.nodes);
+        // Stable: the last write to a path stays the last.
+        nodes.sort_by(|(one, _), (other, _)| one.as_str().cmp(other.as_str()));
+        let mut delete = connection.prepare_cached("DELETE FROM v2_node WHERE path = ?1")?;
+        for (path, node) in nodes.chunk_by(|one, other| one.0 == other.0).filter_map(<[_]>::last) {
+            match node {
+                Some(node) => put_node(connection, path.as_str(), &node.to_bytes())?,
+                None => drop(delete.execute([path.as_str()])?),
+            }
+        }
+        Ok(())
     }
 }
 

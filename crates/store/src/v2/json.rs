@@ -135,8 +135,7 @@ impl Json {
         if !self.text.ends_with('{') {
             self.text.push(',');
         }
-        self.quoted(name);
-        self.text.push(':');
+        self.text.extend(["\"", name, "\":"]);
     }
 
     fn literal(&mut self, name: &str, value: &str) {
@@ -158,7 +157,9 @@ impl Json {
     fn quoted(&mut self, text: &str) {
         self.text.push('"');
         let mut rest = text;
-        while let Some(at) = rest.bytes().position(may_need_escape) {
+        // Without an early end the compiler looks at many bytes at once, and most texts have none.
+        let has_any = text.bytes().fold(false, |found, byte| found | may_need_escape(byte));
+        while has_any && let Some(at) = rest.bytes().position(may_need_escape) {
             self.text.push_str(&rest[..at]);
             let character = rest[at..].chars().next().expect("one begins with that byte");
             self.escape(character);
@@ -186,7 +187,7 @@ impl Json {
 /// Whether a character that begins with this byte may have to be escaped; 0xe2 is how the separators of lines
 /// and paragraphs begin, and others.
 fn may_need_escape(byte: u8) -> bool {
-    matches!(byte, 0..=0x1f | b'"' | b'\\' | b'<' | b'>' | b'&' | 0xe2)
+    b"\"\\<>&\xe2".iter().fold(byte < 0x20, |found, special| found | (byte == *special))
 }
 
 /// As `2026-12-21T13:29:24.0368Z`: the fraction without zeros at its end, and without a point when it is one.
