@@ -14,7 +14,7 @@ use rusqlite::types::Type;
 use rusqlite::{Connection, Row};
 use store::{LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
 
-use crate::backend::{Backend, BackendError, auth, files, schema};
+use crate::backend::{Backend, BackendError, CorruptionReport, auth, checksum, files, schema};
 use crate::position::LogPosition;
 
 /// A frozen view of the state. While it exists, the write-ahead file of the database only grows:
@@ -22,6 +22,7 @@ use crate::position::LogPosition;
 pub struct Export {
     connection: Connection,
     path: PathBuf,
+    report: CorruptionReport,
     position: Option<LogPosition>,
     membership: Option<Bytes>,
     compacted: Option<i64>,
@@ -65,14 +66,14 @@ impl Backend {
     /// When the database cannot be opened once more, or read.
     pub fn export(&self, trimmed_at: Option<i64>) -> Result<Export, BackendError> {
         let generation = self.generation();
-        let export = Export::open(&generation.path, trimmed_at);
+        let export = Export::open(&generation.path, trimmed_at, self.corruption_report());
         if self.generation().number == generation.number {
             return export;
         }
         // An installation removed the files meanwhile, perhaps only one of them when this was opened;
         // and what was known of the superseded rows was known of the others.
         drop(export);
-        Export::open(&self.generation().path, None)
+        Export::open(&self.generation().path, None, self.corruption_report())
     }
 
     /// A file without a name in the directory of the database: its room is given back when it is
@@ -86,11 +87,16 @@ impl Backend {
 }
 
 impl Export {
-    fn open(path: &Path, trimmed_at: Option<i64>) -> Result<Self, BackendError> {
+    fn open(
+        path: &Path,
+        trimmed_at: Option<i64>,
+        report: CorruptionReport,
+    ) -> Result<Self, BackendError> {
         let connection = schema::open_reader(path)?;
         let mut export = Self {
             connection,
             path: path.to_owned(),
+            report,
             position: None,
             membership: None,
             compacted: None,
@@ -147,7 +153,7 @@ impl Export {
         &self,
         mut visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
-        let sql = "SELECT main, sub, kind, record FROM rev ORDER BY main, sub";
+        let sql = "SELECT * FROM rev ORDER BY main, sub";
         self.each(sql, |row| {
             let row = exported(row)?;
             Ok(if self.survives(&row) { visit(row) } else { Ok(()) })
@@ -173,8 +179,8 @@ impl Export {
         mut visit: impl FnMut(LeaseId, i64) -> Result<(), E>,
     ) -> Result<(), E> {
         let mut visit = |row: &Row<'_>| Ok(visit(LeaseId(row.get(0)?), row.get(1)?));
-        self.each("SELECT id, ttl_s FROM lease WHERE id >= 0 ORDER BY id", &mut visit)?;
-        self.each("SELECT id, ttl_s FROM lease WHERE id < 0 ORDER BY id", &mut visit)
+        self.each_pair("SELECT * FROM lease WHERE id >= 0 ORDER BY id", &mut visit)?;
+        self.each_pair("SELECT * FROM lease WHERE id < 0 ORDER BY id", &mut visit)
     }
 
     /// Every user by name: the name and the encoded `authpb.User`.
@@ -185,7 +191,7 @@ impl Export {
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_named("SELECT name, user FROM auth_user ORDER BY name", visit)
+        self.each_named("SELECT * FROM auth_user ORDER BY name", visit)
     }
 
     /// Every role by name: the name and the encoded `authpb.Role`.
@@ -196,7 +202,7 @@ impl Export {
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_named("SELECT name, role FROM auth_role ORDER BY name", visit)
+        self.each_named("SELECT * FROM auth_role ORDER BY name", visit)
     }
 
     fn each_named<E: From<BackendError>>(
@@ -204,7 +210,7 @@ impl Export {
         sql: &str,
         mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each(sql, |row| {
+        self.each_pair(sql, |row| {
             let (name, message) = (row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?);
             Ok(visit(name, message))
         })
@@ -228,7 +234,7 @@ impl Export {
     /// When the database cannot be read.
     pub fn alarms(&self) -> Result<Vec<AlarmMember>, BackendError> {
         let mut alarms = Vec::new();
-        self.each("SELECT member, kind FROM alarm", |row| {
+        self.each_pair("SELECT * FROM alarm", |row| {
             let member_id = row.get::<_, i64>(0)?.cast_unsigned();
             alarms.push(AlarmMember { member_id, alarm: row.get(1)? });
             Ok(Ok::<_, BackendError>(()))
@@ -242,7 +248,7 @@ impl Export {
     /// When the database cannot be read or holds a damaged row.
     pub fn members(&self) -> Result<Vec<MemberAttributes>, BackendError> {
         let mut members = Vec::new();
-        self.each("SELECT id, attributes FROM member", |row| {
+        self.each_pair("SELECT * FROM member", |row| {
             let attributes = Member::decode(row.get_ref(1)?.as_blob()?).map_err(damaged(1))?;
             members.push(MemberAttributes {
                 member: MemberId(row.get::<_, i64>(0)?.cast_unsigned()),
@@ -252,6 +258,14 @@ impl Export {
             Ok(Ok::<_, BackendError>(()))
         })?;
         Ok(members)
+    }
+
+    fn each_pair<E: From<BackendError>>(
+        &self,
+        sql: &str,
+        mut visit: impl FnMut(&Row<'_>) -> rusqlite::Result<Result<(), E>>,
+    ) -> Result<(), E> {
+        self.each(sql, |row| checksum::check_pair(row).and_then(|()| visit(row)))
     }
 
     /// Runs a query; `visit` fails on the row itself or with an outcome of its own.
@@ -274,20 +288,20 @@ impl Export {
     }
 
     fn failed(&self, error: &rusqlite::Error) -> BackendError {
-        BackendError::sqlite("reading", &self.path, error)
+        self.report.pass(BackendError::sqlite("reading", &self.path, error))
     }
 }
 
 /// Reads main, sub, kind and record; a damaged row is an error, never skipped.
 fn exported<'a>(row: &'a Row<'_>) -> rusqlite::Result<ExportedRow<'a>> {
-    let kind = match row.get(2)? {
+    let (main, sub, kind, record) = checksum::version(row)?;
+    let kind = match kind {
         schema::KIND_PUT => RowKind::Put,
         schema::KIND_DELETE => RowKind::Delete,
         _ => return Err(damaged(2)("unknown kind of row")),
     };
-    let record = row.get_ref(3)?.as_blob()?;
     let key = RecordView::parse(record).map_err(damaged(3))?.key;
-    Ok(ExportedRow { revision: Revision::new(row.get(0)?, row.get(1)?), kind, record, key })
+    Ok(ExportedRow { revision: Revision::new(main, sub), kind, record, key })
 }
 
 fn damaged<E>(column: usize) -> impl FnOnce(E) -> rusqlite::Error
@@ -298,8 +312,8 @@ where
 }
 
 fn survivors(connection: &Connection, compacted: i64) -> rusqlite::Result<Survivors> {
-    let mut statement = connection
-        .prepare("SELECT main, sub, kind, record FROM rev WHERE main <= ?1 ORDER BY main, sub")?;
+    let mut statement =
+        connection.prepare("SELECT * FROM rev WHERE main <= ?1 ORDER BY main, sub")?;
     let mut rows = statement.query([compacted])?;
     let mut survivors = Survivors::new();
     while let Some(row) = rows.next()? {

@@ -44,7 +44,7 @@ fn database(member: &Member) -> PathBuf {
 }
 
 /// Stops the member, changes the last byte of the value written at a revision, as a bit that
-/// flipped on its disk, and starts it again.
+/// flipped in a row that has no checksum yet, and starts it again.
 async fn damage(member: &mut Member, revision: i64) {
     stop(member).await;
     let connection = Connection::open(database(member)).unwrap();
@@ -56,7 +56,7 @@ async fn damage(member: &mut Member, revision: i64) {
     record[at] ^= 1;
     let changed = connection
         .execute(
-            "UPDATE version SET record = ?1 WHERE main = ?2",
+            "UPDATE version SET record = ?1, sum = NULL WHERE main = ?2",
             rusqlite::params![record, revision],
         )
         .unwrap();

@@ -15,6 +15,7 @@ mod room;
 mod sizes;
 mod small_disk;
 mod snapshot;
+mod stored;
 
 use std::process::ExitCode;
 
@@ -42,6 +43,7 @@ fn main() -> ExitCode {
         corruption::initial_check,
     );
     suite.on_ours("members_that_hold_the_same_raise_no_alarm", None, corruption::no_false_alarm);
+    suite.on_ours("data_of_the_first_release_open_whole", stored::missing(), stored::open_whole);
     suite.on_each("downgrade_answers_as_etcd_does", downgrade::answers);
     suite.on_ours(
         "a_downgrade_lowers_the_cluster_version_and_back",

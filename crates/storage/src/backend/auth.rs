@@ -2,11 +2,11 @@
 
 use api::authpb;
 use prost::Message;
+use rusqlite::Connection;
 use rusqlite::types::Type;
-use rusqlite::{Connection, params};
 use store::{AuthChange, Loader, Role, User};
 
-use super::schema;
+use super::{checksum, schema};
 
 /// Carries out what changed. Tokens are not stored.
 pub(super) fn write(connection: &Connection, change: &AuthChange) -> rusqlite::Result<()> {
@@ -51,10 +51,8 @@ pub(crate) fn insert_user(
     name: &str,
     user: &[u8],
 ) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("INSERT OR REPLACE INTO auth_user(name, user) VALUES(?1, ?2)")?
-        .execute(params![name, user])
-        .map(drop)
+    let sql = "REPLACE INTO auth_user VALUES(?, ?, ?)";
+    checksum::insert(connection, sql, name.into(), user.into())
 }
 
 pub(crate) fn insert_role(
@@ -62,10 +60,8 @@ pub(crate) fn insert_role(
     name: &str,
     role: &[u8],
 ) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("INSERT OR REPLACE INTO auth_role(name, role) VALUES(?1, ?2)")?
-        .execute(params![name, role])
-        .map(drop)
+    let sql = "REPLACE INTO auth_role VALUES(?, ?, ?)";
+    checksum::insert(connection, sql, name.into(), role.into())
 }
 
 /// Gives the store back what was written.
@@ -75,11 +71,11 @@ pub(super) fn load(connection: &Connection, loader: &mut Loader) -> rusqlite::Re
     if let Some(revision) = revision {
         loader.auth(AuthChange::Revision(revision));
     }
-    each(connection, "SELECT user FROM auth_user ORDER BY name", |bytes| {
+    each(connection, "SELECT * FROM auth_user ORDER BY name", |bytes| {
         loader.auth(AuthChange::User(user(bytes)?));
         Some(())
     })?;
-    each(connection, "SELECT role FROM auth_role ORDER BY name", |bytes| {
+    each(connection, "SELECT * FROM auth_role ORDER BY name", |bytes| {
         loader.auth(AuthChange::Role(role(bytes)?));
         Some(())
     })
@@ -108,7 +104,8 @@ fn each(
             let reason = Box::from("not a user or role");
             rusqlite::Error::FromSqlConversionFailure(0, Type::Blob, reason)
         };
-        take(row.get_ref(0)?.as_blob()?).ok_or_else(damaged)?;
+        checksum::check_pair(row)?;
+        take(row.get_ref(1)?.as_blob()?).ok_or_else(damaged)?;
     }
     Ok(())
 }
@@ -270,7 +267,7 @@ mod tests {
             let damaged = format!("INSERT INTO {table} VALUES('x', X'FFFFFF')");
             with_connection(&temporary, &damaged);
             let outcome = open(&temporary).load(Options::default()).map(drop);
-            assert!(matches!(outcome, Err(BackendError::Io { .. })), "{outcome:?}");
+            assert!(matches!(outcome, Err(BackendError::Corrupt { .. })), "{outcome:?}");
         }
     }
 }

@@ -58,7 +58,12 @@ impl BackendError {
             Some(rusqlite::ErrorCode::DatabaseCorrupt | rusqlite::ErrorCode::NotADatabase) => {
                 Self::Corrupt { path: path.to_owned(), reason: error.to_string() }
             }
-            _ => Self::io(doing, path, error),
+            _ => match error {
+                rusqlite::Error::FromSqlConversionFailure(.., reason) => {
+                    Self::Corrupt { path: path.to_owned(), reason: reason.to_string() }
+                }
+                _ => Self::io(doing, path, error),
+            },
         }
     }
 }

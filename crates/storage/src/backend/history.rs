@@ -5,14 +5,14 @@ use std::ops::ControlFlow;
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use store::{History, HistoryError, Record, Revision, RowKind};
 
-use super::{Backend, schema};
+use super::{Backend, BackendError, checksum, schema};
 
 /// Rows read at once; the visitor runs between such steps, when no transaction is open.
 const STEP_ROWS: usize = 512;
 /// Bytes of records after which a step ends early.
 const STEP_BYTES: usize = 1 << 20;
 
-type StoredRow = (Revision, RowKind, Record);
+pub(super) type StoredRow = (Revision, RowKind, Record);
 
 impl History for Backend {
     fn load(&self, revision: Revision) -> Result<Record, HistoryError> {
@@ -25,7 +25,7 @@ impl History for Backend {
         };
         generation
             .read(|connection| load_row(connection, revision))
-            .map_err(|error| HistoryError::Io(error.to_string()))?
+            .map_err(|error| self.unreadable(error))?
             .ok_or(HistoryError::Missing(revision))
     }
 
@@ -50,6 +50,10 @@ impl History for Backend {
 }
 
 impl Backend {
+    fn unreadable(&self, error: BackendError) -> HistoryError {
+        HistoryError::Io(self.corruption_report().pass(error).to_string())
+    }
+
     /// The next rows with `after < revision` and `main <= to`; none at the end. Rows on their way
     /// are looked up first: one that is committed in between is found twice, never missed.
     fn step(&self, after: Revision, to: i64) -> Result<Vec<StoredRow>, HistoryError> {
@@ -59,7 +63,7 @@ impl Backend {
         };
         let (stored, complete) = generation
             .read(|connection| rows_after(connection, after, to))
-            .map_err(|error| HistoryError::Io(error.to_string()))?;
+            .map_err(|error| self.unreadable(error))?;
         // What stands behind the last row of an incomplete step waits for the next one.
         let end = if complete { None } else { stored.last().map(|(revision, ..)| *revision) };
         let newest_stored = stored.last().map_or(after, |(revision, ..)| *revision);
@@ -78,7 +82,7 @@ impl Backend {
 
 fn load_row(connection: &Connection, revision: Revision) -> rusqlite::Result<Option<Record>> {
     connection
-        .prepare_cached("SELECT main, sub, kind, record FROM rev WHERE main = ?1 AND sub = ?2")?
+        .prepare_cached("SELECT * FROM rev WHERE main = ?1 AND sub = ?2")?
         .query_row(params![revision.main, revision.sub], read_row)
         .optional()
         .map(|row| row.map(|(.., record)| record))
@@ -91,7 +95,7 @@ fn rows_after(
     to: i64,
 ) -> rusqlite::Result<(Vec<StoredRow>, bool)> {
     let mut statement = connection.prepare_cached(
-        "SELECT main, sub, kind, record FROM rev
+        "SELECT * FROM rev
          WHERE (main, sub) > (?1, ?2) AND main <= ?3 ORDER BY main, sub",
     )?;
     let mut found = statement.query(params![after.main, after.sub, to])?;
@@ -114,12 +118,12 @@ pub(super) fn read_row(row: &Row<'_>) -> rusqlite::Result<StoredRow> {
         let reason = Box::from(reason);
         rusqlite::Error::FromSqlConversionFailure(column, rusqlite::types::Type::Blob, reason)
     };
-    let kind = match row.get(2)? {
+    let (main, sub, kind, record) = checksum::version(row)?;
+    let kind = match kind {
         schema::KIND_PUT => RowKind::Put,
         schema::KIND_DELETE => RowKind::Delete,
         _ => return Err(damaged(2, "unknown kind of row")),
     };
-    let record = row.get_ref(3)?.as_blob().map_err(|error| damaged(3, &error.to_string()))?;
     let record = Record::from_encoded(record).map_err(|_| damaged(3, "not a record"))?;
-    Ok((Revision::new(row.get(0)?, row.get(1)?), kind, record))
+    Ok((Revision::new(main, sub), kind, record))
 }

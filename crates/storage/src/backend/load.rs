@@ -1,12 +1,21 @@
 //! Reading the whole database at start-up.
 
+use std::sync::mpsc::{self, SyncSender};
+use std::{mem, thread};
+
 use api::etcdserverpb::{AlarmMember, Member};
 use prost::Message;
 use rusqlite::Connection;
 use store::{LeaseId, Loader, MemberAttributes, MemberId, Options, Store};
 
-use super::history::read_row;
-use super::{Backend, BackendError, auth, schema, v2};
+use super::history::{StoredRow, read_row};
+use super::{Backend, BackendError, auth, checksum, schema, v2};
+
+/// Rows, or bytes of records, that go from the reading thread to the indexing one together.
+const BATCH_ROWS: usize = 2048;
+const BATCH_BYTES: usize = 1 << 20;
+/// Batches on their way between the two.
+const BATCHES_MAX: usize = 4;
 
 impl Backend {
     /// The store as of the last commit, in one scan in order of revision. Called at start-up and
@@ -31,14 +40,33 @@ fn read_all(connection: &Connection, options: Options) -> rusqlite::Result<Store
     load_members(connection, &mut loader)?;
     auth::load(connection, &mut loader)?;
     v2::load(connection, &mut loader)?;
-    let mut statement =
-        connection.prepare("SELECT main, sub, kind, record FROM rev ORDER BY main, sub")?;
-    let mut rows = statement.query([])?;
-    while let Some(row) = rows.next()? {
-        let (revision, kind, record) = read_row(row)?;
-        loader.row(revision, kind, record);
-    }
+    let (sender, batches) = mpsc::sync_channel::<Vec<StoredRow>>(BATCHES_MAX);
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            for (revision, kind, record) in batches.into_iter().flatten() {
+                loader.row(revision, kind, record);
+            }
+        });
+        read_rows(connection, sender)
+    })?;
     Ok(loader.finish())
+}
+
+fn read_rows(connection: &Connection, sender: SyncSender<Vec<StoredRow>>) -> rusqlite::Result<()> {
+    let send = |batch| sender.send(batch).expect("the other thread takes all there is");
+    let mut statement = connection.prepare("SELECT * FROM rev ORDER BY main, sub")?;
+    let (mut batch, mut bytes) = (Vec::new(), 0);
+    for row in statement.query_map([], read_row)? {
+        let row = row?;
+        bytes += row.2.as_bytes().len();
+        batch.push(row);
+        if batch.len() == BATCH_ROWS || bytes >= BATCH_BYTES {
+            send(mem::replace(&mut batch, Vec::with_capacity(BATCH_ROWS)));
+            bytes = 0;
+        }
+    }
+    send(batch);
+    Ok(())
 }
 
 pub(super) fn load_meta(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
@@ -58,18 +86,20 @@ pub(super) fn load_meta(connection: &Connection, loader: &mut Loader) -> rusqlit
 }
 
 fn load_leases(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare("SELECT id, ttl_s FROM lease ORDER BY id")?;
+    let mut statement = connection.prepare("SELECT * FROM lease ORDER BY id")?;
     let mut leases = statement.query([])?;
     while let Some(lease) = leases.next()? {
+        checksum::check_pair(lease)?;
         loader.lease(LeaseId(lease.get(0)?), lease.get(1)?);
     }
     Ok(())
 }
 
 fn load_alarms(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare("SELECT member, kind FROM alarm")?;
+    let mut statement = connection.prepare("SELECT * FROM alarm")?;
     let mut alarms = statement.query([])?;
     while let Some(alarm) = alarms.next()? {
+        checksum::check_pair(alarm)?;
         let member_id = alarm.get::<_, i64>(0)?.cast_unsigned();
         loader.alarm(AlarmMember { member_id, alarm: alarm.get(1)? });
     }
@@ -77,9 +107,10 @@ fn load_alarms(connection: &Connection, loader: &mut Loader) -> rusqlite::Result
 }
 
 pub(super) fn load_members(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare("SELECT id, attributes FROM member")?;
+    let mut statement = connection.prepare("SELECT * FROM member")?;
     let mut members = statement.query([])?;
     while let Some(member) = members.next()? {
+        checksum::check_pair(member)?;
         let attributes = Member::decode(member.get_ref(1)?.as_blob()?).map_err(|error| {
             let kind = rusqlite::types::Type::Blob;
             rusqlite::Error::FromSqlConversionFailure(1, kind, Box::new(error))

@@ -1,10 +1,12 @@
 //! The database: rows of the store and the applied position, written behind the reply path.
 
 pub(crate) mod auth;
+pub(crate) mod checksum;
 mod error;
 pub(crate) mod files;
 mod history;
 mod load;
+mod migration;
 mod pending;
 pub(crate) mod readers;
 pub(crate) mod rows;
@@ -18,8 +20,8 @@ mod whole;
 mod writer;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -52,7 +54,7 @@ pub type CommitObserver = Arc<dyn Fn(Duration) + Send + Sync>;
 pub struct BackendOptions {
     /// The directory of the database files; made when missing.
     pub path: PathBuf,
-    /// Called once, on the writer's thread, when the database failed for good: end the process.
+    /// Called once, when the database failed for good or a reader found it damaged: end the process.
     pub on_fatal: Option<Arc<dyn Fn(String) + Send + Sync>>,
     /// Told of every transaction, with the sync and the checkpoint when one was due.
     pub commit_observer: Option<CommitObserver>,
@@ -134,15 +136,36 @@ struct Known {
 }
 
 impl Shared {
-    fn set_health(&self, health: Health) {
-        self.state.lock().health = health;
+    /// False when it has failed before, which is for good.
+    fn set_health(&self, health: Health) -> bool {
+        let mut state = self.state.lock();
+        let is_open = !matches!(state.health, Health::Failed(_));
+        if is_open {
+            state.health = health;
+        }
+        is_open
     }
 
     fn fail(&self, error: &BackendError) {
-        self.set_health(Health::Failed(error.to_string()));
+        if !self.set_health(Health::Failed(error.to_string())) {
+            return;
+        }
         if let Some(on_fatal) = &self.on_fatal {
             on_fatal(error.to_string());
         }
+    }
+}
+
+/// How a reader that finds the database damaged ends the member.
+pub(crate) struct CorruptionReport(Weak<Shared>);
+
+impl CorruptionReport {
+    /// Hands the error back.
+    pub fn pass(&self, error: BackendError) -> BackendError {
+        if let (BackendError::Corrupt { .. }, Some(shared)) = (&error, self.0.upgrade()) {
+            shared.fail(&error);
+        }
+        error
     }
 }
 
@@ -270,13 +293,13 @@ impl Backend {
     /// When the database cannot be opened once more.
     pub fn snapshot(&self) -> Result<SnapshotReader, BackendError> {
         let generation = self.generation();
-        let reader = SnapshotReader::open(&generation.path);
+        let reader = SnapshotReader::open(&generation.path, self.corruption_report());
         if self.generation().number == generation.number {
             return reader;
         }
         // An installation removed the files meanwhile, perhaps only one of them when this was opened.
         drop(reader);
-        SnapshotReader::open(&self.generation().path)
+        SnapshotReader::open(&self.generation().path, self.corruption_report())
     }
 
     /// Starts to receive a snapshot into a new database beside the one in force.
@@ -352,6 +375,10 @@ impl Backend {
     /// A number no other file that is being made has.
     pub(crate) fn next_number(&self) -> u64 {
         self.0.shared.incoming.fetch_add(1, Ordering::Relaxed)
+    }
+
+    pub(crate) fn corruption_report(&self) -> CorruptionReport {
+        CorruptionReport(Arc::downgrade(&self.0.shared))
     }
 
     pub(crate) fn generation(&self) -> Arc<Generation> {

@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rusqlite::{Connection, OpenFlags, OptionalExtension};
+use rusqlite::types::ToSqlOutput;
+use rusqlite::{Connection, OpenFlags};
 
 use super::error::BackendError;
-use super::rows;
+use super::{checksum, rows};
 use crate::position::{LogPosition, POSITION_BYTES};
 
 /// `application_id` of our database files: "QRTE".
@@ -31,20 +32,21 @@ const FILE_SYSTEM: &str = "unix-excl";
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 60 } else { 5 });
 
 const TABLES: &str = "
-    CREATE TABLE lease(id INTEGER PRIMARY KEY, ttl_s INTEGER NOT NULL);
+    CREATE TABLE lease(id INTEGER PRIMARY KEY, ttl_s INTEGER NOT NULL, sum INTEGER);
     CREATE TABLE alarm(
         member INTEGER NOT NULL,
         kind INTEGER NOT NULL,
+        sum INTEGER,
         PRIMARY KEY(member, kind)
     ) WITHOUT ROWID;
-    CREATE TABLE member(id INTEGER PRIMARY KEY, attributes BLOB NOT NULL);
-    CREATE TABLE meta(name TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;
+    CREATE TABLE member(id INTEGER PRIMARY KEY, attributes BLOB NOT NULL, sum INTEGER);
+    CREATE TABLE meta(name TEXT PRIMARY KEY, value BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
 ";
 
 /// Made when missing: databases from before there were users are without them.
 const AUTH_TABLES: &str = "
-    CREATE TABLE IF NOT EXISTS auth_user(name TEXT PRIMARY KEY NOT NULL, user BLOB NOT NULL);
-    CREATE TABLE IF NOT EXISTS auth_role(name TEXT PRIMARY KEY NOT NULL, role BLOB NOT NULL);
+    CREATE TABLE IF NOT EXISTS auth_user(name TEXT PRIMARY KEY NOT NULL, user BLOB NOT NULL, sum INTEGER);
+    CREATE TABLE IF NOT EXISTS auth_role(name TEXT PRIMARY KEY NOT NULL, role BLOB NOT NULL, sum INTEGER);
 ";
 
 /// Values of `rev.kind`.
@@ -60,7 +62,7 @@ pub(crate) const META_CLUSTER_VERSION: &str = "cluster_version";
 pub(crate) const META_DOWNGRADE: &str = "downgrade_target";
 pub(crate) const META_AUTH_ENABLED: &str = "auth_enabled";
 pub(crate) const META_AUTH_REVISION: &str = "auth_revision";
-/// Rows after this main revision may take more pages than they have to; absent when none does.
+/// Rows after this main revision may be of an earlier release; absent when none is.
 pub(super) const META_PACKED: &str = "packed_revision";
 
 fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
@@ -84,7 +86,7 @@ pub(crate) fn create(path: &Path) -> rusqlite::Result<Connection> {
     connection.pragma_update(None, "journal_mode", "memory")?;
     connection.pragma_update(None, "synchronous", "off")?;
     connection.pragma_update(None, "cache_size", -WRITER_CACHE_KIB)?;
-    for tables in [TABLES, rows::VERSIONS, rows::TAILS] {
+    for tables in [TABLES, rows::VERSIONS, rows::TAILS, rows::VIEW] {
         connection.execute_batch(tables)?;
     }
     connection.execute_batch(AUTH_TABLES)?;
@@ -127,15 +129,20 @@ pub(crate) fn open_reader(path: &Path) -> Result<Connection, BackendError> {
     Ok(connection)
 }
 
-/// One value of `meta`.
+/// One value of `meta`. All of its few rows are checked: one whose name is damaged must not count as absent.
 pub(crate) fn meta<T: rusqlite::types::FromSql>(
     connection: &Connection,
     name: &str,
 ) -> rusqlite::Result<Option<T>> {
-    connection
-        .prepare_cached("SELECT value FROM meta WHERE name = ?1")?
-        .query_row([name], |row| row.get(0))
-        .optional()
+    let mut statement = connection.prepare_cached("SELECT * FROM meta")?;
+    let (mut rows, mut value) = (statement.query([])?, None);
+    while let Some(row) = rows.next()? {
+        checksum::check_pair(row)?;
+        if row.get_ref(0)?.as_str()? == name {
+            value = Some(row.get(1)?);
+        }
+    }
+    Ok(value)
 }
 
 /// Sets one value of `meta`.
@@ -144,10 +151,13 @@ pub(crate) fn set_meta(
     name: &str,
     value: impl rusqlite::ToSql,
 ) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("INSERT OR REPLACE INTO meta(name, value) VALUES(?1, ?2)")?
-        .execute(rusqlite::params![name, value])?;
-    Ok(())
+    let value = value.to_sql()?;
+    let value = match &value {
+        ToSqlOutput::Borrowed(value) => *value,
+        ToSqlOutput::Owned(value) => value.into(),
+        _ => unreachable!("meta holds numbers, texts and bytes"),
+    };
+    checksum::insert(connection, "REPLACE INTO meta VALUES(?, ?, ?)", name.into(), value)
 }
 
 /// Forgets one value of `meta`.

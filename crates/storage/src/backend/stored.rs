@@ -8,6 +8,7 @@ use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 use store::{MemberAttributes, Options, Store};
 
+use super::migration::Migration;
 use super::readers::wal_path;
 use super::{Backend, BackendError, files, load, schema};
 use crate::position::LogPosition;
@@ -78,6 +79,7 @@ impl Backend {
         let connection = schema::open_writer(&path)?;
         let current: Option<i64> = schema::meta(&connection, schema::META_CURRENT).map_err(at)?;
         assert!(current.is_none_or(|current| current <= revision), "revisions never go back");
+        Migration::begin(&connection).map_err(at)?;
         connection.execute_batch("BEGIN IMMEDIATE").map_err(at)?;
         schema::set_meta(&connection, schema::META_CURRENT, revision).map_err(at)?;
         schema::set_meta(&connection, schema::META_COMPACTED, revision).map_err(at)?;

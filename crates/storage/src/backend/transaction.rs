@@ -2,11 +2,12 @@
 
 use api::etcdserverpb::Member;
 use prost::Message;
+use rusqlite::types::ValueRef::Integer;
 use rusqlite::{Connection, params};
 use store::{Change, Revision, RowKind};
 
 use super::pending::{Batch, COMMIT_ROWS};
-use super::{auth, rows, schema, v2};
+use super::{WholeRow, auth, checksum, rows, schema, v2};
 use crate::position::LogPosition;
 
 /// An open transaction, which commits early when a long deletion makes it long.
@@ -16,6 +17,8 @@ pub(super) struct Transaction<'a> {
     position: Option<LogPosition>,
     /// Newest main revision written.
     current: Option<i64>,
+    /// Not written yet: many with one statement cost half as much.
+    versions: Vec<WholeRow<&'a [u8]>>,
     v2: v2::Changes,
     rows: usize,
 }
@@ -27,16 +30,17 @@ impl<'a> Transaction<'a> {
     ) -> rusqlite::Result<Self> {
         connection.execute_batch("BEGIN IMMEDIATE")?;
         let v2 = v2::Changes::default();
-        Ok(Self { connection, position, current: None, v2, rows: 0 })
+        Ok(Self { connection, position, current: None, versions: Vec::new(), v2, rows: 0 })
     }
 
-    pub fn apply(&mut self, change: &Change) -> rusqlite::Result<()> {
+    pub fn apply(&mut self, change: &'a Change) -> rusqlite::Result<()> {
         self.rows += 1;
         match change {
             Change::Row(row) => {
                 self.current = self.current.max(Some(row.revision.main));
-                let kind = kind_number(row.kind);
-                rows::insert(self.connection, row.revision, kind, row.record.as_bytes())
+                let (revision, kind, record) = (row.revision, row.kind, row.record.as_bytes());
+                self.versions.push(WholeRow { revision, kind, record });
+                Ok(())
             }
             Change::RowsRemoved(revisions) => self.remove_rows(revisions),
             Change::Compacted(revision) => {
@@ -80,6 +84,8 @@ impl<'a> Transaction<'a> {
     /// in between, with the position before this batch: a replay deletes what is left, and writes
     /// once more what the batch had written.
     fn remove_rows(&mut self, revisions: &[Revision]) -> rusqlite::Result<()> {
+        // Some of them may be among those that go.
+        self.write_versions()?;
         for revision in revisions {
             if self.rows >= COMMIT_ROWS {
                 self.finish_transaction()?;
@@ -90,6 +96,10 @@ impl<'a> Transaction<'a> {
             rows::remove(self.connection, *revision)?;
         }
         Ok(())
+    }
+
+    fn write_versions(&mut self) -> rusqlite::Result<()> {
+        rows::insert_all(self.connection, &std::mem::take(&mut self.versions))
     }
 
     fn execute(&self, sql: &str, params: impl rusqlite::Params) -> rusqlite::Result<()> {
@@ -105,6 +115,7 @@ impl<'a> Transaction<'a> {
     }
 
     fn finish_transaction(&mut self) -> rusqlite::Result<()> {
+        self.write_versions()?;
         self.v2.write(self.connection)?;
         if let Some(position) = self.position {
             schema::set_meta(self.connection, schema::META_POSITION, position.to_bytes())?;
@@ -129,10 +140,8 @@ pub(super) fn kind_number(kind: RowKind) -> i64 {
 }
 
 pub(crate) fn insert_lease(connection: &Connection, id: i64, ttl_s: i64) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("INSERT OR REPLACE INTO lease(id, ttl_s) VALUES(?1, ?2)")?
-        .execute([id, ttl_s])?;
-    Ok(())
+    let sql = "REPLACE INTO lease VALUES(?, ?, ?)";
+    checksum::insert(connection, sql, Integer(id), Integer(ttl_s))
 }
 
 pub(crate) fn insert_alarm(
@@ -140,10 +149,8 @@ pub(crate) fn insert_alarm(
     member: u64,
     kind: i32,
 ) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("INSERT OR REPLACE INTO alarm(member, kind) VALUES(?1, ?2)")?
-        .execute(params![member.cast_signed(), kind])?;
-    Ok(())
+    let sql = "REPLACE INTO alarm VALUES(?, ?, ?)";
+    checksum::insert(connection, sql, Integer(member.cast_signed()), Integer(kind.into()))
 }
 
 pub(crate) fn insert_member(
@@ -151,10 +158,8 @@ pub(crate) fn insert_member(
     id: u64,
     attributes: &[u8],
 ) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("INSERT OR REPLACE INTO member(id, attributes) VALUES(?1, ?2)")?
-        .execute(params![id.cast_signed(), attributes])?;
-    Ok(())
+    let sql = "REPLACE INTO member VALUES(?, ?, ?)";
+    checksum::insert(connection, sql, Integer(id.cast_signed()), attributes.into())
 }
 
 pub(super) fn member_message(attributes: &store::MemberAttributes) -> Member {

@@ -7,16 +7,16 @@ mod tests;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use rusqlite::types::Type;
-use rusqlite::{Connection, Row, params};
+use rusqlite::types::{Type, ValueRef};
+use rusqlite::{Connection, Row};
 use store::Loader;
 use store::v2::{Applied, Event, Index, Malformed, Node, Path};
 
-use super::schema;
+use super::{checksum, schema};
 
 const TABLES: &str = "
-    CREATE TABLE v2_node(path TEXT PRIMARY KEY NOT NULL, node BLOB NOT NULL) WITHOUT ROWID;
-    CREATE TABLE v2_event(idx INTEGER PRIMARY KEY, event BLOB NOT NULL);
+    CREATE TABLE v2_node(path TEXT PRIMARY KEY NOT NULL, node BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
+    CREATE TABLE v2_event(idx INTEGER PRIMARY KEY, event BLOB NOT NULL, sum INTEGER);
 ";
 
 /// Whether there are tables.
@@ -88,17 +88,13 @@ impl Changes {
 }
 
 fn put_node(connection: &Connection, path: &str, node: &[u8]) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("INSERT OR REPLACE INTO v2_node(path, node) VALUES(?1, ?2)")?
-        .execute(params![path, node])
-        .map(drop)
+    let sql = "REPLACE INTO v2_node VALUES(?, ?, ?)";
+    checksum::insert(connection, sql, path.into(), node.into())
 }
 
 fn put_event(connection: &Connection, index: u64, event: &[u8]) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("INSERT OR REPLACE INTO v2_event(idx, event) VALUES(?1, ?2)")?
-        .execute(params![index.cast_signed(), event])
-        .map(drop)
+    let sql = "REPLACE INTO v2_event VALUES(?, ?, ?)";
+    checksum::insert(connection, sql, ValueRef::Integer(index.cast_signed()), event.into())
 }
 
 /// Takes a node out of a snapshot.
@@ -126,11 +122,11 @@ pub(super) fn load(connection: &Connection, loader: &mut Loader) -> rusqlite::Re
     if !is_there(connection)? {
         return Ok(());
     }
-    each(connection, "SELECT path, node FROM v2_node ORDER BY path", |row| {
+    each(connection, "SELECT * FROM v2_node ORDER BY path", |row| {
         Ok(loader.v2_node(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?))
     })?;
-    each(connection, "SELECT event FROM v2_event ORDER BY idx", |row| {
-        Ok(loader.v2_event(row.get_ref(0)?.as_blob()?))
+    each(connection, "SELECT * FROM v2_event ORDER BY idx", |row| {
+        Ok(loader.v2_event(row.get_ref(1)?.as_blob()?))
     })
 }
 
@@ -143,6 +139,7 @@ fn each(
     let mut statement = connection.prepare(sql)?;
     let mut rows = statement.query([])?;
     while let Some(row) = rows.next()? {
+        checksum::check_pair(row)?;
         take(row)?.map_err(|error| {
             rusqlite::Error::FromSqlConversionFailure(0, Type::Blob, Box::new(error))
         })?;

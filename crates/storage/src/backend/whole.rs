@@ -24,13 +24,13 @@ const COMMIT_BYTES: usize = 8 << 20;
 
 /// A version of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WholeRow {
+pub struct WholeRow<R = Vec<u8>> {
     /// Its place in history.
     pub revision: Revision,
     /// Whether it is a write or a deletion.
     pub kind: RowKind,
     /// The encoded `mvccpb.KeyValue`.
-    pub record: Vec<u8>,
+    pub record: R,
 }
 
 /// A new database. It is in force once [`Self::finish`] returns; dropped before that, it is removed.

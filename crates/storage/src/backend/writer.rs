@@ -1,6 +1,6 @@
 //! The writer's thread: one connection, one transaction at a time, off the reply path.
 
-mod repack;
+mod migrate;
 mod room;
 mod shrink;
 
@@ -15,13 +15,13 @@ use store::{Change, Revision};
 
 use super::error::BackendError;
 use super::files::{put_in_force, remove_state};
+use super::migration::Migration;
 use super::pending::{Batch, Work, weight_of};
 use super::readers::{Generation, wal_path};
 use super::transaction::Transaction;
 use super::{FlushDone, Shared, schema};
 use crate::position::LogPosition;
 use crate::snapshot::Received;
-use repack::Unpacked;
 pub(super) use room::ROOM_KEPT_BYTES;
 use room::Room;
 use shrink::Shrinking;
@@ -76,10 +76,11 @@ pub(super) struct Writer {
     /// Pages in the write-ahead file when it was last copied, all of it or not.
     checkpointed_pages: u64,
     room: Room,
-    /// Rows were deleted and there may be pages to give back.
+    /// There may be rows to migrate, or pages to give back.
     housekeeping: bool,
     shrinking: Shrinking,
-    unpacked: Unpacked,
+    /// `None` before the first write.
+    migration: Option<Migration>,
 }
 
 /// The pages of the database.
@@ -116,7 +117,7 @@ impl Writer {
             room: Room::default(),
             housekeeping: false,
             shrinking: Shrinking::default(),
-            unpacked: Unpacked::default(),
+            migration: None,
         };
         writer.watch_wal()?;
         writer.sync()?;
@@ -188,7 +189,7 @@ impl Writer {
 
     /// Does some of what deleted rows make worth while; true when there may be more.
     fn tidy_step(&mut self) -> Result<bool, BackendError> {
-        match self.repack_step() {
+        match self.migrate_step() {
             // Both take room in the write-ahead file; the next deletion tries again.
             Err(BackendError::DiskFull { .. }) => Ok(false),
             Ok(false) => self.vacuum_step(),
@@ -240,6 +241,8 @@ impl Writer {
         self.sync_and_checkpoint()?;
         self.note_size()?;
         self.look_at_room();
+        // A long read or a full disk may have interrupted it.
+        self.housekeeping |= self.is_migrating() && !self.room.is_short() && !self.is_log_long();
         if let Some(observer) = &self.shared.commit_observer {
             observer(begin.elapsed());
         }
@@ -392,7 +395,7 @@ impl Writer {
         self.shared.queue.discard();
         (self.connection, self.wal, self.path) = (connection, wal, path);
         self.committed = received.position;
-        self.unpacked = Unpacked::default();
+        self.migration = None;
         self.watch_wal()?;
         self.note_size()?;
         self.shared.state.lock().membership = received.membership.clone();

@@ -205,7 +205,7 @@ fn a_damaged_row_ends_the_export() {
         Ok::<_, BackendError>(())
     };
     let outcome = backend.export(None).unwrap().each_row(visit);
-    assert!(matches!(outcome, Err(BackendError::Io { .. })), "{outcome:?}");
+    assert!(matches!(outcome, Err(BackendError::Corrupt { .. })), "{outcome:?}");
     assert_eq!(seen, 2);
 }
 

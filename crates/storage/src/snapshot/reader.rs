@@ -13,7 +13,7 @@ use super::format::{
     RECORD_V2_EVENT, finish_chunk, put_record, start_chunk,
 };
 use super::v2_node;
-use crate::backend::{BackendError, auth, schema, v2};
+use crate::backend::{BackendError, CorruptionReport, auth, checksum, schema, v2};
 use crate::position::LogPosition;
 
 /// A frozen view of the state as a stream of chunks. While it exists, the write-ahead file of the
@@ -21,6 +21,7 @@ use crate::position::LogPosition;
 pub struct SnapshotReader {
     connection: Connection,
     path: PathBuf,
+    report: CorruptionReport,
     header: Header,
     cursor: Cursor,
     /// Where each chunk that was handed out began, to hand it out again.
@@ -51,13 +52,14 @@ enum Stage {
 }
 
 impl SnapshotReader {
-    pub(crate) fn open(path: &Path) -> Result<Self, BackendError> {
+    pub(crate) fn open(path: &Path, report: CorruptionReport) -> Result<Self, BackendError> {
         let connection = schema::open_reader(path)?;
         let header =
             freeze(&connection).map_err(|error| BackendError::sqlite("reading", path, &error))?;
         Ok(Self {
             connection,
             path: path.to_owned(),
+            report,
             header,
             cursor: Cursor { stage: Stage::Small, records: 0, checksum: 0 },
             starts: Vec::new(),
@@ -95,7 +97,7 @@ impl SnapshotReader {
         {
             if let Err(error) = self.fill(&mut chunk, bytes_max) {
                 self.cursor = start;
-                return Err(BackendError::sqlite("reading", &self.path, &error));
+                return Err(self.report.pass(BackendError::sqlite("reading", &self.path, &error)));
             }
         }
         finish_chunk(&mut chunk, self.next_number());
@@ -119,14 +121,14 @@ impl SnapshotReader {
         let (stage, records) = match self.cursor.stage.clone() {
             Stage::Small => self.put_small(chunk)?,
             Stage::Users { after } => {
-                let sql = "SELECT rowid, user FROM auth_user WHERE rowid > ?1 ORDER BY rowid";
+                let sql = "SELECT rowid, * FROM auth_user WHERE rowid > ?1 ORDER BY rowid";
                 let (last, records) =
                     put_payloads(&self.connection, sql, after, RECORD_USER, chunk, end)?;
                 let next = Stage::Roles { after: i64::MIN };
                 (last.map_or(next, |after| Stage::Users { after }), records)
             }
             Stage::Roles { after } => {
-                let sql = "SELECT rowid, role FROM auth_role WHERE rowid > ?1 ORDER BY rowid";
+                let sql = "SELECT rowid, * FROM auth_role WHERE rowid > ?1 ORDER BY rowid";
                 let (last, records) =
                     put_payloads(&self.connection, sql, after, RECORD_ROLE, chunk, end)?;
                 let next = Stage::Leases { after: i64::MIN };
@@ -140,7 +142,7 @@ impl SnapshotReader {
                 (last.map_or(next, |after| Stage::V2Nodes { after }), records)
             }
             Stage::V2Events { after } => {
-                let sql = "SELECT idx, event FROM v2_event WHERE idx > ?1 ORDER BY idx";
+                let sql = "SELECT idx, * FROM v2_event WHERE idx > ?1 ORDER BY idx";
                 let (last, records) =
                     put_payloads(&self.connection, sql, after, RECORD_V2_EVENT, chunk, end)?;
                 (last.map_or(Stage::Trailer, |after| Stage::V2Events { after }), records)
@@ -178,16 +180,18 @@ impl SnapshotReader {
             put_record(chunk, RECORD_DOWNGRADE, &[target.as_bytes()]);
             records += 1;
         }
-        let mut statement = self.connection.prepare_cached("SELECT member, kind FROM alarm")?;
+        let mut statement = self.connection.prepare_cached("SELECT * FROM alarm")?;
         let mut alarms = statement.query([])?;
         while let Some(alarm) = alarms.next()? {
+            checksum::check_pair(alarm)?;
             let (member, kind) = (alarm.get::<_, i64>(0)?, alarm.get::<_, i32>(1)?);
             put_record(chunk, RECORD_ALARM, &[&member.to_le_bytes(), &kind.to_le_bytes()]);
             records += 1;
         }
-        let mut statement = self.connection.prepare_cached("SELECT id, attributes FROM member")?;
+        let mut statement = self.connection.prepare_cached("SELECT * FROM member")?;
         let mut members = statement.query([])?;
         while let Some(member) = members.next()? {
+            checksum::check_pair(member)?;
             let id: i64 = member.get(0)?;
             put_record(chunk, RECORD_MEMBER, &[&id.to_le_bytes(), member.get_ref(1)?.as_blob()?]);
             records += 1;
@@ -219,8 +223,9 @@ fn put_payloads(
     let mut records = 0;
     while chunk.len() < end {
         let Some(row) = found.next()? else { return Ok((None, records)) };
+        checksum::check_pair_from(row, 1)?;
         after = row.get(0)?;
-        put_record(chunk, kind, &[row.get_ref(1)?.as_blob()?]);
+        put_record(chunk, kind, &[row.get_ref(2)?.as_blob()?]);
         records += 1;
     }
     Ok((Some(after), records))
@@ -233,13 +238,14 @@ fn put_leases(
     end: usize,
 ) -> rusqlite::Result<(Stage, u64)> {
     let mut statement =
-        connection.prepare_cached("SELECT id, ttl_s FROM lease WHERE id > ?1 ORDER BY id")?;
+        connection.prepare_cached("SELECT * FROM lease WHERE id > ?1 ORDER BY id")?;
     let mut leases = statement.query([after])?;
     let mut records = 0;
     while chunk.len() < end {
         let Some(lease) = leases.next()? else {
             return Ok((Stage::Rows { after: Revision::new(i64::MIN, 0) }, records));
         };
+        checksum::check_pair(lease)?;
         after = lease.get(0)?;
         let ttl_s: i64 = lease.get(1)?;
         put_record(chunk, RECORD_LEASE, &[&after.to_le_bytes(), &ttl_s.to_le_bytes()]);
@@ -254,9 +260,8 @@ fn put_rows(
     chunk: &mut Vec<u8>,
     end: usize,
 ) -> rusqlite::Result<(Stage, u64)> {
-    let mut statement = connection.prepare_cached(
-        "SELECT main, sub, kind, record FROM rev WHERE (main, sub) > (?1, ?2) ORDER BY main, sub",
-    )?;
+    let mut statement = connection
+        .prepare_cached("SELECT * FROM rev WHERE (main, sub) > (?1, ?2) ORDER BY main, sub")?;
     let mut rows = statement.query(params![after.main, after.sub])?;
     let mut records = 0;
     while chunk.len() < end {
@@ -265,9 +270,9 @@ fn put_rows(
             let next = if has_v2 { Stage::V2Nodes { after: "".into() } } else { Stage::Trailer };
             return Ok((next, records));
         };
-        after = Revision::new(row.get(0)?, row.get(1)?);
-        let kind = [row.get::<_, u8>(2)?];
-        let record = row.get_ref(3)?.as_blob()?;
+        let (main, sub, kind, record) = checksum::version(row)?;
+        after = Revision::new(main, sub);
+        let kind = [kind as u8];
         let parts: [&[u8]; 4] =
             [&after.main.to_le_bytes(), &after.sub.to_le_bytes(), &kind, record];
         put_record(chunk, RECORD_ROW, &parts);

@@ -6,7 +6,7 @@ use std::process::Command;
 use quorate_tests::pb;
 
 use super::refusals::refuses;
-use super::{files, is_replaced, set_env, waits, with_auto, with_backup};
+use super::{files, is_replaced, waits, with_auto, with_backup};
 use crate::kubelet::{Kept, Kubelet, Pod, until};
 
 const MARK: &str = "a value to find on the disk";
@@ -112,7 +112,6 @@ pub async fn only_member_with_backup(kubelet: Kubelet) {
 
 pub async fn changed_value(kubelet: Kubelet) {
     let pods = kubelet.founders(3);
-    set_env(&pods, "ETCD_CORRUPT_CHECK_TIME", "1s");
     let ids = marked(&kubelet, &pods).await;
     files::flip(&files::checkpointed(&pods[0]), MARK);
     pods[0].start();

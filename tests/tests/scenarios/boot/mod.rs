@@ -30,7 +30,7 @@ pub fn register(list: &mut List) {
         extended(),
         damage::only_member_with_backup,
     );
-    list.run(18, "a_changed_value_is_found_by_its_hash", damage::changed_value);
+    list.run(18, "a_changed_value_is_found_by_its_checksum", damage::changed_value);
     list.run(18, "pages_that_break_under_a_member_are_rebuilt", damage::broken_pages);
     list.run(19, "an_old_database_is_caught_up_from_the_log", damage::old_database);
     list.run(23, "a_read_only_disk_is_no_empty_one", refusals::read_only);

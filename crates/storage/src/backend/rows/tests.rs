@@ -59,12 +59,18 @@ fn before(directory: &TempDir, rows: i64, value_bytes: usize) {
                  main INTEGER NOT NULL, sub INTEGER NOT NULL, kind INTEGER NOT NULL,
                  record BLOB NOT NULL, PRIMARY KEY(main, sub)
              ) WITHOUT ROWID;
+             ALTER TABLE meta DROP COLUMN sum; ALTER TABLE lease DROP COLUMN sum;
+             ALTER TABLE alarm DROP COLUMN sum; ALTER TABLE member DROP COLUMN sum;
+             ALTER TABLE auth_user DROP COLUMN sum; ALTER TABLE auth_role DROP COLUMN sum;
              BEGIN;",
         )
         .unwrap();
     for main in 1..=rows {
         let values = params![main, 0, schema::KIND_PUT, record(main, value_bytes)];
         connection.execute(INSERT_BEFORE, values).unwrap();
+        if main % 2 == 0 {
+            connection.execute("INSERT INTO lease(id, ttl_s) VALUES(?1, 60)", [-main]).unwrap();
+        }
     }
     connection.execute_batch("COMMIT").unwrap();
 }
@@ -96,6 +102,27 @@ fn a_database_of_the_release_before_opens_as_it_is_and_shrinks_when_asked() {
     assert_whole(&backend, 1..=ROWS + 1, 1_500);
     backend.close();
     assert_whole(&open(&temporary), 1..=ROWS + 1, 1_500);
+}
+
+#[test]
+fn old_rows_get_their_sums_unasked_and_in_less_than_a_third_more_room() {
+    for (rows, value_bytes) in [(20_000, 1), (5_000, 256), (2_000, 900), (200, 20_000)] {
+        let temporary = directory();
+        before(&temporary, rows, value_bytes);
+        let backend = open(&temporary);
+        let size_max = backend.size_bytes() * 4 / 3;
+        backend.enqueue(batch(1, Vec::new()));
+        flush(&backend);
+        let sql =
+            "SELECT 1 FROM lease WHERE sum IS NULL UNION ALL SELECT 1 FROM rev WHERE sum IS NULL";
+        crate::backend::tests::until("all have one", || {
+            !backend.generation().read(|connection| connection.prepare(sql)?.exists([])).unwrap()
+        });
+        let size = backend.size_bytes();
+        assert!(size <= size_max, "{size} of {size_max} for values of {value_bytes}");
+        assert_eq!(scan(&backend, 1, i64::MAX).len() as i64, rows);
+        assert_eq!(backend.load(Default::default()).unwrap().leases().len() as i64, rows / 2);
+    }
 }
 
 #[test]

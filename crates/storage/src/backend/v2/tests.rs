@@ -155,6 +155,6 @@ fn a_damaged_key_or_a_missing_event_stops_the_start() {
         let path = temporary.path().join("state-00000001.db");
         Connection::open(path).unwrap().execute_batch(damage).unwrap();
         let outcome = open(&temporary).load(Options::default()).map(drop);
-        assert!(matches!(outcome, Err(BackendError::Io { .. })), "{damage}: {outcome:?}");
+        assert!(matches!(outcome, Err(BackendError::Corrupt { .. })), "{damage}: {outcome:?}");
     }
 }

@@ -22,7 +22,7 @@ const LOG_PAGES_MAX: u64 = 2 * CHECKPOINT_BYTES / PAGE_BYTES;
 #[derive(Default)]
 pub(super) struct Shrinking {
     waiting: Vec<FlushDone>,
-    /// For the pages that were free when the rows had been repacked after the last one asked; what is
+    /// For the pages that were free when the rows had been migrated after the last one asked; what is
     /// freed meanwhile is left for the next time, so that this ends. `None` until they are counted.
     steps_left: Option<i64>,
 }
@@ -68,7 +68,7 @@ impl Writer {
         if self.is_log_held()? {
             return Ok(true);
         }
-        if self.repack_step()? {
+        if self.migrate_step()? {
             return Ok(false);
         }
         let free = self.page_counts()?.free;
@@ -89,7 +89,7 @@ impl Writer {
         Ok(self.is_log_long())
     }
 
-    fn is_log_long(&self) -> bool {
+    pub(super) fn is_log_long(&self) -> bool {
         self.wal_pages.load(Ordering::Relaxed) > LOG_PAGES_MAX
     }
 

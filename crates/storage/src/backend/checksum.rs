@@ -1,0 +1,76 @@
+//! Every row ends with a sum of its other columns, which is compared whenever the row is read.
+//!
+//! Rows of the first release have none, and its tables not even the column, until [`super::migration`] has come
+//! to them. So readers ask for `*`, and take the sum where there is one.
+
+#[cfg(test)]
+mod tests;
+
+use rusqlite::types::{ToSqlOutput, Type, ValueRef};
+use rusqlite::{Connection, Row};
+
+/// Columns before the sum: of the view `rev`, and of all tables beside it.
+const VERSION_COLUMNS: usize = 4;
+const PAIR_COLUMNS: usize = 2;
+
+/// The sum of a row with these values; signed, as SQLite then stores it in four bytes.
+pub(super) fn of(values: &[ValueRef<'_>]) -> i32 {
+    values.iter().fold(0, |sum, value| add(sum, *value)).cast_signed()
+}
+
+fn add(sum: u32, value: ValueRef<'_>) -> u32 {
+    match value {
+        ValueRef::Null => sum,
+        ValueRef::Integer(number) => crc32c::crc32c_append(sum, &number.to_le_bytes()),
+        ValueRef::Real(number) => crc32c::crc32c_append(sum, &number.to_le_bytes()),
+        ValueRef::Text(bytes) | ValueRef::Blob(bytes) => crc32c::crc32c_append(sum, bytes),
+    }
+}
+
+/// Runs a statement whose three parameters are a key, a value and their sum.
+pub(super) fn insert(
+    connection: &Connection,
+    sql: &str,
+    key: ValueRef<'_>,
+    value: ValueRef<'_>,
+) -> rusqlite::Result<()> {
+    let values = (ToSqlOutput::Borrowed(key), ToSqlOutput::Borrowed(value), of(&[key, value]));
+    connection.prepare_cached(sql)?.execute(values).map(drop)
+}
+
+/// Refuses a row of a key and a value that is not as it was written.
+pub(crate) fn check_pair(row: &Row<'_>) -> rusqlite::Result<()> {
+    check_pair_from(row, 0)
+}
+
+/// The same where other columns come before them.
+pub(crate) fn check_pair_from(row: &Row<'_>, first: usize) -> rusqlite::Result<()> {
+    let values = [row.get_ref(first)?, row.get_ref(first + 1)?];
+    if is_intact(row, first + PAIR_COLUMNS, &values) {
+        return Ok(());
+    }
+    let column = row.as_ref().column_name(first + 1)?;
+    Err(mismatch(&format!("a row with the column {column}")))
+}
+
+/// Main, sub, kind and record of a row of `rev`; refuses one that is not as it was written.
+pub(crate) fn version<'a>(row: &'a Row<'_>) -> rusqlite::Result<(i64, i64, i64, &'a [u8])> {
+    let values = [row.get_ref(0)?, row.get_ref(1)?, row.get_ref(2)?, row.get_ref(3)?];
+    let [main, sub, kind, record] = values;
+    if !is_intact(row, VERSION_COLUMNS, &values) {
+        return Err(mismatch(&format!("a row of revision {}", main.as_i64()?)));
+    }
+    Ok((main.as_i64()?, sub.as_i64()?, kind.as_i64()?, record.as_blob()?))
+}
+
+fn is_intact(row: &Row<'_>, column: usize, values: &[ValueRef<'_>]) -> bool {
+    match row.get_ref(column) {
+        Err(_) | Ok(ValueRef::Null) => true,
+        Ok(stored) => stored == ValueRef::Integer(of(values).into()),
+    }
+}
+
+fn mismatch(what: &str) -> rusqlite::Error {
+    let reason = format!("{what} does not match its checksum");
+    rusqlite::Error::FromSqlConversionFailure(0, Type::Blob, reason.into())
+}

@@ -1,0 +1,98 @@
+//! Bits that flip in the file.
+
+use std::fs;
+use std::os::unix::fs::FileExt;
+use std::sync::{Arc, mpsc};
+
+use rusqlite::Connection;
+use store::{AuthChange, Change, History, LeaseId, MemberAttributes, MemberId, Options, Revision};
+use tempfile::TempDir;
+
+use crate::backend::files;
+use crate::backend::tests::{batch, directory, open, row};
+use crate::{Backend, BackendError, BackendOptions};
+
+/// Every byte of the value of this revision is its number.
+const MAIN: u8 = 0xa5;
+
+fn written(changes: Vec<Change>) -> TempDir {
+    let place = directory();
+    open(&place).enqueue(batch(1, changes));
+    place
+}
+
+/// Flips a bit near the first, or the last, place of the file that has some of the value.
+fn flip(place: &TempDir, is_last: bool) {
+    let path = files::state_path(place.path(), 1);
+    let bytes = fs::read(&path).unwrap();
+    let (mut runs, is_value) = (bytes.windows(16), |run: &[u8]| run == [MAIN; 16]);
+    let at = if is_last { runs.rposition(is_value) } else { runs.position(is_value) };
+    let file = fs::File::options().write(true).open(&path).unwrap();
+    file.write_all_at(&[MAIN ^ 4], at.unwrap() as u64 + 8).unwrap();
+}
+
+fn send_snapshot(backend: &Backend) -> Result<(), BackendError> {
+    let mut snapshot = backend.snapshot()?;
+    while snapshot.next_chunk(1 << 20)?.is_some() {}
+    Ok(())
+}
+
+#[test]
+fn a_flipped_bit_in_a_row_its_tail_or_an_overflow_page_refuses_the_start() {
+    for (value_bytes, is_last) in [(100, false), (1_500, false), (1_500, true), (20_000, true)] {
+        let place = written(vec![row(MAIN.into(), value_bytes)]);
+        flip(&place, is_last);
+        let error = open(&place).load(Options::default()).err().expect("refused");
+        assert!(matches!(error, BackendError::Corrupt { .. }), "{error}");
+        assert!(error.to_string().contains("revision 165 does not match its checksum"), "{error}");
+    }
+}
+
+#[test]
+fn a_bit_that_flips_under_a_running_member_is_handed_to_nobody_and_ends_it() {
+    let refusals: [fn(&Backend) -> bool; 4] = [
+        |backend| History::load(backend, Revision::new(MAIN.into(), 0)).is_err(),
+        |backend| backend.scan(0, i64::MAX, &mut |_, _, _| panic!("it was served")).is_err(),
+        |backend| send_snapshot(backend).is_err(),
+        |backend| backend.export(None).unwrap().each_row(|_| Ok::<_, BackendError>(())).is_err(),
+    ];
+    for refuses in refusals {
+        let place = written(vec![row(MAIN.into(), 100)]);
+        let (sender, fatal) = mpsc::channel();
+        let mut options = BackendOptions::new(place.path());
+        options.on_fatal = Some(Arc::new(move |reason| sender.send(reason).unwrap()));
+        let backend = Backend::open(options).unwrap();
+        flip(&place, false);
+        assert!(refuses(&backend));
+        assert!(fatal.try_recv().unwrap().to_string().contains("checksum"));
+    }
+}
+
+#[test]
+fn what_is_stored_beside_the_values_is_checked_too() {
+    for damage in [
+        "UPDATE lease SET ttl_s = 61",
+        "UPDATE lease SET id = 6",
+        "UPDATE member SET id = 2",
+        "UPDATE meta SET value = 0 WHERE name = 'auth_enabled'",
+        "UPDATE meta SET name = 'auth_enablee' WHERE name = 'auth_enabled'",
+        "UPDATE version SET main = 3",
+        "UPDATE version SET kind = 2",
+    ] {
+        let (member, name) = (MemberId(3), "a".to_owned());
+        let place = written(vec![
+            row(2, 10),
+            Change::Lease { id: LeaseId(7), ttl_s: 60 },
+            Change::MemberAttributes(MemberAttributes { member, name, client_urls: Vec::new() }),
+            Change::Auth(AuthChange::Enabled(true)),
+        ]);
+        let connection = Connection::open(files::state_path(place.path(), 1)).unwrap();
+        assert_eq!(connection.execute(damage, []).unwrap(), 1);
+        drop(connection);
+        let opened = || Backend::open(BackendOptions::new(place.path()));
+        let loaded = opened().and_then(|backend| backend.load(Options::default()).map(drop));
+        for outcome in [loaded, opened().and_then(|backend| send_snapshot(&backend))] {
+            assert!(matches!(outcome, Err(BackendError::Corrupt { .. })), "{damage}: {outcome:?}");
+        }
+    }
+}

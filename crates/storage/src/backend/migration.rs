@@ -1,0 +1,187 @@
+//! Brings what an earlier release wrote up to date: sums for all rows, and long records that share pages.
+//!
+//! The tables change in one small transaction. The rows follow in place, a step at a time and each step a
+//! transaction, so a kill leaves rows of both kinds, which read the same, and the next process goes on.
+
+use rusqlite::types::{Value, ValueRef};
+use rusqlite::{Connection, OptionalExtension};
+use store::Revision;
+
+use super::{checksum, rows, schema};
+
+/// Rows that one step looks at.
+const STEP_ROWS: usize = 2_000;
+/// Bytes of values after which a step ends early.
+const STEP_BYTES: usize = 1 << 20;
+
+/// The tables of a key and a value, with the column of the key.
+const PAIRS: [(&str, &str); 8] = [
+    ("meta", "name"),
+    ("lease", "id"),
+    ("alarm", "member"),
+    ("member", "id"),
+    ("auth_user", "name"),
+    ("auth_role", "name"),
+    ("v2_node", "path"),
+    ("v2_event", "idx"),
+];
+
+/// Comes before every key: numbers do before texts.
+const FIRST_KEY: Value = Value::Integer(i64::MIN);
+
+/// What is left to do.
+pub(super) struct Migration {
+    /// Of [`PAIRS`], those with rows that lack a sum; the last one comes next, from `key` on.
+    tables: Vec<(&'static str, &'static str)>,
+    key: Value,
+    versions: Option<Versions>,
+}
+
+/// The versions of keys that may be old; what this process writes comes later.
+#[derive(Clone, Copy)]
+struct Versions {
+    first: i64,
+    after: Revision,
+    last: i64,
+}
+
+impl Migration {
+    /// Brings the tables up to date, after which rows can be written, and finds out what is left.
+    pub fn begin(connection: &Connection) -> rusqlite::Result<Self> {
+        connection.execute_batch("BEGIN IMMEDIATE")?;
+        let mut tables = Vec::new();
+        for (table, key) in PAIRS {
+            if connection.table_exists(None, table)? {
+                add_column(connection, table)?;
+                let without_sum = format!("SELECT 1 FROM {table} WHERE sum IS NULL");
+                tables
+                    .extend(connection.prepare(&without_sum)?.exists([])?.then_some((table, key)));
+            }
+        }
+        upgrade_versions(connection)?;
+        let versions = old_versions(connection)?;
+        connection.execute_batch("COMMIT")?;
+        Ok(Self { tables, key: FIRST_KEY, versions })
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.tables.is_empty() && self.versions.is_none()
+    }
+
+    /// How much of the revisions it has been through.
+    pub fn percent(&self) -> i64 {
+        self.versions.map_or(100, |Versions { first, after, last }| {
+            (after.main - first).max(0).saturating_mul(100) / (last - first + 1).max(1)
+        })
+    }
+
+    /// Does some of it, in one transaction; after an error nothing has moved.
+    pub fn step(&mut self, connection: &Connection) -> rusqlite::Result<()> {
+        if let Some(&(table, column)) = self.tables.last() {
+            let next = rewrite_pairs(connection, table, column, &self.key)?;
+            if next.is_none() {
+                self.tables.pop();
+            }
+            self.key = next.unwrap_or(FIRST_KEY);
+        } else if let Some(versions) = self.versions {
+            let reached = rewrite_versions(connection, versions)?;
+            self.versions = reached.map(|after| Versions { after, ..versions });
+        }
+        Ok(())
+    }
+}
+
+/// Gives a table the column for sums; false when it has it.
+fn add_column(connection: &Connection, table: &str) -> rusqlite::Result<bool> {
+    if connection.column_exists(None, table, "sum")? {
+        return Ok(false);
+    }
+    connection.execute_batch(&format!("ALTER TABLE {table} ADD COLUMN sum INTEGER")).map(|()| true)
+}
+
+fn upgrade_versions(connection: &Connection) -> rusqlite::Result<()> {
+    let is_table = "SELECT 1 FROM sqlite_schema WHERE name = 'rev' AND type = 'table'";
+    if connection.prepare(is_table)?.exists([])? {
+        connection.execute_batch("ALTER TABLE rev RENAME TO version")?;
+        connection.execute_batch(rows::TAILS)?;
+    }
+    if add_column(connection, "version")? {
+        connection.execute_batch("DROP VIEW IF EXISTS rev")?;
+        connection.execute_batch(rows::VIEW)?;
+        schema::set_meta(connection, schema::META_PACKED, 0)?;
+    }
+    Ok(())
+}
+
+fn old_versions(connection: &Connection) -> rusqlite::Result<Option<Versions>> {
+    let Some(after) = schema::meta(connection, schema::META_PACKED)? else { return Ok(None) };
+    let end = |order: &str| {
+        let sql = format!("SELECT main FROM version ORDER BY main {order} LIMIT 1");
+        connection.query_row(&sql, [], |row| row.get(0)).optional().map(Option::unwrap_or_default)
+    };
+    let after = Revision::new(after, i64::MAX);
+    Ok(Some(Versions { first: end("ASC")?, after, last: end("DESC")? }))
+}
+
+/// Gives some rows their sums; the key of the last one, `None` when there was none.
+fn rewrite_pairs(
+    connection: &Connection,
+    table: &str,
+    column: &str,
+    from: &Value,
+) -> rusqlite::Result<Option<Value>> {
+    // Compared with a column of texts a number would become one: the first step has no bound.
+    let bound = if *from == FIRST_KEY { "?1".to_owned() } else { format!("{column} >= ?1") };
+    let select = format!("SELECT * FROM {table} WHERE {bound} AND sum IS NULL ORDER BY {column}");
+    let mut select = connection.prepare(&select)?;
+    let mut found = select.query([from])?;
+    let (mut pairs, mut bytes) = (Vec::<(Value, Value)>::new(), 0);
+    while pairs.len() < STEP_ROWS
+        && bytes < STEP_BYTES
+        && let Some(row) = found.next()?
+    {
+        bytes += row.get_ref(1)?.as_bytes().map_or(0, <[u8]>::len);
+        pairs.push((row.get(0)?, row.get(1)?));
+    }
+    drop(found);
+    connection.execute_batch("BEGIN IMMEDIATE")?;
+    let insert = format!("REPLACE INTO {table} VALUES(?, ?, ?)");
+    for (key, value) in &pairs {
+        checksum::insert(connection, &insert, key.into(), value.into())?;
+    }
+    connection.execute_batch("COMMIT")?;
+    Ok(pairs.pop().map(|(key, _)| key))
+}
+
+/// Writes some of the old rows anew; the last one it looked at, `None` when there was none.
+fn rewrite_versions(connection: &Connection, left: Versions) -> rusqlite::Result<Option<Revision>> {
+    let mut select = connection.prepare_cached(
+        "SELECT * FROM rev WHERE (main, sub) > (?1, ?2) AND main <= ?3 ORDER BY main, sub LIMIT ?4",
+    )?;
+    let mut found = select.query([left.after.main, left.after.sub, left.last, STEP_ROWS as i64])?;
+    let (mut old, mut last, mut bytes) = (Vec::new(), None, 0);
+    while bytes < STEP_BYTES
+        && let Some(row) = found.next()?
+    {
+        let (main, sub, kind, record) = checksum::version(row)?;
+        let revision = Revision::new(main, sub);
+        (last, bytes) = (Some(revision), bytes + record.len());
+        if row.get_ref("sum")? == ValueRef::Null {
+            old.push((revision, kind, record.to_vec()));
+        }
+    }
+    drop(found);
+    connection.execute_batch("BEGIN IMMEDIATE")?;
+    // All go before any comes back: a row that grew in its place would split a full page.
+    old.iter().try_for_each(|(revision, ..)| rows::remove(connection, *revision))?;
+    for (revision, kind, record) in old {
+        rows::insert(connection, revision, kind, &record)?;
+    }
+    match last {
+        // The next process looks at the last revision again: some of its rows may be left.
+        Some(last) => schema::set_meta(connection, schema::META_PACKED, last.main - 1)?,
+        None => schema::remove_meta(connection, schema::META_PACKED)?,
+    }
+    connection.execute_batch("COMMIT")?;
+    Ok(last)
+}
