@@ -42,6 +42,7 @@ mod read_index;
 mod recovery;
 mod refusal;
 mod restored;
+mod retention;
 mod snapshot_trigger;
 mod start;
 mod successor;

@@ -686,7 +686,7 @@ fn spawn_tasks(
     let mut tasks = JoinSet::new();
     tasks.spawn(observe(shared.clone(), leadership));
     tasks.spawn(reads.run(shared.clone()));
-    tasks.spawn(tasks::make_snapshots(shared.clone()));
+    tasks.spawn(crate::retention::make_snapshots(shared.clone()));
     tasks.spawn(tasks::expire_proposals(shared.clone()));
     tasks.spawn(tasks::tend_members(shared.clone()));
     tasks.spawn(tasks::follow_membership(shared.clone()));

@@ -4,8 +4,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::Notify;
 
-/// Bytes appended since the last snapshot that make one due, however few the entries were.
-const BYTES_MAX: u64 = 64 << 20;
+/// Bytes appended since the last snapshot that make one due, however few the entries were. One costs
+/// a commit of the database, and the shorter the log, the fewer of its files have to be filled with zeros first.
+const BYTES_MAX: u64 = 2 << 20;
 
 /// Counts what was applied and appended since the last snapshot.
 pub(crate) struct SnapshotTrigger {

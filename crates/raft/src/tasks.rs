@@ -1,79 +1,19 @@
-//! The node's background work: snapshots, the size of the log, members that wait for their vote or
+//! The node's background work: proposals that time out, members that wait for their vote or
 //! have been removed.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::async_runtime::watch::WatchReceiver;
-use storage::Health;
 
 use crate::machine::blocking;
 use crate::members::PROMOTION_PAUSE;
 use crate::node::Shared;
 use crate::peer::{Kind, REMOVED};
 
-/// Snapshots are at least this far apart: each is a commit of the database.
-const SNAPSHOT_PAUSE: Duration = Duration::from_secs(1);
-
-/// How long a snapshot may take on a disk without room.
-const SNAPSHOT_LIMIT: Duration = Duration::from_secs(4);
-
-/// Makes a snapshot whenever one is due, which lets the log before it go.
-pub(crate) async fn make_snapshots(shared: Arc<Shared>) {
-    loop {
-        shared.snapshot_trigger.wait().await;
-        shared.snapshot_trigger.reset(shared.local.machine.applied_index().unwrap_or_default());
-        let before = shared.raft.metrics().borrow_watched().snapshot;
-        if shared.raft.trigger().snapshot().await.is_err() {
-            return;
-        }
-        tokio::time::sleep(SNAPSHOT_PAUSE).await;
-        if is_short_of_room(&shared) {
-            // Nothing may make room but what it lets go. Without news there is none: the old one counts.
-            let newer = shared.raft.wait(Some(SNAPSHOT_LIMIT));
-            let _ = newer.metrics(|now| now.snapshot > before, "a newer snapshot").await;
-        }
-        if purge_for_room(&shared).await.and(purge_by_bytes(&shared).await).is_err() {
-            return;
-        }
-    }
-}
-
 /// Ends the waiting of clients whose time is over.
 pub(crate) async fn expire_proposals(shared: Arc<Shared>) {
     shared.local.machine.waiters.expire().await;
-}
-
-/// On a disk that is short of room, gives up all of the log that the database has; a follower that still
-/// needs it gets a snapshot.
-async fn purge_for_room(shared: &Shared) -> Result<(), ()> {
-    if !is_short_of_room(shared) {
-        return Ok(());
-    }
-    let metrics = shared.raft.metrics().borrow_watched().clone();
-    let Some(snapshot) = metrics.snapshot.filter(|_| metrics.snapshot > metrics.purged) else {
-        return Ok(());
-    };
-    shared.raft.trigger().purge_log(snapshot.index).await.map_err(|_| ())
-}
-
-fn is_short_of_room(shared: &Shared) -> bool {
-    shared.log.is_short_of_room() || shared.local.machine.backend.health() != Health::Good
-}
-
-/// Gives up the older half of a log that holds more bytes than allowed; a follower that still
-/// needs it gets a snapshot.
-async fn purge_by_bytes(shared: &Shared) -> Result<(), ()> {
-    if shared.log.bytes_on_disk() <= shared.log_bytes_max {
-        return Ok(());
-    }
-    let (purged, last) = shared.log.state();
-    let first = purged.map_or(0, |position| position.index);
-    let last = last.map_or(0, |position| position.index);
-    let snapshot = shared.raft.metrics().borrow_watched().snapshot.map_or(0, |id| id.index);
-    let upto = (first + (last - first) / 2).min(snapshot);
-    shared.raft.trigger().purge_log(upto).await.map_err(|_| ())
 }
 
 /// Looks after the members for as long as something is due.

@@ -25,7 +25,7 @@ pub(super) const FEATURES: &[Flag] = &[
     Flag::new("downgrade-check-time", Kind::Duration, "5s", Works,
         "How often the leader looks whether a downgrade is complete."),
     Flag::new("snapshot-catchup-entries", COUNT, "100000", Works,
-        "Log entries kept beyond those the database holds, for members that lag."),
+        "Log entries kept beyond those the database holds, while a member lags or is away."),
 ];
 
 #[rustfmt::skip]

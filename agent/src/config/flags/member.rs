@@ -14,7 +14,7 @@ pub(super) const FLAGS: &[Flag] = &[
         "Directory for the raft log, when it should have a disk of its own; to be chosen \
          before the first start, and not in the folder member of the data directory."),
     Flag::new("snapshot-count", COUNT, "100000", Works,
-        "Applied log entries after which the log may be shortened."),
+        "Applied log entries after which the log may be shortened; 2 MiB of them do too."),
     Flag::new("heartbeat-interval", Kind::Milliseconds { min: 1, max: 50_000 }, "100", Works,
         "How often the leader shows that it is alive."),
     Flag::new("election-timeout", Kind::Milliseconds { min: 1, max: 50_000 }, "1000", Works,

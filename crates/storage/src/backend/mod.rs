@@ -248,7 +248,7 @@ impl Backend {
     }
 
     /// Up to here the disk holds everything for certain: the log may be purged up to this
-    /// position, never beyond. Advances after about 4 MiB of changes and with every flush.
+    /// position, never beyond. Advances after about 1 MiB of changes and with every flush.
     pub fn durable(&self) -> Option<LogPosition> {
         self.0.shared.state.lock().durable
     }

@@ -26,12 +26,9 @@ pub(super) use room::ROOM_KEPT_BYTES;
 use room::Room;
 use shrink::Shrinking;
 
-/// The write-ahead file is synced, and what it holds counted as durable, when this many bytes of
-/// pages have been written since the last sync.
-const SYNC_BYTES: u64 = 4 << 20;
-/// The write-ahead file is copied into the database when it holds this many bytes of pages, earlier on
-/// a disk with little room.
-const CHECKPOINT_BYTES: u64 = 16 << 20;
+/// The write-ahead file is synced and copied into the database when it holds this many bytes of pages. Few,
+/// because a write to the log waits for all that the disk has been given before it.
+const CHECKPOINT_BYTES: u64 = 1 << 20;
 /// Pages given back to the file system in one step.
 const VACUUM_PAGES: i64 = 128;
 /// Free pages are kept for reuse up to this many, or a quarter of the file if that is more.
@@ -71,8 +68,6 @@ pub(super) struct Writer {
     wal_pages: Arc<AtomicU64>,
     /// In the last transaction.
     committed: Option<LogPosition>,
-    /// Pages in the write-ahead file when it was last synced.
-    synced_pages: u64,
     /// Pages in the write-ahead file when it was last copied, all of it or not.
     checkpointed_pages: u64,
     room: Room,
@@ -112,7 +107,6 @@ impl Writer {
             wal,
             wal_pages: Arc::default(),
             committed,
-            synced_pages: 0,
             checkpointed_pages: 0,
             room: Room::default(),
             housekeeping: false,
@@ -129,7 +123,7 @@ impl Writer {
     fn watch_wal(&mut self) -> Result<(), BackendError> {
         let pages = Arc::new(AtomicU64::new(0));
         self.wal_pages = pages.clone();
-        (self.synced_pages, self.checkpointed_pages) = (0, 0);
+        self.checkpointed_pages = 0;
         self.connection
             .wal_hook(Some(move |_: &mut rusqlite::hooks::Wal, count| {
                 pages.store(u64::try_from(count).unwrap_or(0), Ordering::Relaxed);
@@ -292,14 +286,11 @@ impl Writer {
 
     fn sync_and_checkpoint(&mut self) -> Result<(), BackendError> {
         let pages = self.wal_pages.load(Ordering::Relaxed);
-        if pages < self.synced_pages {
+        if pages < self.checkpointed_pages {
             // SQLite has begun the file anew.
-            (self.synced_pages, self.checkpointed_pages) = (0, 0);
+            self.checkpointed_pages = 0;
         }
-        if (pages - self.synced_pages) * PAGE_BYTES >= SYNC_BYTES {
-            self.sync()?;
-        }
-        if (pages - self.checkpointed_pages) * PAGE_BYTES >= self.room.checkpoint_bytes() {
+        if (pages - self.checkpointed_pages) * PAGE_BYTES >= CHECKPOINT_BYTES {
             self.sync()?;
             self.checkpoint()?;
         }
@@ -313,7 +304,6 @@ impl Writer {
         self.wal
             .sync_data()
             .map_err(|error| BackendError::io("syncing", &wal_path(&self.path), error))?;
-        self.synced_pages = self.wal_pages.load(Ordering::Relaxed);
         self.shared.state.lock().durable = self.committed;
         Ok(())
     }
@@ -331,8 +321,13 @@ impl Writer {
     /// copied and nobody reads from it, the next transaction begins the file anew; a snapshot that
     /// is being read holds that off, and the file grows until it ends.
     fn checkpoint(&mut self) -> Result<(), BackendError> {
-        let outcome = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |_| Ok(()));
-        self.checkpointed_pages = self.wal_pages.load(Ordering::Relaxed);
+        let is_all = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? == row.get::<_, i64>(2)?);
+        let outcome = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], is_all);
+        self.checkpointed_pages = match outcome {
+            Ok(true) => 0,
+            _ => self.wal_pages.load(Ordering::Relaxed),
+        };
+        let outcome = outcome.map(drop);
         match outcome.map_err(|error| BackendError::sqlite("copying", &self.path, &error)) {
             // Nothing is lost: the pages stay in the write-ahead file.
             Err(BackendError::DiskFull { .. }) => {

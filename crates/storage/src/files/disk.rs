@@ -116,6 +116,11 @@ impl File for DiskFile {
         self.file.sync_data()
     }
 
+    fn drop_cache(&self) {
+        // Only advice: nothing depends on it.
+        let _ = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
+    }
+
     fn len(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len())
     }

@@ -51,6 +51,8 @@ pub(crate) trait File: Send + Sync {
     fn write_durably(&self, blocks: &[u8], offset: u64) -> io::Result<bool>;
     /// Makes what was written durable, the length included.
     fn sync(&self) -> io::Result<()>;
+    /// Lets the page cache forget what is synced: a direct write would have to, page by page.
+    fn drop_cache(&self) {}
     /// Length, bytes.
     fn len(&self) -> io::Result<u64>;
 }

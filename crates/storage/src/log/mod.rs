@@ -47,11 +47,10 @@ pub type SyncObserver = Arc<dyn Fn(Duration) + Send + Sync>;
 pub type ShortOfRoom = Arc<dyn Fn() + Send + Sync>;
 
 /// Size of a full segment, bytes.
-const SEGMENT_BYTES_DEFAULT: u64 = 64 << 20;
+const SEGMENT_BYTES_DEFAULT: u64 = 16 << 20;
 /// Largest size of a segment, bytes: offsets are 32 bits wide and one entry may exceed the size.
 const SEGMENT_BYTES_MAX: u64 = 1 << 30;
-/// Size of the first segment, bytes; each further one is twice as long up to the full size, so
-/// that an empty member starts at once and a small one stays small.
+/// Size of the first segments, bytes: an empty member starts at once, and a small one stays small.
 const FIRST_SEGMENT_BYTES: u64 = 1 << 20;
 /// Memory for recent entries, bytes.
 const TAIL_CACHE_BYTES_DEFAULT: usize = 1 << 20;
@@ -87,7 +86,7 @@ pub struct LogOptions {
 }
 
 impl LogOptions {
-    /// Defaults for a log in `directory`: segments of 64 MiB, 1 MiB of recent entries.
+    /// Defaults for a log in `directory`: segments of up to 16 MiB, 1 MiB of recent entries.
     pub fn new(directory: impl Into<PathBuf>) -> Self {
         Self {
             directory: directory.into(),

@@ -15,8 +15,8 @@ use super::format::SPARE_SUFFIX;
 use super::{FIRST_SEGMENT_BYTES, ShortOfRoom};
 use crate::files::{File, Fs, is_full};
 
-/// Most spares kept; purged segments beyond that are deleted.
-const SPARES_MAX: usize = 2;
+/// Spares are kept up to the bytes of this many full segments; purged ones beyond that are deleted.
+const SPARES_MAX: u64 = 2;
 /// A spare takes at most this part of the room that is left, unless it would be shorter than a first
 /// segment: the database beside the log needs some too.
 const ROOM_PART: u64 = 4;
@@ -43,7 +43,7 @@ pub(super) struct Spares {
     ready: Condvar,
     fs: Arc<dyn Fs>,
     directory: PathBuf,
-    /// Size at which files are worth keeping, bytes.
+    /// Size of a full segment, bytes.
     segment_bytes: u64,
     on_short: Option<ShortOfRoom>,
 }
@@ -64,6 +64,16 @@ struct State {
     /// The writer is to end: it no longer waits for room on a full disk.
     draining: bool,
     closing: bool,
+}
+
+/// How a file is filled.
+#[derive(Clone, Copy)]
+pub(super) enum Pace {
+    /// Each step is synced: a write to the log waits for one of them at most.
+    Stepwise,
+    /// The log waits for the whole file.
+    Hurried,
+    Stop,
 }
 
 enum Work {
@@ -145,7 +155,7 @@ impl Spares {
             if state.closing || (state.draining && state.disk_full) {
                 return Err(io::Error::other("the log was closed while the disk was full"));
             }
-            state.wanted = state.wanted.max(capacity);
+            state.wanted = state.wanted.max(capacity.next_power_of_two());
             state.needed = capacity;
             self.work.notify_one();
             self.ready.wait(&mut state);
@@ -212,7 +222,9 @@ impl Spares {
                 return Work::Retire(file);
             }
             let wanted = state.wanted;
-            if wanted > 0 && !state.ready.iter().any(|spare| spare.capacity >= wanted) {
+            // A shorter one that is there costs nothing, a new one all of its bytes.
+            let least = state.needed.max(wanted / 2);
+            if wanted > 0 && !state.ready.iter().any(|spare| spare.capacity >= least) {
                 state.next_number += 1;
                 let number = state.next_number - 1;
                 return Work::Fill { number, wanted, needed: state.needed };
@@ -222,10 +234,13 @@ impl Spares {
     }
 
     fn keep_or_delete(&self, file: Spare) -> io::Result<()> {
+        let room = self.fs.free_bytes(&self.directory) / ROOM_PART;
         let number = {
             let mut state = self.state.lock();
-            let keep = file.capacity == self.segment_bytes
-                && state.ready.len() < SPARES_MAX
+            let kept: u64 = state.ready.iter().map(|spare| spare.capacity).sum();
+            let bytes_max = SPARES_MAX * self.segment_bytes;
+            let keep = (state.wanted / 2..=self.segment_bytes).contains(&file.capacity)
+                && kept + file.capacity <= bytes_max.min(room)
                 && !state.is_short;
             state.next_number += u64::from(keep);
             keep.then(|| state.next_number - 1)
@@ -255,7 +270,7 @@ impl Spares {
     fn fill(&self, number: u64, wanted: u64, capacity: u64) {
         let path = self.spare_path(number);
         let unfinished = path.with_extension(&UNFINISHED_SUFFIX[1..]);
-        match write_zeros(self.fs.as_ref(), &unfinished, capacity, &|| self.state.lock().closing)
+        match write_zeros(self.fs.as_ref(), &unfinished, capacity, &|| self.pace())
             .and_then(|file| self.fs.rename(&unfinished, &path).map(|()| file))
             .and_then(|file| self.fs.sync_dir(&self.directory).map(|()| file))
         {
@@ -267,6 +282,14 @@ impl Spares {
             // Closing while filling: the next process removes the unfinished file.
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => self.fail("preparing a segment", &error),
+        }
+    }
+
+    fn pace(&self) -> Pace {
+        match &*self.state.lock() {
+            State { closing: true, .. } => Pace::Stop,
+            State { needed: 0, .. } => Pace::Stepwise,
+            _ => Pace::Hurried,
         }
     }
 
@@ -293,7 +316,7 @@ impl Spares {
     fn add(&self, spare: Spare) {
         let mut state = self.state.lock();
         // One that is shorter than wanted will do until the next is asked for.
-        state.wanted = state.wanted.min(spare.capacity);
+        state.wanted = state.wanted.min(spare.capacity).max(state.needed);
         state.ready.push(spare);
         state.disk_full = false;
         drop(state);
@@ -313,24 +336,27 @@ impl Spares {
 /// Makes a file of `capacity` zero bytes and syncs it.
 ///
 /// # Errors
-/// When the disk refuses; `Interrupted` when `stop` says so.
+/// When the disk refuses; `Interrupted` when `pace` says so.
 pub(super) fn write_zeros(
     fs: &dyn Fs,
     path: &Path,
     capacity: u64,
-    stop: &dyn Fn() -> bool,
+    pace: &dyn Fn() -> Pace,
 ) -> io::Result<Arc<dyn File>> {
     let file = fs.create(path)?;
     let zeros = vec![0; FILL_STEP_BYTES.min(usize::try_from(capacity).unwrap_or(FILL_STEP_BYTES))];
     let mut offset = 0;
     while offset < capacity {
-        if stop() {
-            return Err(io::ErrorKind::Interrupted.into());
+        match pace() {
+            Pace::Stop => return Err(io::ErrorKind::Interrupted.into()),
+            Pace::Stepwise if offset > 0 => file.sync()?,
+            Pace::Stepwise | Pace::Hurried => {}
         }
         let step = usize::try_from(capacity - offset).unwrap_or(usize::MAX).min(zeros.len());
         file.write_at(&zeros[..step], offset)?;
         offset += step as u64;
     }
     file.sync()?;
+    file.drop_cache();
     Ok(file)
 }

@@ -14,7 +14,7 @@ use super::blocks::Blocks;
 use super::format::{Draft, Kind, SEAL_BYTES, Summary, encode, record_bytes, segment_name};
 use super::queue::{Job, Taken};
 use super::recovery::{End, Recovered};
-use super::spares::{Spare, write_zeros};
+use super::spares::{Pace, Spare, write_zeros};
 use super::view::{MARK_DISTANCE_BYTES, Mark, Segment};
 use super::{FIRST_SEGMENT_BYTES, LogOptions, Shared, SyncObserver};
 use crate::files::{File, Fs};
@@ -29,6 +29,9 @@ const SYNC_MAX_HERE: Duration = Duration::from_millis(5);
 
 /// Largest write of a caller that does it itself, bytes.
 const WRITE_BYTES_MAX_HERE: usize = 64 << 10;
+
+/// The next segment is longer when the log would fill more than this many.
+const SEGMENTS_BEFORE_GROWTH: u64 = 8;
 
 /// The segment being written.
 struct Active {
@@ -346,14 +349,16 @@ impl Writer {
             .min(self.segment_bytes)
             .max((header + record_bytes(0) + SEAL_BYTES) as u64);
         let path = self.directory.join("first.filling");
-        let file = write_zeros(self.fs.as_ref(), &path, capacity, &|| false)?;
+        let file = write_zeros(self.fs.as_ref(), &path, capacity, &|| Pace::Hurried)?;
         self.activate(Spare { file, path, capacity })?;
         self.put_header()
     }
 
+    /// Segments grow with the log: a short one goes round in a few short files, and a long one has not many.
     fn want_spare(&self) {
-        let doubled = (self.active.capacity * 2).max(FIRST_SEGMENT_BYTES);
-        self.shared.spares.want(doubled.min(self.segment_bytes));
+        let bytes: u64 = self.shared.view.read().segments.values().map(|it| it.capacity).sum();
+        let capacity = (bytes / SEGMENTS_BEFORE_GROWTH).next_power_of_two();
+        self.shared.spares.want(capacity.max(FIRST_SEGMENT_BYTES).min(self.segment_bytes));
     }
 
     fn write_and_sync(&mut self) -> io::Result<()> {

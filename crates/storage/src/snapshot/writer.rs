@@ -40,8 +40,10 @@ pub(crate) struct Received {
 
 impl SnapshotWriter {
     pub(crate) fn create(path: PathBuf) -> Result<Self, BackendError> {
+        // Each chunk is synced: all at the end would hold up the logs on this disk.
+        let begin = "PRAGMA synchronous = normal; BEGIN";
         let connection = schema::create(&path)
-            .and_then(|connection| connection.execute_batch("BEGIN").map(|()| connection))
+            .and_then(|connection| connection.execute_batch(begin).map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
         Ok(Self {
             path,

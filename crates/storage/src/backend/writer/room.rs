@@ -6,7 +6,7 @@ mod tests;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use super::{CHECKPOINT_BYTES, FULL_RETRY, Writer};
+use super::{FULL_RETRY, Writer};
 use crate::backend::pending::{Batch, weight_of};
 use crate::backend::{BackendError, Health};
 use crate::files::free_bytes;
@@ -15,9 +15,8 @@ use crate::files::free_bytes;
 pub(in crate::backend) const ROOM_KEPT_BYTES: u64 = 4 << 20;
 /// Once there was too little, that much makes it enough, bytes: the next writes must not be refused again.
 const ROOM_AGAIN_BYTES: u64 = 2 * ROOM_KEPT_BYTES;
-/// The write-ahead file takes at most this part of the room that is left, or this many bytes.
+/// A transaction takes at most this part of the room that is left.
 const LOG_PART: u64 = 8;
-const LOG_BYTES_MIN: u64 = 1 << 20;
 /// While there is no room, others are asked this often for what they do not need.
 const ASK_EVERY: Duration = Duration::from_secs(5);
 
@@ -52,11 +51,6 @@ impl Room {
             fits && !self.is_short()
         };
         batches.iter().take_while(fits).count().max(1)
-    }
-
-    /// How long the write-ahead file may get before it is copied.
-    pub fn checkpoint_bytes(&self) -> u64 {
-        (self.free_bytes / LOG_PART).clamp(LOG_BYTES_MIN, CHECKPOINT_BYTES)
     }
 }
 

@@ -6,7 +6,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::{CHECKPOINT_BYTES, PAGE_BYTES, VACUUM_PAGES, Writer};
+use super::{PAGE_BYTES, VACUUM_PAGES, Writer};
 use crate::backend::{BackendError, FlushDone, schema};
 use crate::position::LogPosition;
 
@@ -16,7 +16,7 @@ const READS_WAIT: Duration = Duration::from_millis(100);
 
 /// A write-ahead file that is longer is held by somebody who reads for long: then it ends here, as
 /// every page that is given back makes it longer, on a disk that may be short of room.
-const LOG_PAGES_MAX: u64 = 2 * CHECKPOINT_BYTES / PAGE_BYTES;
+const LOG_PAGES_MAX: u64 = (32 << 20) / PAGE_BYTES;
 
 /// Who waits, and for how much.
 #[derive(Default)]
@@ -105,7 +105,6 @@ impl Writer {
         let is_held_off = outcome.map_err(at)?;
         if !is_held_off {
             self.wal_pages.store(0, Ordering::Relaxed);
-            self.synced_pages = 0;
         }
         self.checkpointed_pages = self.wal_pages.load(Ordering::Relaxed);
         Ok(())

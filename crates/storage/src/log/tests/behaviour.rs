@@ -200,16 +200,26 @@ fn calls_after_the_end_fail() {
 }
 
 #[test]
-fn an_empty_log_starts_with_little_and_grows_by_doubling() {
+fn an_empty_log_starts_with_little_and_grows_with_its_entries() {
     let directory = tempfile::tempdir().unwrap();
     let (log, _) = Log::open(LogOptions::new(directory.path())).unwrap();
-    until("a spare is ready", || log.bytes_on_disk() == 3 * FIRST_SEGMENT_BYTES);
+    until("a spare is ready", || log.bytes_on_disk() == 2 * FIRST_SEGMENT_BYTES);
     log.append(records(1, 0..4_000, 300), Box::new(|_| ()));
-    until("the next one is ready", || log.bytes_on_disk() == 7 * FIRST_SEGMENT_BYTES);
+    until("the next one is ready", || log.bytes_on_disk() == 3 * FIRST_SEGMENT_BYTES);
     log.close();
     let (log, state) = Log::open(LogOptions::new(directory.path())).unwrap();
     assert_eq!(state.last, Some(at(1, 3_999)));
     assert_eq!(all(&log), records(1, 0..4_000, 300));
+}
+
+#[test]
+fn a_log_that_is_purged_as_it_grows_goes_round_in_a_few_short_files() {
+    let (log, _) = Log::open_in(Arc::new(Faulty::default()), LogOptions::new("/log")).unwrap();
+    for index in 0..100 {
+        append(&log, vec![record(1, index, 300_000)]).unwrap();
+        wait(|done| log.purge(at(1, index), done)).unwrap();
+        assert!(log.bytes_on_disk() <= 4 * FIRST_SEGMENT_BYTES, "at {index}");
+    }
 }
 
 /// The thread that ran `done`.
@@ -280,7 +290,7 @@ fn an_entry_that_is_too_long_is_refused_whoever_would_write_it() {
 fn segments_are_shorter_on_a_small_disk_and_somebody_is_told() {
     const MIB: u64 = 1 << 20;
     let fs = Faulty::default();
-    fs.set_room(Some(13 * MIB));
+    fs.set_room(Some(15 * MIB));
     let (sender, told) = mpsc::channel();
     let options = LogOptions {
         segment_bytes: 8 * MIB,
@@ -291,11 +301,11 @@ fn segments_are_shorter_on_a_small_disk_and_somebody_is_told() {
         ..LogOptions::new("/log")
     };
     let (log, _) = Log::open_in(Arc::new(fs), options).unwrap();
-    until("a spare is ready", || log.bytes_on_disk() == 3 * MIB);
+    until("a spare is ready", || log.bytes_on_disk() == 2 * MIB);
     assert!(!log.is_short_of_room() && told.try_recv().is_err());
-    append(&log, records(1, 0..2, 700_000)).unwrap();
+    append(&log, records(1, 0..10, 700_000)).unwrap();
     // Twice as long as the last one, as otherwise, would be more than a quarter of what is left.
     told.recv_timeout(DEADLINE).expect("in time");
-    until("the next spare is ready", || log.bytes_on_disk() == 5 * MIB);
+    until("the next spare is ready", || log.bytes_on_disk() == 11 * MIB);
     assert!(log.is_short_of_room() && log.has_room());
 }
