@@ -9,7 +9,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use store::MemberId;
 use tokio::sync::watch;
 
-use crate::config::leader_lease;
+use crate::failover::trusted_for;
 use crate::node::Shared;
 
 /// The leader and its term.
@@ -73,7 +73,7 @@ impl Shared {
         if now.current_leader != Some(own) || now.current_term <= gave_away {
             return false;
         }
-        let lease = leader_lease(self.election_timeout);
+        let lease = trusted_for(self.election_timeout);
         now.last_quorum_acked.is_some_and(|at| at.elapsed() < lease)
             || now.membership_config.voter_ids().eq([own])
     }

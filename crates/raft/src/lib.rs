@@ -17,6 +17,7 @@ mod controller;
 mod departure;
 mod durations;
 mod fail_point;
+mod failover;
 mod founding;
 mod handover;
 #[cfg(test)]

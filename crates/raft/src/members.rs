@@ -26,7 +26,7 @@ use crate::controller::{Life, Unrecorded, is_majority_alive};
 use crate::ids::joiner_id;
 use crate::known_to_all;
 use crate::node::Shared;
-use crate::peer::{KNOWS_COMMAND, Method, REACHES, REPORT};
+use crate::peer::{KNOWS_COMMAND, Method, REACHES, REPORT, TRUSTS_FOR};
 use crate::types::{Peer, StoredMembership, TypeConfig};
 
 /// Methods of the agent below this ask what only the leader knows: one that the others may have
@@ -116,6 +116,7 @@ impl Shared {
         match method {
             KNOWS_COMMAND => return Ok(known_to_all::answer(&payload)),
             REACHES => return Ok(self.ping(parse(payload)?).await.to_bytes()),
+            TRUSTS_FOR => return Ok(self.trusts_for_ms().to_bytes()),
             REPORT => return Ok(self.report().to_bytes()),
             _ => {}
         }

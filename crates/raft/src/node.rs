@@ -29,6 +29,7 @@ use crate::controller::{
     announce_addresses, ask_seeds_when_forgotten, run_leader_loop,
 };
 use crate::departure::Departure;
+use crate::failover::{Failover, succeed_ended_leaders};
 use crate::handover::HANDOVER_TIMEOUT;
 use crate::hooks::Hooks;
 use crate::leadership::{Leadership, Leading, observe};
@@ -61,6 +62,7 @@ pub(crate) struct Shared {
     pub(crate) leadership: watch::Sender<Leadership>,
     /// The last term in which this member began to give leadership away; 0 is none.
     pub(crate) given_away: AtomicU64,
+    pub(crate) failover: Failover,
     /// What [`Self::alone_since`] was when a read last caught up with all that was acknowledged; 0 is never.
     pub(crate) caught_up_alone: AtomicU64,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
@@ -188,6 +190,7 @@ impl Node {
             stalls: AtomicU64::new(0),
             leadership: leadership.clone(),
             given_away: AtomicU64::new(0),
+            failover: Failover::default(),
             caught_up_alone: AtomicU64::new(0),
             snapshot_trigger,
             gate: Gate::default(),
@@ -455,7 +458,7 @@ impl Node {
 
     /// Whether this member stands for elections; it votes either way.
     pub fn stand_for_election(&self, stands: bool) {
-        self.shared.raft.runtime_config().elect(stands);
+        self.shared.stand_for_election(stands);
     }
 
     /// How often this member gave leadership away because the disk of its log did not answer.
@@ -685,6 +688,7 @@ fn spawn_tasks(
 ) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
     tasks.spawn(observe(shared.clone(), leadership));
+    tasks.spawn(succeed_ended_leaders(shared.clone()));
     tasks.spawn(reads.run(shared.clone()));
     tasks.spawn(crate::retention::make_snapshots(shared.clone()));
     tasks.spawn(tasks::expire_proposals(shared.clone()));

@@ -63,7 +63,7 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
                 continue;
             }
             // With others that were removed as well it might be a majority of what it knows.
-            shared.raft.runtime_config().elect(false);
+            shared.stand_for_election(false);
             // The answer to the client goes out first, and the others learn that it is decided.
             tokio::time::sleep(shared.election_timeout).await;
             return shared.stopped(REMOVED);

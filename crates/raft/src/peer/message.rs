@@ -48,6 +48,9 @@ pub(crate) const REACHES: u8 = 207;
 /// The same of the question for what the leader's loop has to know of a member.
 pub(crate) const REPORT: u8 = 208;
 
+/// Asks a leader for how many milliseconds it counts on voters that have answered it.
+pub(crate) const TRUSTS_FOR: u8 = 209;
+
 /// Who calls whom.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Hello {

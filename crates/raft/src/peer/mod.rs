@@ -43,7 +43,7 @@ pub(crate) use discover::{
 pub(crate) use frame::{Frame, Kind};
 pub(crate) use install::Gate;
 pub(crate) use link::{Link, ProposalWay};
-pub(crate) use message::{KNOWS_COMMAND, Method, REACHES, REPORT};
+pub(crate) use message::{KNOWS_COMMAND, Method, REACHES, REPORT, TRUSTS_FOR};
 pub(crate) use network::NetworkFactory;
 pub(crate) use notes::{keep_notes, note_peers};
 pub(crate) use pool::{Local, Pool};

@@ -172,6 +172,11 @@ impl Local {
         self.traffic.lock().get(&member).map_or(Duration::ZERO, |traffic| traffic.silence())
     }
 
+    /// Whether there were connections with a member, and all have ended.
+    pub(crate) fn has_hung_up(&self, member: u64) -> bool {
+        self.traffic.lock().get(&member).is_some_and(|traffic| traffic.has_hung_up())
+    }
+
     /// Time since a member answered that it is there; `None` for one that is not asked.
     pub(crate) fn unanswered(&self, member: u64) -> Option<Duration> {
         self.traffic.lock().get(&member).map(|traffic| traffic.unanswered())

@@ -576,6 +576,12 @@ impl AppendFeed {
 async fn answer(shared: &Shared, from: u64, frame: Frame) -> Result<Frame, DecodeError> {
     let mut payload = frame.payload;
     let answer = match frame.kind {
+        Kind::Vote | Kind::PreVote
+            if shared.is_bound_again()
+                && !wire::take_vote_request(&mut payload.clone())?.leadership_transfer =>
+        {
+            Err(Error::Unavailable("this voter hears of its leader".to_owned()))
+        }
         Kind::Vote => {
             let request = wire::take_vote_request(&mut payload)?;
             shared

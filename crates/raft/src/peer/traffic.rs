@@ -119,6 +119,12 @@ impl Traffic {
         Open(self.clone())
     }
 
+    /// Whether there were connections, and all have ended.
+    pub(super) fn has_hung_up(&self) -> bool {
+        let closed = self.closed.load(Relaxed);
+        closed > 0 && closed == self.opened.load(Relaxed)
+    }
+
     /// A snapshot begins to go out.
     pub(super) fn sends_snapshot(self: &Arc<Self>) -> Transfer {
         Transfer::begin(self, |traffic| &traffic.snapshots_sent)

@@ -1,0 +1,45 @@
+use std::sync::atomic::Ordering;
+
+use openraft::async_runtime::watch::WatchReceiver;
+
+use crate::harness::{cluster, get, introduce, leader, put, until};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_has_ended_is_succeeded_without_a_timeout_by_one_that_stands() {
+    let (_, mut members) = cluster(3, 100_000, 100_000).await;
+    introduce(&members).await;
+    // No election timeout has any effect from here on.
+    members.iter().for_each(|member| member.node.shared().raft.runtime_config().elect(false));
+    let first = members.remove(leader(&members).await);
+    put(&first.node, "a", "1").await;
+    // The one whose turn comes first abstains.
+    members.sort_by_key(|member| member.node.member_id());
+    members[0].node.stand_for_election(false);
+    assert_eq!(get(&members[1].node, "a").await.as_deref(), Some("1"));
+    let last = |node: &crate::Node| node.log().state().1;
+    until("the whole log", || last(&members[1].node) == last(&first.node)).await;
+    for member in &members {
+        let allowed_in = &member.node.shared().failover.allowed_in;
+        until("the leader's answer", || allowed_in.load(Ordering::Acquire) == first.node.term())
+            .await;
+    }
+    first.node.kill().await;
+    drop(first);
+    until("a successor", || members[1].node.status().is_leader).await;
+    put(&members[0].node, "b", "2").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_that_gave_up_a_living_leader_is_bound_again() {
+    let (_, mut members) = cluster(3, 100_000, 100_000).await;
+    introduce(&members).await;
+    members.iter().for_each(|member| member.node.stand_for_election(false));
+    let leading = members.remove(leader(&members).await);
+    put(&members[0].node, "a", "1").await;
+    let follower = members[0].node.shared();
+    assert!(!follower.is_bound_again());
+    let vote = follower.raft.metrics().borrow_watched().vote;
+    follower.succeed(vote).await;
+    until("a heartbeat", || follower.is_bound_again()).await;
+    assert!(leading.node.status().is_leader);
+}
