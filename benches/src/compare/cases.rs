@@ -33,6 +33,8 @@ pub struct Spec {
     connections: usize,
     clients: usize,
     rate: Rate,
+    /// Clients that list all keys meanwhile, again and again.
+    listers: usize,
     /// Server CPU per operation.
     pub cpu: Option<Bar>,
     /// Operations per second.
@@ -57,6 +59,7 @@ const BASE: Spec = Spec {
     connections: 10,
     clients: 100,
     rate: Rate::Closed,
+    listers: 0,
     cpu: CPU_WRITE,
     throughput: None,
     p50: None,
@@ -67,7 +70,7 @@ const GET: Spec = Spec { case: Case::Get { serializable: false }, cpu: CPU_GET, 
 const ONE: Spec = Spec { connections: 1, clients: 1, p50: NO_WORSE, ..BASE };
 const STREAM: Spec = Spec { cpu: CPU_STREAM, ..BASE };
 
-const SPECS: [Spec; 13] = [
+const SPECS: [Spec; 14] = [
     Spec { name: "put-1", label: "put 1 conn 1 client", ..ONE },
     Spec { name: "put-100", label: "put 10 conns 100 clients", throughput: THROUGHPUT, ..BASE },
     Spec {
@@ -121,7 +124,7 @@ const SPECS: [Spec; 13] = [
         case: Case::Watch { watchers: 100, streams: 100 },
         clients: 10,
         rate: Rate::Fixed(200),
-        p99: NO_WORSE,
+        p99: Some(Bar::new(1.0, 0.7)),
         ..STREAM
     },
     Spec {
@@ -130,6 +133,16 @@ const SPECS: [Spec; 13] = [
         case: Case::Watch { watchers: 1000, streams: 10 },
         clients: 10,
         ..STREAM
+    },
+    Spec {
+        name: "watch-lists",
+        label: "watch events while 10 clients list all keys",
+        case: Case::Watch { watchers: 100, streams: 10 },
+        clients: 10,
+        listers: 10,
+        cpu: None,
+        throughput: Some(Bar::new(1.0, 2.0)),
+        ..BASE
     },
     Spec {
         name: "put-offered",
@@ -141,7 +154,7 @@ const SPECS: [Spec; 13] = [
 ];
 
 /// Measurements that are no rounds of load.
-const OTHERS: [&str; 4] = ["footprint", "million", "put-snapshot", "failover"];
+const OTHERS: [&str; 6] = ["stalls", "footprint", "million", "restart", "put-snapshot", "failover"];
 
 /// What `--cases` may name.
 pub fn names() -> impl Iterator<Item = &'static str> {
@@ -155,6 +168,12 @@ pub fn selected(options: &Options) -> impl Iterator<Item = &'static Spec> {
 }
 
 impl Spec {
+    /// What runs beside that load, and is not measured.
+    pub fn beside(&self, measured: &Workload) -> Option<Workload> {
+        let case = Case::Range { keys: measured.keyspace.count, serializable: false };
+        (self.listers > 0).then(|| Workload { case, clients: self.listers, ..measured.clone() })
+    }
+
     /// The load against these endpoints.
     pub fn workload(&self, options: &Options, endpoints: Vec<String>) -> Workload {
         Workload {

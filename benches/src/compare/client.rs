@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail};
-use api::etcdserverpb::StatusRequest;
+use api::etcdserverpb::{CompactionRequest, StatusRequest};
 use tokio::time::timeout;
 
 use crate::load::requests;
@@ -15,7 +15,7 @@ const POLL: Duration = Duration::from_millis(2);
 /// One question may take this long.
 const CALL_MAX: Duration = Duration::from_millis(500);
 
-/// A snapshot may take this long.
+/// A snapshot, or a compaction, may take this long.
 const SNAPSHOT_MAX: Duration = Duration::from_secs(300);
 
 /// Waits until every endpoint answers a linearizable read; `alive` is asked in between.
@@ -84,6 +84,22 @@ pub fn snapshot(endpoint: &str, sink: &mut dyn std::io::Write) -> Result<u64> {
     };
     block_on(async { timeout(SNAPSHOT_MAX, stream).await })?
         .context("the snapshot took too long")?
+}
+
+/// Gives up all history.
+///
+/// # Errors
+/// When the server refuses.
+pub fn compact(endpoint: &str) -> Result<()> {
+    let calls = async {
+        let channel = Channel::new(endpoint, &Credentials::default())?;
+        let now = channel.call(Method::Range, requests::get("health".into(), false), Keep::Head);
+        let request = CompactionRequest { revision: now.await?.revision()?, physical: false };
+        channel.call(Method::Compact, encode(&request), Keep::Head).await?;
+        Ok(())
+    };
+    block_on(async { timeout(SNAPSHOT_MAX, calls).await })?
+        .context("the compaction took too long")?
 }
 
 async fn answers(channel: &Channel) -> bool {

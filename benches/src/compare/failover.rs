@@ -16,7 +16,7 @@ use crate::compare::outcome::Outcome;
 use crate::load::requests;
 use client::{Channel, Credentials, Keep, Method, block_on};
 
-const NO_WORSE: Option<Bar> = Some(Bar::new(1.0, 1.0));
+const GAP: Option<Bar> = Some(Bar::new(1.0, 0.5));
 
 /// A put is sent this often, to the endpoints in turns, whatever became of the ones before:
 /// a client that waits for a lost answer would measure its own time limit.
@@ -56,7 +56,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
             cluster.start_members()?;
         }
     }
-    outcome.add(members, "SIGKILL of the leader", "without a write, ms", gaps, NO_WORSE);
+    outcome.add(members, "SIGKILL of the leader", "without a write, ms", gaps, GAP);
     Ok(())
 }
 

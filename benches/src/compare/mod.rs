@@ -20,9 +20,11 @@ mod options;
 mod outcome;
 mod pages;
 mod processes;
+mod restart;
 mod rounds;
 mod server;
 mod signals;
+mod stalls;
 mod table;
 
 use std::io::Write as _;
@@ -48,8 +50,10 @@ pub fn main() -> Result<()> {
     let mut outcome = Outcome::new(&bench)?;
     for &members in &options.members {
         rounds::run(&bench, members, &mut outcome)?;
+        stalls::run(&bench, members, &mut outcome)?;
         footprint::run(&bench, members, &mut outcome)?;
         failover::run(&bench, members, &mut outcome)?;
+        restart::run(&bench, members, &mut outcome)?;
         million::run(&bench, members, &mut outcome)?;
         during_snapshot::run(&bench, members, &mut outcome)?;
     }

@@ -38,7 +38,7 @@ pub struct Options {
     pub members: Vec<usize>,
     /// Cases to run, by name; without it all: put-1, put-100, put-1000, txn-100, get-1, get-100,
     /// get-serializable-100, list-1000, mixed-100, keepalive-100, watch-latency, watch-fanout,
-    /// put-offered, footprint, million, put-snapshot, failover.
+    /// watch-lists, put-offered, stalls, footprint, million, restart, put-snapshot, failover.
     #[arg(long, value_delimiter = ',')]
     pub cases: Vec<String>,
     /// Turns per case and server.
@@ -56,6 +56,12 @@ pub struct Options {
     /// Puts per second of the cases `put-offered` and `put-snapshot`.
     #[arg(long, default_value_t = 5_000)]
     pub offered: u64,
+    /// Keys of the case `restart`.
+    #[arg(long, default_value_t = 3_000_000)]
+    pub restart_keys: u64,
+    /// Length of the case `stalls`; a third as long again beside upkeep.
+    #[arg(long, default_value_t = 60.0)]
+    pub stall_seconds: f64,
     /// How long idle processor time is watched.
     #[arg(long, default_value_t = 10.0)]
     pub idle_seconds: f64,
@@ -81,7 +87,7 @@ impl Options {
     /// Says which option is wrong and what it may be.
     pub fn check(&self) -> Result<()> {
         ensure!((1..=1000).contains(&self.rounds), "--rounds must be between 1 and 1000");
-        for seconds in [self.seconds, self.idle_seconds] {
+        for seconds in [self.seconds, self.idle_seconds, self.stall_seconds] {
             ensure!((0.1..=3600.0).contains(&seconds), "times must be between 0.1 and 3600 s");
         }
         ensure!((1000..=10_000_000).contains(&self.keys), "--keys must be 1000 to 10,000,000");

@@ -74,7 +74,13 @@ pub fn load_keys(cluster: &Cluster, workload: &Workload) -> Result<load::Report>
 fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<Turn> {
     cluster.resume()?;
     let workload = spec.workload(&bench.options, cluster.endpoints()?);
-    let (report, used) = measure(cluster, &workload)?;
+    let (report, used) = std::thread::scope(|scope| {
+        let beside = spec.beside(&workload);
+        let beside = beside.map(|beside| scope.spawn(move || load::run(&beside, &mut |_| {})));
+        let measured = measure(cluster, &workload);
+        beside.map(|beside| beside.join().expect("it returns its errors")).transpose()?;
+        measured
+    })?;
     cluster.pause();
     let label = cluster.server.kind.label();
     ensure!(report.operations > 0, "{label}: {}: {:?}", spec.label, report.error_texts);

@@ -41,21 +41,22 @@ fn write_cases(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
         return Ok(());
     }
     let labels: Vec<_> = outcome.servers.keys().map(|kind| kind.label()).collect();
-    let columns = "| members | case | ops/s | p50 us | p99 us | p99.9 us | server CPU us per op | \
-                   errors |";
+    let columns = "| members | case | ops/s | p50 us | p99 us | p99.9 us | longest us | \
+                   server CPU us per op | errors |";
     writeln!(text, "\nEach cell: {}.\n\n{columns}", labels.join(" / "))?;
-    writeln!(text, "|---|---|---|---|---|---|---|---|")?;
+    writeln!(text, "|---|---|---|---|---|---|---|---|---|")?;
     for case in &outcome.cases {
         let cell = |measure: fn(&Turn) -> f64| join(outcome, &case.medians(measure));
         writeln!(
             text,
-            "| {} | {} | {} | {} | {} | {} | {} | {} |",
+            "| {} | {} | {} | {} | {} | {} | {} | {} | {} |",
             case.members,
             case.label,
             cell(|turn| turn.report.ops_per_s),
             cell(|turn| turn.report.p50_us),
             cell(|turn| turn.report.p99_us),
             cell(|turn| turn.report.p999_us),
+            cell(|turn| turn.report.max_us),
             cell(|turn| turn.cpu_us_per_op),
             join(outcome, &errors(case)),
         )?;
