@@ -44,6 +44,7 @@ mod recovery;
 mod refusal;
 mod restored;
 mod retention;
+mod runtime;
 mod snapshot_trigger;
 mod start;
 mod successor;

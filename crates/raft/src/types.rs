@@ -4,7 +4,7 @@ use openraft::impls::leader_id_std::LeaderId;
 use openraft::impls::{BoxedErrorSource, InlineBatch};
 use openraft::type_config::alias;
 use openraft::vote::RaftLeaderId;
-use openraft::{EntryPayload, OptionalSend, RaftTypeConfig, TokioRuntime};
+use openraft::{EntryPayload, OptionalSend, RaftTypeConfig};
 use store::Command;
 
 use crate::proposal::ProposalResponder;
@@ -31,7 +31,7 @@ impl RaftTypeConfig for TypeConfig {
         = InlineBatch<T>
     where
         T: OptionalSend + 'static;
-    type AsyncRuntime = TokioRuntime;
+    type AsyncRuntime = crate::runtime::Runtime;
     type ErrorSource = BoxedErrorSource;
 }
 

@@ -10,6 +10,7 @@ mod http1_timeouts;
 pub mod http2;
 pub mod listener;
 pub mod rpc;
+pub mod scheduling;
 pub mod socket;
 pub mod threads;
 pub mod unix_socket;

@@ -11,6 +11,7 @@ use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::sync::{Notify, mpsc, oneshot};
+use transport::scheduling::in_turn;
 
 use super::frame::{self, Frame, Kind};
 use super::halves::{ReadHalf, WriteHalf, split};
@@ -135,7 +136,7 @@ impl Connection {
             recalled: Notify::new(),
         });
         let (read, write) = split(opened.stream);
-        let writing = tokio::spawn(write_while_taken(write, frames, state.clone()));
+        let writing = tokio::spawn(in_turn(write_while_taken(write, frames, state.clone())));
         let (reading, open) = (read_all(read, state.clone()), state.traffic.open());
         let reading = tokio::spawn(async move {
             reading.await;

@@ -17,6 +17,7 @@ use openraft::raft::{
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tokio::sync::{mpsc, oneshot};
+use transport::scheduling::in_turn;
 
 use super::connection::{LinkError, reply};
 use super::frame::Kind;
@@ -129,7 +130,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
                 return Err(rpc_error(LinkError::NotSent(io::ErrorKind::NotConnected.into())));
             }
             let (sender, replies) = mpsc::channel(APPENDS_IN_FLIGHT_MAX);
-            let sending = AbortOnDrop(tokio::spawn(send_appends(link, input, sender)));
+            let sending = AbortOnDrop(tokio::spawn(in_turn(send_appends(link, input, sender))));
             Ok(append_results(replies, sending).boxed())
         })
     }

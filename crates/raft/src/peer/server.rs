@@ -18,6 +18,7 @@ use tokio::io::{AsyncReadExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::{Mutex, OwnedMutexGuard, OwnedRwLockReadGuard, Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
+use transport::scheduling::in_turn;
 
 use super::connection::written;
 use super::frame::{self, Frame, Kind, PREFACE};
@@ -176,7 +177,7 @@ pub(super) async fn serve_session(
     let mut tasks = JoinSet::new();
     let traffic = shared.local.traffic(from);
     let _open = traffic.open();
-    tasks.spawn(write_replies(write, queued, traffic.clone()));
+    tasks.spawn(in_turn(write_replies(write, queued, traffic.clone())));
     // Whichever half ends first ends the connection; dropping the set ends the other.
     tokio::select! {
         read = Session::new(shared, from, number, replies).read_all(read, &traffic) => read,

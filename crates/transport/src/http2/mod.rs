@@ -20,6 +20,7 @@ use self::inline_executor::InlineExecutor;
 pub use self::write_coalescing::WriteCoalescer;
 use super::activity::{Activity, CallBody};
 use super::listener::DRAIN_MAX;
+use super::scheduling::in_turn;
 
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
@@ -61,7 +62,7 @@ pub async fn serve<S, H, F>(
     let io = TokioIo::new(coalescer.clone());
     let mut connection = std::pin::pin!(builder(settings).serve_connection(io, service));
     tokio::select! {
-        () = coalescer.drive(connection.as_mut()) => return,
+        () = in_turn(coalescer.drive(connection.as_mut())) => return,
         _ = stop.wait_for(|stop| *stop) => {
             connection.as_mut().graceful_shutdown();
             activity.close();
@@ -154,17 +155,31 @@ mod tests {
         }
     }
 
-    /// Each answer that was there at once left with a write of its own, and these were half of what a
-    /// get cost.
     #[tokio::test]
     async fn answers_to_requests_that_come_together_leave_together() {
+        leave_together(1).await;
+    }
+
+    /// On the runtime of a member, which runs next whom a task has woken.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn answers_that_have_waited_for_the_same_leave_together() {
+        leave_together(REQUESTS).await;
+    }
+
+    /// Requests are answered when `batch` of them wait.
+    async fn leave_together(batch: usize) {
+        let barrier = Arc::new(tokio::sync::Barrier::new(batch));
         let (client, stream) = tokio::io::duplex(1 << 20);
         let writes = Arc::<AtomicUsize>::default();
         let stream = Counting { stream, writes: writes.clone() };
         let (_stop, stopped) = watch::channel(false);
-        let handler = |_request: Request<Incoming>, activity: Arc<Activity>| async move {
-            let answer = Response::new(Answer::Full(Bytes::from_static(&BODY)));
-            Ok(answer.map(|answer| Call::open(activity).answer(answer)))
+        let handler = move |_request: Request<Incoming>, activity: Arc<Activity>| {
+            let barrier = barrier.clone();
+            async move {
+                barrier.wait().await;
+                let answer = Response::new(Answer::Full(Bytes::from_static(&BODY)));
+                Ok(answer.map(|answer| Call::open(activity).answer(answer)))
+            }
         };
         tokio::spawn(async move { serve(stream, &SETTINGS, handler, stopped).await });
         let io = TokioIo::new(client);
@@ -175,7 +190,7 @@ mod tests {
             let answer = sender.clone().send_request(request).await.expect("an answer");
             answer.into_body().collect().await.expect("all of it").to_bytes()
         };
-        assert_eq!(ask().await.as_ref(), BODY);
+        join_all((0..batch).map(|_| ask())).await;
         let before = writes.load(Relaxed);
         let answers = join_all((0..REQUESTS).map(|_| ask())).await;
         assert!(answers.iter().all(|answer| answer.as_ref() == BODY));
