@@ -10,6 +10,7 @@ pub mod health;
 pub(crate) mod http_rules;
 pub(crate) mod lessor;
 pub mod lifecycle;
+pub mod list_pace;
 pub mod peer_request;
 pub mod quota;
 pub mod report;
@@ -68,6 +69,8 @@ pub struct Member {
     pub quota: Quota,
     /// Bounds reads on blocking threads.
     pub long_reads: Arc<Semaphore>,
+    /// Holds long answers back while writes wait.
+    pub list_pace: Arc<list_pace::ListPace>,
     /// Bounds snapshots for clients.
     pub snapshots: Arc<Semaphore>,
     /// Bounds the lines about slow requests.
@@ -119,6 +122,7 @@ impl Member {
         Self {
             store: node.store().clone(),
             quota: Quota::new(limits.quota_bytes),
+            list_pace: Arc::default(),
             long_reads: Arc::new(Semaphore::new(LONG_READS_MAX)),
             snapshots: Arc::new(Semaphore::new(SNAPSHOTS_MAX)),
             slow_lines: Limiter::default(),

@@ -6,12 +6,14 @@ use api::Error;
 use api::etcdserverpb::RangeRequest;
 use bytes::Bytes;
 use futures::stream::try_unfold;
+use raft::Node;
 use store::RangePieces;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::Code;
 
 use crate::member::Member;
 use crate::member::fault;
+use crate::member::list_pace::ListPace;
 use crate::metrics::request_stages::{self, Stage};
 use transport::backlog::{self, MemoryPermit};
 use transport::rpc::frame::Frame;
@@ -30,6 +32,8 @@ pub struct LongRange {
     message_bytes: usize,
     /// Bounds what is worked on at the same time, over all clients.
     long_reads: Arc<Semaphore>,
+    pace: Arc<ListPace>,
+    node: Node,
 }
 
 impl LongRange {
@@ -50,7 +54,8 @@ impl LongRange {
         request_stages::passed(Stage::Read);
         match pieces.bytes_left() {
             bytes @ ..=MESSAGE_BYTES_MAX => {
-                Ok(Self { pieces, message_bytes: bytes as usize, long_reads })
+                let (pace, node) = (member.list_pace.clone(), member.node.clone());
+                Ok(Self { pieces, message_bytes: bytes as usize, long_reads, pace, node })
             }
             bytes => Err(too_long(bytes)),
         }
@@ -110,6 +115,9 @@ impl Sending {
             return Ok(None);
         }
         let place = ahead.clone().acquire_owned().await;
+        if has_begun && range.node.proposals_pending() > 0 {
+            range.pace.wait(backlog::piece_bytes()).await;
+        }
         let message_bytes = range.message_bytes;
         let (piece, range) = range.make(backlog::piece_bytes()).await?;
         let bytes = piece.unwrap_or_default();
