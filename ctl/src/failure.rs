@@ -91,7 +91,8 @@ pub fn explained(error: &CallError) -> String {
     if let CallError::Late(why) = error {
         let why = without_number(why);
         let comma = if why.is_empty() { "" } else { "; " };
-        let remedy = match why.contains("broken pipe") {
+        // A refused certificate shows as either, by whether the alert is read before the next write.
+        let remedy = match why.contains("broken pipe") || why.contains("fatal alert") {
             true => "does it speak TLS, or want a certificate? See --cacert, --cert and --key",
             false => "is the cluster running, and --endpoints right?",
         };
