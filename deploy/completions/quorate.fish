@@ -27,7 +27,7 @@ end
 complete -c quorate -n "__fish_quorate_needs_command" -l name -d 'Name of this member, as it stands in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l data-dir -d 'Directory for everything this member keeps.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_needs_command" -l wal-dir -d 'Directory for the raft log, when it should have a disk of its own; to be chosen before the first start, and not in the folder member of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_needs_command" -l snapshot-count -d 'Applied log entries after which the log may be shortened.' -r -f
+complete -c quorate -n "__fish_quorate_needs_command" -l snapshot-count -d 'Applied log entries after which the log may be shortened; 2 MiB of them do too.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l heartbeat-interval -d 'How often the leader shows that it is alive.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l election-timeout -d 'Silence of the leader after which members elect another; at least five heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l listen-peer-urls -d 'Addresses to accept other members on: http, https, unix or unixs; one listed with http and with https takes both.' -r -f
@@ -111,7 +111,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -l watch-progress-notify-i
 complete -c quorate -n "__fish_quorate_needs_command" -l warning-apply-duration -d 'Applying a batch of commands for longer is logged as slow; 0 means never.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l max-learners -d 'Members without a vote the cluster may have at a time.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l downgrade-check-time -d 'How often the leader looks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_needs_command" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, for members that lag.' -r -f
+complete -c quorate -n "__fish_quorate_needs_command" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, while a member lags or is away.' -r -f
 complete -c quorate -n "__fish_quorate_needs_command" -l cert-file -d 'Certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_needs_command" -l key-file -d 'Key of the certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_needs_command" -l client-crl-file -d 'Client certificates that were revoked.' -r -F
@@ -165,7 +165,7 @@ complete -c quorate -n "__fish_quorate_needs_command" -f -a "grpc-proxy" -d 'Pas
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l name -d 'Name of this member, as it stands in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l data-dir -d 'Directory for everything this member keeps.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l wal-dir -d 'Directory for the raft log, when it should have a disk of its own; to be chosen before the first start, and not in the folder member of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l snapshot-count -d 'Applied log entries after which the log may be shortened.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l snapshot-count -d 'Applied log entries after which the log may be shortened; 2 MiB of them do too.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l heartbeat-interval -d 'How often the leader shows that it is alive.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l election-timeout -d 'Silence of the leader after which members elect another; at least five heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l listen-peer-urls -d 'Addresses to accept other members on: http, https, unix or unixs; one listed with http and with https takes both.' -r -f
@@ -249,7 +249,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -l watch-progress-
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l warning-apply-duration -d 'Applying a batch of commands for longer is logged as slow; 0 means never.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l max-learners -d 'Members without a vote the cluster may have at a time.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l downgrade-check-time -d 'How often the leader looks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand boot" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, for members that lag.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand boot" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, while a member lags or is away.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l cert-file -d 'Certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l key-file -d 'Key of the certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand boot" -l client-crl-file -d 'Client certificates that were revoked.' -r -F
@@ -295,7 +295,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand boot" -s h -l help -d 'P
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l name -d 'Name of this member, as it stands in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l data-dir -d 'Directory for everything this member keeps.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l wal-dir -d 'Directory for the raft log, when it should have a disk of its own; to be chosen before the first start, and not in the folder member of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l snapshot-count -d 'Applied log entries after which the log may be shortened.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l snapshot-count -d 'Applied log entries after which the log may be shortened; 2 MiB of them do too.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l heartbeat-interval -d 'How often the leader shows that it is alive.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l election-timeout -d 'Silence of the leader after which members elect another; at least five heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l listen-peer-urls -d 'Addresses to accept other members on: http, https, unix or unixs; one listed with http and with https takes both.' -r -f
@@ -379,7 +379,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand check" -l watch-progress
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l warning-apply-duration -d 'Applying a batch of commands for longer is logged as slow; 0 means never.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l max-learners -d 'Members without a vote the cluster may have at a time.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l downgrade-check-time -d 'How often the leader looks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand check" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, for members that lag.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand check" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, while a member lags or is away.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l cert-file -d 'Certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l key-file -d 'Key of the certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand check" -l client-crl-file -d 'Client certificates that were revoked.' -r -F
@@ -464,7 +464,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l bump-revisio
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l name -d 'Name of this member, as it stands in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l data-dir -d 'Directory for everything this member keeps.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l wal-dir -d 'Directory for the raft log, when it should have a disk of its own; to be chosen before the first start, and not in the folder member of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l snapshot-count -d 'Applied log entries after which the log may be shortened.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l snapshot-count -d 'Applied log entries after which the log may be shortened; 2 MiB of them do too.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l heartbeat-interval -d 'How often the leader shows that it is alive.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l election-timeout -d 'Silence of the leader after which members elect another; at least five heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l listen-peer-urls -d 'Addresses to accept other members on: http, https, unix or unixs; one listed with http and with https takes both.' -r -f
@@ -548,7 +548,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -l watch-progre
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l warning-apply-duration -d 'Applying a batch of commands for longer is logged as slow; 0 means never.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l max-learners -d 'Members without a vote the cluster may have at a time.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l downgrade-check-time -d 'How often the leader looks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand recover" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, for members that lag.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand recover" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, while a member lags or is away.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l cert-file -d 'Certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l key-file -d 'Key of the certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand recover" -l client-crl-file -d 'Client certificates that were revoked.' -r -F
@@ -596,7 +596,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand recover" -s h -l help -d
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l name -d 'Name of this member, as it stands in --initial-cluster.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l data-dir -d 'Directory for everything this member keeps.' -r -f -a "(__fish_complete_directories)"
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l wal-dir -d 'Directory for the raft log, when it should have a disk of its own; to be chosen before the first start, and not in the folder member of the data directory.' -r -f -a "(__fish_complete_directories)"
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l snapshot-count -d 'Applied log entries after which the log may be shortened.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l snapshot-count -d 'Applied log entries after which the log may be shortened; 2 MiB of them do too.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l heartbeat-interval -d 'How often the leader shows that it is alive.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l election-timeout -d 'Silence of the leader after which members elect another; at least five heartbeats.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l listen-peer-urls -d 'Addresses to accept other members on: http, https, unix or unixs; one listed with http and with https takes both.' -r -f
@@ -680,7 +680,7 @@ complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l watch-prog
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l warning-apply-duration -d 'Applying a batch of commands for longer is logged as slow; 0 means never.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l max-learners -d 'Members without a vote the cluster may have at a time.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l downgrade-check-time -d 'How often the leader looks whether a downgrade is complete.' -r -f
-complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, for members that lag.' -r -f
+complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l snapshot-catchup-entries -d 'Log entries kept beyond those the database holds, while a member lags or is away.' -r -f
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l cert-file -d 'Certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l key-file -d 'Key of the certificate shown to clients.' -r -F
 complete -c quorate -n "__fish_quorate_using_subcommand discovery" -l client-crl-file -d 'Client certificates that were revoked.' -r -F
