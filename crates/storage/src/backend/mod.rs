@@ -78,7 +78,7 @@ impl BackendOptions {
 }
 
 /// With more room than this the disk takes whatever waits, twice: write-ahead file and database.
-const WAITING_MATTERS_BYTES: u64 = 64 << 20;
+const WAITING_MATTERS_BYTES: u64 = 128 << 20;
 
 /// How the writer is doing.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -335,7 +335,7 @@ impl Backend {
         // The queue is bounded, so that on all but small disks nobody has to look into it.
         if health == Health::Good
             && room < WAITING_MATTERS_BYTES
-            && 2 * shared.queue.waiting().bytes as u64 + writer::ROOM_KEPT_BYTES > room
+            && 2 * shared.queue.waiting().bytes as u64 + shared.room_kept_bytes() > room
         {
             return Health::DiskFull;
         }

@@ -22,7 +22,6 @@ use super::transaction::Transaction;
 use super::{FlushDone, Shared, schema};
 use crate::position::LogPosition;
 use crate::snapshot::Received;
-pub(super) use room::ROOM_KEPT_BYTES;
 use room::Room;
 use shrink::Shrinking;
 

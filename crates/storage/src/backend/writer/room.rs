@@ -8,13 +8,15 @@ use std::time::{Duration, Instant};
 
 use super::{FULL_RETRY, Writer};
 use crate::backend::pending::{Batch, weight_of};
-use crate::backend::{BackendError, Health};
+use crate::backend::{BackendError, Health, Shared};
 use crate::files::free_bytes;
 
-/// With less room than this the database takes nothing that makes it grow, bytes.
-pub(in crate::backend) const ROOM_KEPT_BYTES: u64 = 4 << 20;
-/// Once there was too little, that much makes it enough, bytes: the next writes must not be refused again.
-const ROOM_AGAIN_BYTES: u64 = 2 * ROOM_KEPT_BYTES;
+/// Room that is kept beside any database, bytes. Once there was too little, as much again makes it enough: the
+/// next writes must not be refused again.
+const ROOM_KEPT_BYTES_MIN: u64 = 4 << 20;
+/// A deletion writes a row for each key: this part of the database's size is kept too, up to this many bytes.
+const DATABASE_PART: u64 = 8;
+const ROOM_KEPT_BYTES_MAX: u64 = 64 << 20;
 /// A transaction takes at most this part of the room that is left.
 const LOG_PART: u64 = 8;
 /// While there is no room, others are asked this often for what they do not need.
@@ -54,16 +56,25 @@ impl Room {
     }
 }
 
+impl Shared {
+    /// With less room than this the database takes nothing that makes it grow.
+    pub(in crate::backend) fn room_kept_bytes(&self) -> u64 {
+        let part = self.allocated_bytes.load(Ordering::Relaxed) / DATABASE_PART;
+        (ROOM_KEPT_BYTES_MIN + part).min(ROOM_KEPT_BYTES_MAX)
+    }
+}
+
 impl Writer {
     /// After a transaction, which has found room: is there any left? While free pages are given back,
     /// there is too little as before.
     pub(super) fn look_at_room(&mut self) {
         self.room.free_bytes = self.free_bytes();
         self.shared.room_bytes.store(self.room.free_bytes, Ordering::Relaxed);
+        let kept = self.shared.room_kept_bytes();
         let is_short = if self.room.is_short() {
-            self.room.free_bytes < ROOM_AGAIN_BYTES || self.housekeeping
+            self.room.free_bytes < kept + ROOM_KEPT_BYTES_MIN || self.housekeeping
         } else {
-            self.room.free_bytes < ROOM_KEPT_BYTES
+            self.room.free_bytes < kept
         };
         if is_short {
             return self.refuse_growth();
