@@ -113,7 +113,7 @@ pub fn parameters() {
     for bad in [json!({"revision": 0}), json!({"revision": "7"}), json!({"physical": "yes"})] {
         assert!(etcd.model.run_action("etcd/0", "compact", &bad).is_err(), "{bad}");
     }
-    assert!(etcd.model.run_action("etcd/0", "restore", &Value::Null).is_err());
+    assert!(etcd.model.run_action("etcd/0", "no-such-action", &Value::Null).is_err());
 }
 
 /// A cluster with a member down, seen from a follower and from the leader; then without a majority.
