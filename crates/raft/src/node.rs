@@ -1,6 +1,7 @@
-//! A member: its parts, how they start and how they stop.
+//! A running member: what its parts share, and what the agent asks of it.
 
-use std::collections::BTreeMap;
+mod lifecycle;
+
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,42 +13,30 @@ use api::etcdserverpb::{
     MemberAddRequest, MemberPromoteRequest, MemberRemoveRequest, MemberUpdateRequest,
 };
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::errors::{InitializeError, RaftError};
 use parking_lot::Mutex as SyncMutex;
 use prost::Message;
 use storage::{Backend, Log};
 use store::{AuthInfo, Command, CommandId, CommandKind, MemberId, Op, Outcome, SharedStore};
-use tokio::sync::{Mutex, mpsc, watch};
+use tokio::sync::{Mutex, watch};
 use tokio::task::JoinSet;
 
 use crate::codec::Wire;
-use crate::config::{Config, PeerListener};
 use crate::controller::{
     LeaveError, Operation, RemovalReason, RemoveError, Retirement, SlowSyncs, Tombstone, Unchanged,
-    announce_addresses, ask_seeds_when_forgotten, run_leader_loop,
 };
 use crate::departure::Departure;
-use crate::failover::{Failover, succeed_ended_leaders};
-use crate::handover::HANDOVER_TIMEOUT;
-use crate::hooks::Hooks;
-use crate::leadership::{Leadership, Leading, observe};
+use crate::failover::Failover;
+use crate::leadership::{Leadership, Leading};
 use crate::log::Pulse;
-use crate::machine::{FrozenState, Machine};
+use crate::machine::FrozenState;
 use crate::members::MemberInfo;
-use crate::peer::{
-    CALLS_QUEUED_MAX, Call, Gate, LinkError, Local, Method, Notice, PeerStats, Pool, answer_calls,
-    keep_in_touch, keep_notes, note_peers, serve,
-};
-use crate::read_index::{ReadIndex, ReadIndexTask};
+use crate::peer::{Gate, LinkError, Local, Method, PeerStats, Pool};
+use crate::read_index::ReadIndex;
 use crate::snapshot_trigger::SnapshotTrigger;
-use crate::start::{Opened, StartError};
 use crate::suffrage::Suffrage;
-use crate::tasks;
-use crate::types::{Peer, Raft};
+use crate::types::Raft;
 use crate::upkeep::Upkeep;
-use crate::watchdog::watch_disk;
 
 /// What every part of a running member shares.
 pub(crate) struct Shared {
@@ -133,104 +122,6 @@ pub struct Node {
 }
 
 impl Node {
-    /// Opens the data directory, joins or founds the cluster and starts to serve peers.
-    ///
-    /// # Errors
-    /// When the directory cannot be used, is another member's, or is damaged; when an existing
-    /// cluster cannot be reached or does not know this member.
-    // A box, as that of `join`: what an async function does is compiled where it is awaited, and the
-    // agent's build had all of openraft in it once more.
-    pub fn start(
-        config: Config,
-        hooks: Arc<dyn Hooks>,
-    ) -> BoxFuture<'static, Result<Self, StartError>> {
-        Box::pin(Self::assemble(config, hooks))
-    }
-
-    async fn assemble(mut config: Config, hooks: Arc<dyn Hooks>) -> Result<Self, StartError> {
-        let slow_syncs = SlowSyncs::observe(&mut config.observers);
-        let opened = Opened::open(&config, hooks.clone()).await?;
-        let snapshot_trigger = opened.snapshot_trigger.clone();
-        let machine = opened.machine.clone();
-        let local = Arc::new(Local::new(
-            opened.cluster,
-            opened.member.0,
-            opened.incarnation,
-            machine.clone(),
-            opened.data_dir.clone(),
-            hooks,
-            config.dialer(),
-        ));
-        // Before raft can open a connection.
-        let pause = config.upkeep.timers.note_pause();
-        let notes = config.join.is_some().then(|| keep_notes(local.clone(), &opened.log, pause));
-        let waiting = machine.clone();
-        let (called, calls) = mpsc::channel(CALLS_QUEUED_MAX);
-        let pool = Arc::new(Pool::new(local.clone(), move |by, notice| match notice {
-            Notice::NotProposed(sequence) => waiting.waiters.not_proposed(sequence),
-            // One that finds no room is made again.
-            Notice::CallBack(number) => drop(called.try_send(Call { by, number })),
-        }));
-        let raft = Raft::new(
-            opened.member.0,
-            opened.raft_config.clone(),
-            crate::peer::NetworkFactory(pool.clone()),
-            opened.log_store,
-            Machine(machine),
-        )
-        .await
-        .map_err(|error| StartError::Raft(error.to_string()))?;
-        let (leadership, leadership_seen) = watch::channel(Leadership::default());
-        let shared = Arc::new(Shared {
-            raft,
-            local,
-            pool,
-            log: opened.log,
-            pulse: opened.pulse,
-            stalls: AtomicU64::new(0),
-            leadership: leadership.clone(),
-            given_away: AtomicU64::new(0),
-            failover: Failover::default(),
-            caught_up_alone: AtomicU64::new(0),
-            snapshot_trigger,
-            gate: Gate::default(),
-            changing: Mutex::default(),
-            departure: Departure::default(),
-            leading: SyncMutex::default(),
-            request_timeout: config.request_timeout(),
-            election_timeout: config.election_timeout,
-            max_learners: config.max_learners,
-            strict_reconfig_check: config.strict_reconfig_check,
-            log_bytes_max: config.log_bytes_max,
-            upkeep: config.upkeep.clone(),
-            operates_itself: config.join.is_some(),
-            slow_syncs,
-            newcomer_progress: SyncMutex::default(),
-            stopping: AtomicBool::new(false),
-        });
-        let (read_index, reads) = ReadIndex::new();
-        shared.learn_members().await?;
-        let monitor = crate::join::Monitor::new(&shared, &config);
-        let mut tasks = spawn_tasks(&shared, leadership, reads, config.peer_listeners);
-        tasks.spawn(answer_calls(shared.clone(), calls));
-        if let Some((join, notes)) = config.join.zip(notes) {
-            tasks.spawn(notes);
-            tasks.spawn(note_peers(shared.clone()));
-            tasks.spawn(run_leader_loop(shared.clone()));
-            let advertised = config.advertise_peer_urls;
-            tasks.spawn(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));
-            tasks.spawn(announce_addresses(shared.clone(), advertised, join.seeds));
-        }
-        if let Some(monitor) = monitor {
-            tasks.spawn(monitor.run());
-        }
-        if let Some(founders) = opened.founders {
-            found(&shared, founders).await?;
-        }
-        let tasks = Arc::new(Mutex::new(tasks));
-        Ok(Self { shared, read_index, leadership: leadership_seen, tasks })
-    }
-
     /// Proposes a request of a client that has not said who it is, as it came over the wire, and
     /// waits until it is applied here.
     ///
@@ -586,54 +477,9 @@ impl Node {
             Vec::new()
         })
     }
-
-    /// Hands leadership over, stops, and leaves everything applied on disk. Once is enough; again
-    /// it does nothing.
-    pub async fn shutdown(&self) {
-        let shared = &self.shared;
-        if shared.stopping.swap(true, Ordering::AcqRel) {
-            return;
-        }
-        // A change of membership that is under way is finished: nobody else may be left to tell a
-        // member that it was removed.
-        let finished = tokio::time::timeout(HANDOVER_TIMEOUT, shared.changing.lock()).await;
-        shared.hand_over().await;
-        drop(finished);
-        // What a full disk keeps from the database is in the log.
-        shared.local.machine.backend.drain();
-        if let Err(error) = shared.raft.shutdown().await {
-            tracing::warn!(%error, "raft did not stop in order");
-        }
-        shared.local.machine.waiters.give_up();
-        self.tasks.lock().await.shutdown().await;
-        if let Err(error) = shared.local.machine.flush().await {
-            tracing::warn!(%error, "the database was not flushed; the log still has everything");
-        }
-        shared.log.close();
-        shared.local.machine.backend.close();
-    }
 }
 
 impl Shared {
-    /// What the log says of the members, before anybody may connect: which data directories count.
-    ///
-    /// # Errors
-    /// When it says that this directory must not run.
-    async fn learn_members(&self) -> Result<(), StartError> {
-        let newest = self
-            .raft
-            .with_raft_state(|state| state.membership_state.effective().as_ref().clone())
-            .await
-            .map_err(|error| StartError::Raft(error.to_string()))?;
-        for (id, peer) in newest.nodes() {
-            self.pool.learn(*id, peer);
-        }
-        match self.local.disowned(&newest) {
-            Some(reason) => Err(StartError::Disowned(reason)),
-            None => Ok(()),
-        }
-    }
-
     /// See [`Node::last_contact`].
     fn last_contact(&self, id: MemberId) -> Option<Duration> {
         let leadership = *self.leadership.borrow();
@@ -677,38 +523,5 @@ impl Shared {
     /// From here on the end of raft is not reported.
     pub(crate) fn stop_being_fatal(&self) {
         self.stopping.store(true, Ordering::Release);
-    }
-}
-
-fn spawn_tasks(
-    shared: &Arc<Shared>,
-    leadership: watch::Sender<Leadership>,
-    reads: ReadIndexTask,
-    listeners: Vec<PeerListener>,
-) -> JoinSet<()> {
-    let mut tasks = JoinSet::new();
-    tasks.spawn(observe(shared.clone(), leadership));
-    tasks.spawn(succeed_ended_leaders(shared.clone()));
-    tasks.spawn(reads.run(shared.clone()));
-    tasks.spawn(crate::retention::make_snapshots(shared.clone()));
-    tasks.spawn(tasks::expire_proposals(shared.clone()));
-    tasks.spawn(tasks::tend_members(shared.clone()));
-    tasks.spawn(tasks::follow_membership(shared.clone()));
-    tasks.spawn(tasks::follow_removals(shared.clone()));
-    tasks.spawn(tasks::ask_when_forgotten(shared.clone()));
-    tasks.spawn(keep_in_touch(shared.clone()));
-    tasks.spawn(watch_disk(shared.clone()));
-    for listener in listeners {
-        tasks.spawn(serve(shared.clone(), listener));
-    }
-    tasks
-}
-
-/// Writes the first membership. Every founder writes the same one; it is written once per member,
-/// and a member that crashed before it did so does it at its next start.
-async fn found(shared: &Shared, founders: BTreeMap<u64, Peer>) -> Result<(), StartError> {
-    match shared.raft.initialize(founders).await {
-        Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
-        Err(error) => Err(StartError::Raft(io::Error::other(error).to_string())),
     }
 }
