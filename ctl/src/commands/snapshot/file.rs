@@ -6,6 +6,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use rustix::fs::{Advice, fadvise};
 use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -20,6 +21,9 @@ const BLOCK_BYTES: u64 = 512;
 
 /// Pieces that were received and are not written yet.
 const WAITING_MAX: usize = 64;
+
+/// The disk is set to work after each such part, so that little is left for the end.
+const WRITE_BACK_BYTES: u64 = 8 << 20;
 
 /// A file that is not whole yet; it is removed when it is given up.
 pub struct Part {
@@ -54,11 +58,16 @@ impl Part {
 
     /// Writes all pieces. The inner error says that the backup is not what it should be.
     fn write(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Result<(), String>> {
-        let (mut sum, mut bytes) = (Sum::default(), 0);
+        let (mut sum, mut bytes, mut begun) = (Sum::default(), 0, 0);
         while let Some(piece) = pieces.blocking_recv() {
             self.file.write_all(&piece)?;
             sum.add(&piece);
             bytes += piece.len() as u64;
+            if bytes - begun >= WRITE_BACK_BYTES {
+                // Pages that are dirty it only begins to write. The sync below is what counts.
+                let _ = fadvise(&self.file, begun, None, Advice::DontNeed);
+                begun = bytes;
+            }
         }
         if bytes % BLOCK_BYTES != SUM_BYTES as u64 {
             return Ok(Err(format!("sha256 checksum not found [bytes: {bytes}]")));
