@@ -6,6 +6,12 @@ use std::time::{Duration, Instant};
 
 use crate::member::Member;
 
+/// A step waits while the database has more rows before it: a transaction's worth, a quarter of what its queue takes.
+const PENDING_ROWS_MAX: usize = 10_000;
+/// How often that is looked at, and how many times: under any load compaction has to go on.
+const LOOK_EVERY: Duration = Duration::from_millis(10);
+const LOOKS_MAX: usize = 100;
+
 /// How it is done.
 #[derive(Clone, Copy, Debug)]
 pub struct Steps {
@@ -45,6 +51,7 @@ async fn hash(member: &Arc<Member>, steps: Steps) {
 async fn remove(member: &Arc<Member>, steps: Steps) {
     let (metrics, begin) = (&member.metrics.compaction, Instant::now());
     loop {
+        wait_for_database(member).await;
         let node = member.node.clone();
         // Handing rows to a busy database may wait for it.
         let step = tokio::task::spawn_blocking(move || {
@@ -57,5 +64,15 @@ async fn remove(member: &Arc<Member>, steps: Steps) {
             return metrics.finished(begin.elapsed());
         }
         tokio::time::sleep(steps.pause).await;
+    }
+}
+
+/// Rows are found faster than the database deletes them, and nothing is applied while its queue is full.
+async fn wait_for_database(member: &Member) {
+    for _ in 0..LOOKS_MAX {
+        if member.node.backend().pending_rows() <= PENDING_ROWS_MAX {
+            return;
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
     }
 }
