@@ -32,6 +32,22 @@ pub fn publish(
     outcome: &Outcome,
     tls: &TlsOutcome,
 ) -> Result<(), Error> {
+    let attempt = || publish_once(environment, tools, facts, plan, outcome, tls);
+    match attempt() {
+        // The lease went between the question and a write: what is this unit's own is still to be said.
+        Err(_) if facts.is_juju_leader && matches!(tools.is_leader(), Ok(false)) => attempt(),
+        outcome => outcome,
+    }
+}
+
+fn publish_once(
+    environment: &Environment,
+    tools: &Tools,
+    facts: &Facts,
+    plan: &Plan,
+    outcome: &Outcome,
+    tls: &TlsOutcome,
+) -> Result<(), Error> {
     let agent = outcome.agent.as_ref();
     let shown = report::unit_status(facts, &plan.member_plan, outcome);
     // Asked again: work in between can have taken minutes, and a leader's writes by one that is not
