@@ -1,6 +1,7 @@
 //! The levels above the leaves: children in order of key, with totals over all below.
 
 use super::entry::{Entry, NewVersion, Replaced};
+use super::heads::Heads;
 use super::leaf::Leaf;
 use super::tally::{Tally, Turn};
 
@@ -21,6 +22,8 @@ pub(super) enum Node {
 /// greater than all of the child before.
 pub(super) struct Branch {
     children: Vec<Child>,
+    /// Of all children but the first: whoever asks knows that the key is not before it.
+    heads: Heads,
     /// Keys whose newest version is a write.
     live: u64,
     /// Main revision since which no key has appeared or gone: from there on `live` is the count.
@@ -133,7 +136,7 @@ impl Branch {
         // Of one revision, those that appeared first: a count is never below zero.
         turns.sort_unstable_by_key(|turn: &Turn| (turn.main, !turn.appeared));
         let tally = if over_leaves { Tally::of(&turns, from) } else { Tally::new(changed, live) };
-        Self { children, live, changed, tally: Box::new(tally) }
+        Self { heads: heads_of(&children), children, live, changed, tally: Box::new(tally) }
     }
 
     /// Keys that exist now.
@@ -142,8 +145,9 @@ impl Branch {
     }
 
     fn position(&self, key: &[u8]) -> usize {
-        // The first child needs no look: whoever asks knows that the key is not before it.
-        self.children[1..].partition_point(|child| child.from.as_ref() <= key)
+        let candidates = self.heads.candidates(key);
+        candidates.start
+            + self.children[1..][candidates].partition_point(|child| child.from.as_ref() <= key)
     }
 
     /// The leaf that `key` belongs to.
@@ -210,6 +214,9 @@ impl Branch {
         }
         if let Some(node) = outcome.right.take() {
             self.children.insert(position + 1, Child { from: node.first_key(), node });
+            if !self.heads.insert(position, &self.children[position + 1].from) {
+                self.heads = heads_of(&self.children);
+            }
             outcome.right = self.split(position + 1).map(Node::Branch);
         }
         outcome
@@ -284,6 +291,7 @@ impl Branch {
         };
         if fits {
             let right = self.children.remove(left + 1);
+            self.heads = heads_of(&self.children);
             self.children[left].node.absorb(right.node);
         }
     }
@@ -302,6 +310,10 @@ impl Branch {
             }
         }
     }
+}
+
+fn heads_of(children: &[Child]) -> Heads {
+    Heads::of(children[1..].iter().map(|child| &*child.from))
 }
 
 /// Leaves in order of key.

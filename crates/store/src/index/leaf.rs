@@ -2,6 +2,7 @@
 
 use super::branch::{Node, SetOutcome};
 use super::entry::{At, Entry, NewVersion, Replaced};
+use super::heads::Heads;
 use super::tally::Turn;
 
 /// Most keys in one leaf. An insertion moves half of that on average (4 KB), a count skips that
@@ -18,6 +19,7 @@ const GROWTH_KEYS: usize = 16;
 #[derive(Default)]
 pub(crate) struct Leaf {
     entries: Vec<Entry>,
+    heads: Heads,
     /// Keys whose newest version is a write.
     live: u32,
     /// Keys whose newest record is in memory.
@@ -51,7 +53,10 @@ impl Leaf {
     }
 
     pub fn position(&self, key: &[u8]) -> Result<usize, usize> {
-        self.entries.binary_search_by(|entry| entry.key().cmp(key))
+        let candidates = self.heads.candidates(key);
+        let before = candidates.start;
+        let found = self.entries[candidates].binary_search_by(|entry| entry.key().cmp(key));
+        found.map(|at| before + at).map_err(|at| before + at)
     }
 
     /// Makes a version the newest of `key`; `make` sees the entry as it was.
@@ -86,10 +91,20 @@ impl Leaf {
 
     fn insert(&mut self, position: usize, entry: Entry) {
         if self.entries.len() == self.entries.capacity() {
-            self.entries.reserve_exact(GROWTH_KEYS);
+            // Ascending keys are going to fill it.
+            let keys = self.entries.len();
+            let more = if position == keys { GROWTH_KEYS.max(2 * keys) } else { GROWTH_KEYS };
+            self.entries.reserve_exact(more.min(LEAF_KEYS_MAX + 1 - keys));
         }
         self.entries.insert(position, entry);
+        if !self.heads.insert(position, self.entries[position].key()) {
+            self.renew_heads();
+        }
         self.add_totals(position);
+    }
+
+    fn renew_heads(&mut self) {
+        self.heads = Heads::of(self.entries.iter().map(Entry::key));
     }
 
     /// Splits at the end when the key came in at the end, so that ascending keys leave full leaves
@@ -140,6 +155,7 @@ impl Leaf {
     }
 
     fn recount(&mut self) {
+        self.renew_heads();
         (self.live, self.hot, self.spare_rows, self.changed) = (0, 0, 0, 0);
         (0..self.entries.len()).for_each(|position| self.add_totals(position));
     }

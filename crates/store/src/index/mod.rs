@@ -8,6 +8,7 @@
 mod bounds;
 mod branch;
 mod entry;
+mod heads;
 mod leaf;
 mod tally;
 

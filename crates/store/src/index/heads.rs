@@ -1,0 +1,97 @@
+//! Where to look among sorted keys, without looking at them.
+//!
+//! Each key is an allocation of its own, so a binary search over the keys waits for memory at every step. What
+//! they have in common, and the four bytes of each that follow, fit a few lines of the cache.
+
+use std::cmp::Ordering;
+use std::ops::Range;
+
+/// Stands for a sorted run of keys.
+#[derive(Default)]
+pub(super) struct Heads {
+    /// All of them begin with this.
+    prefix: Box<[u8]>,
+    heads: Vec<u32>,
+}
+
+impl Heads {
+    pub fn of<'a>(keys: impl DoubleEndedIterator<Item = &'a [u8]> + Clone) -> Self {
+        let first = keys.clone().next().unwrap_or_default();
+        let last = keys.clone().next_back().unwrap_or_default();
+        let common = first.iter().zip(last).take_while(|(left, right)| left == right).count();
+        Self {
+            prefix: first[..common].into(),
+            heads: keys.map(|key| head(&key[common..])).collect(),
+        }
+    }
+
+    /// Keys before these positions are less than `key`, those behind them greater.
+    pub fn candidates(&self, key: &[u8]) -> Range<usize> {
+        let (begin, rest) = key.split_at(key.len().min(self.prefix.len()));
+        let (head, all) = (head(rest), self.heads.len());
+        match begin.cmp(&self.prefix) {
+            Ordering::Less => 0..0,
+            Ordering::Greater => all..all,
+            // New keys often ascend.
+            Ordering::Equal if self.heads.last() < Some(&head) => all..all,
+            Ordering::Equal => {
+                let from = self.heads.partition_point(|other| *other < head);
+                from..from + self.heads[from..].iter().take_while(|other| **other == head).count()
+            }
+        }
+    }
+
+    /// Takes one more key; false when it begins otherwise, so that all heads have to be made anew.
+    #[must_use]
+    pub fn insert(&mut self, position: usize, key: &[u8]) -> bool {
+        let rest = key.strip_prefix(&*self.prefix).filter(|_| !self.heads.is_empty());
+        rest.map(|rest| self.heads.insert(position, head(rest))).is_some()
+    }
+}
+
+/// Orders as the bytes do, but for ties; zeros stand for what is missing.
+fn head(rest: &[u8]) -> u32 {
+    u32::from_be_bytes(std::array::from_fn(|at| rest.get(at).copied().unwrap_or(0)))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    fn key() -> impl Strategy<Value = Vec<u8>> {
+        let rest = vec(prop::sample::select(&[0, 1, 255][..]), 0..7);
+        (0..7_usize, rest).prop_map(|(common, rest)| [vec![1; common], rest].concat())
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn no_key_is_on_the_wrong_side_of_the_candidates(new in vec(key(), 0..30)) {
+            let (mut keys, mut heads) = (Vec::<&[u8]>::new(), Heads::default());
+            for key in new.iter().map(Vec::as_slice) {
+                for wanted in new.iter().map(Vec::as_slice) {
+                    let found = heads.candidates(wanted);
+                    prop_assert!(keys[..found.start].iter().all(|key| *key < wanted));
+                    prop_assert!(keys[found.end..].iter().all(|key| *key > wanted));
+                }
+                let Err(position) = keys.binary_search(&key) else { continue };
+                keys.insert(position, key);
+                if !heads.insert(position, key) {
+                    heads = Heads::of(keys.iter().copied());
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn keys_below_a_long_directory_are_told_apart() {
+        let keys =
+            ["/registry/pods/a1", "/registry/pods/a2", "/registry/pods/b"].map(str::as_bytes);
+        assert_eq!(Heads::of(keys.into_iter()).candidates(keys[1]), 1..2);
+    }
+}
