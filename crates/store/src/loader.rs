@@ -6,7 +6,7 @@ use crate::auth::AuthChange;
 use crate::change::{MemberAttributes, RowKind};
 use crate::ids::{LeaseId, Revision};
 use crate::index::NewVersion;
-use crate::record::Record;
+use crate::record::{MalformedRecord, Record};
 use crate::store::{Options, Store};
 use crate::v2;
 
@@ -32,25 +32,34 @@ impl Store {
 impl Loader {
     /// A row of the database.
     ///
+    /// # Errors
+    /// When the bytes are no record.
+    ///
     /// # Panics
     /// When its revision is not greater than that of the row before: what came after would be
     /// attributed to the wrong time.
-    pub fn row(&mut self, revision: Revision, kind: RowKind, record: Record) {
+    pub fn row(
+        &mut self,
+        revision: Revision,
+        kind: RowKind,
+        encoded: &[u8],
+    ) -> Result<(), MalformedRecord> {
         assert!(revision > self.last, "row {revision} follows {}", self.last);
         self.last = revision;
-        let view = record.view();
+        let (record, view) = Record::with_view(encoded)?;
         let lease = if kind == RowKind::Put { view.lease } else { LeaseId::NONE };
         let (create, version) = match kind {
             RowKind::Put => (view.create_revision, view.version),
             RowKind::Delete => (0, 0),
         };
-        let new = NewVersion { revision, create, version, lease, record: record.clone() };
+        let new = NewVersion { revision, create, version, lease, record };
         self.store.set(view.key, |_| new);
         self.store.current = self.store.current.max(revision.main);
         self.rows += 1;
         if self.rows.is_multiple_of(SLICE_ROWS) {
             self.store.begin_slice();
         }
+        Ok(())
     }
 
     /// A lease that exists.

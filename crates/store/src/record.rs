@@ -9,9 +9,7 @@ use std::sync::Arc;
 
 use api::mvccpb::KeyValue;
 use bytes::Bytes;
-use prost::encoding::{
-    WireType, decode_key, decode_varint, encode_key, encode_varint, encoded_len_varint,
-};
+use prost::encoding::{WireType, decode_varint, encode_key, encode_varint, encoded_len_varint};
 use thiserror::Error;
 
 use crate::ids::LeaseId;
@@ -49,6 +47,9 @@ const TAG_VERSION: u32 = 4;
 const TAG_VALUE: u32 = 5;
 const TAG_LEASE: u32 = 6;
 
+const NUMBER: u32 = WireType::Varint as u32;
+const BYTES: u32 = WireType::LengthDelimited as u32;
+
 impl Record {
     /// Encodes a version of a key in one allocation of exactly the right size.
     pub fn encode(view: &RecordView<'_>) -> Self {
@@ -67,8 +68,12 @@ impl Record {
     /// # Errors
     /// When they do not parse as a `KeyValue`.
     pub fn from_encoded(bytes: &[u8]) -> Result<Self, MalformedRecord> {
-        RecordView::parse(bytes)?;
-        Ok(Self(bytes.into()))
+        Self::with_view(bytes).map(|(record, _)| record)
+    }
+
+    /// As [`Self::from_encoded`], with the fields that checking has found.
+    pub(crate) fn with_view(bytes: &[u8]) -> Result<(Self, RecordView<'_>), MalformedRecord> {
+        RecordView::parse(bytes).map(|view| (Self(bytes.into()), view))
     }
 
     /// The encoded message.
@@ -134,14 +139,14 @@ impl<'a> RecordView<'a> {
     pub fn parse(mut bytes: &'a [u8]) -> Result<Self, MalformedRecord> {
         let mut view = Self::default();
         while !bytes.is_empty() {
-            let (tag, wire) = decode_key(&mut bytes).map_err(|_| MalformedRecord)?;
-            match (tag, wire) {
-                (TAG_KEY, WireType::LengthDelimited) => view.key = take_bytes(&mut bytes)?,
-                (TAG_VALUE, WireType::LengthDelimited) => view.value = take_bytes(&mut bytes)?,
-                (TAG_CREATE, WireType::Varint) => view.create_revision = take_int(&mut bytes)?,
-                (TAG_MOD, WireType::Varint) => view.mod_revision = take_int(&mut bytes)?,
-                (TAG_VERSION, WireType::Varint) => view.version = take_int(&mut bytes)?,
-                (TAG_LEASE, WireType::Varint) => view.lease = LeaseId(take_int(&mut bytes)?),
+            let key = u32::try_from(take_int(&mut bytes)?).map_err(|_| MalformedRecord)?;
+            match (key >> 3, key & 7) {
+                (TAG_KEY, BYTES) => view.key = take_bytes(&mut bytes)?,
+                (TAG_VALUE, BYTES) => view.value = take_bytes(&mut bytes)?,
+                (TAG_CREATE, NUMBER) => view.create_revision = take_int(&mut bytes)?,
+                (TAG_MOD, NUMBER) => view.mod_revision = take_int(&mut bytes)?,
+                (TAG_VERSION, NUMBER) => view.version = take_int(&mut bytes)?,
+                (TAG_LEASE, NUMBER) => view.lease = LeaseId(take_int(&mut bytes)?),
                 _ => return Err(MalformedRecord),
             }
         }
@@ -149,13 +154,23 @@ impl<'a> RecordView<'a> {
     }
 }
 
+/// Nearly all have at most four bytes, and need none of the library's checks.
+#[inline(always)]
 fn take_int(bytes: &mut &[u8]) -> Result<i64, MalformedRecord> {
+    let mut value = 0;
+    for (at, byte) in bytes.iter().take(4).enumerate() {
+        value |= i64::from(byte & 0x7f) << (7 * at);
+        if *byte < 0x80 {
+            *bytes = &bytes[at + 1..];
+            return Ok(value);
+        }
+    }
     decode_varint(bytes).map(|value| value as i64).map_err(|_| MalformedRecord)
 }
 
+#[inline(always)]
 fn take_bytes<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], MalformedRecord> {
-    let length = usize::try_from(decode_varint(bytes).map_err(|_| MalformedRecord)?)
-        .map_err(|_| MalformedRecord)?;
+    let length = usize::try_from(take_int(bytes)?).map_err(|_| MalformedRecord)?;
     let (taken, rest) = bytes.split_at_checked(length).ok_or(MalformedRecord)?;
     *bytes = rest;
     Ok(taken)

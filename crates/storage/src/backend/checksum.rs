@@ -18,6 +18,12 @@ pub(super) fn of(values: &[ValueRef<'_>]) -> i32 {
     values.iter().fold(0, |sum, value| add(sum, *value)).cast_signed()
 }
 
+/// The same for main, sub and kind, and a record, in half as many steps.
+pub(super) fn of_version(numbers: [i64; 3], record: &[u8]) -> i32 {
+    let sum = crc32c::crc32c(numbers.map(i64::to_le_bytes).as_flattened());
+    crc32c::crc32c_append(sum, record).cast_signed()
+}
+
 fn add(sum: u32, value: ValueRef<'_>) -> u32 {
     match value {
         ValueRef::Null => sum,
@@ -46,7 +52,7 @@ pub(crate) fn check_pair(row: &Row<'_>) -> rusqlite::Result<()> {
 /// The same where other columns come before them.
 pub(crate) fn check_pair_from(row: &Row<'_>, first: usize) -> rusqlite::Result<()> {
     let values = [row.get_ref(first)?, row.get_ref(first + 1)?];
-    if is_intact(row, first + PAIR_COLUMNS, &values) {
+    if is_intact(row, first + PAIR_COLUMNS, of(&values)) {
         return Ok(());
     }
     let column = row.as_ref().column_name(first + 1)?;
@@ -55,18 +61,19 @@ pub(crate) fn check_pair_from(row: &Row<'_>, first: usize) -> rusqlite::Result<(
 
 /// Main, sub, kind and record of a row of `rev`; refuses one that is not as it was written.
 pub(crate) fn version<'a>(row: &'a Row<'_>) -> rusqlite::Result<(i64, i64, i64, &'a [u8])> {
-    let values = [row.get_ref(0)?, row.get_ref(1)?, row.get_ref(2)?, row.get_ref(3)?];
-    let [main, sub, kind, record] = values;
-    if !is_intact(row, VERSION_COLUMNS, &values) {
-        return Err(mismatch(&format!("a row of revision {}", main.as_i64()?)));
+    let number = |column| -> rusqlite::Result<i64> { Ok(row.get_ref(column)?.as_i64()?) };
+    let (main, sub, kind) = (number(0)?, number(1)?, number(2)?);
+    let record = row.get_ref(3)?.as_blob()?;
+    if !is_intact(row, VERSION_COLUMNS, of_version([main, sub, kind], record)) {
+        return Err(mismatch(&format!("a row of revision {main}")));
     }
-    Ok((main.as_i64()?, sub.as_i64()?, kind.as_i64()?, record.as_blob()?))
+    Ok((main, sub, kind, record))
 }
 
-fn is_intact(row: &Row<'_>, column: usize, values: &[ValueRef<'_>]) -> bool {
+fn is_intact(row: &Row<'_>, column: usize, sum: i32) -> bool {
     match row.get_ref(column) {
         Err(_) | Ok(ValueRef::Null) => true,
-        Ok(stored) => stored == ValueRef::Integer(of(values).into()),
+        Ok(stored) => stored == ValueRef::Integer(sum.into()),
     }
 }
 

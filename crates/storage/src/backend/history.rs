@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use rusqlite::{Connection, OptionalExtension, Row, params};
-use store::{History, HistoryError, Record, Revision, RowKind};
+use store::{History, HistoryError, MalformedRecord, Record, Revision, RowKind};
 
 use super::{Backend, BackendError, checksum, schema};
 
@@ -114,16 +114,25 @@ fn rows_after(
 
 /// Reads main, sub, kind and record; a damaged row is an error, never skipped.
 pub(super) fn read_row(row: &Row<'_>) -> rusqlite::Result<StoredRow> {
-    let damaged = |column, reason: &str| {
-        let reason = Box::from(reason);
-        rusqlite::Error::FromSqlConversionFailure(column, rusqlite::types::Type::Blob, reason)
-    };
+    let (revision, kind, record) = encoded_row(row)?;
+    Ok((revision, kind, Record::from_encoded(record).map_err(no_record)?))
+}
+
+/// The same without a look into the record.
+pub(super) fn encoded_row<'a>(row: &'a Row<'_>) -> rusqlite::Result<(Revision, RowKind, &'a [u8])> {
     let (main, sub, kind, record) = checksum::version(row)?;
     let kind = match kind {
         schema::KIND_PUT => RowKind::Put,
         schema::KIND_DELETE => RowKind::Delete,
         _ => return Err(damaged(2, "unknown kind of row")),
     };
-    let record = Record::from_encoded(record).map_err(|_| damaged(3, "not a record"))?;
     Ok((Revision::new(main, sub), kind, record))
+}
+
+pub(super) fn no_record(_: MalformedRecord) -> rusqlite::Error {
+    damaged(3, "not a record")
+}
+
+fn damaged(column: usize, reason: &str) -> rusqlite::Error {
+    rusqlite::Error::FromSqlConversionFailure(column, rusqlite::types::Type::Blob, reason.into())
 }

@@ -1,21 +1,34 @@
 //! Reading the whole database at start-up.
 
+use std::ops::Range;
 use std::sync::mpsc::{self, SyncSender};
 use std::{mem, thread};
 
 use api::etcdserverpb::{AlarmMember, Member};
 use prost::Message;
 use rusqlite::Connection;
-use store::{LeaseId, Loader, MemberAttributes, MemberId, Options, Store};
+use store::{LeaseId, Loader, MemberAttributes, MemberId, Options, Revision, RowKind, Store};
 
-use super::history::{StoredRow, read_row};
+use super::history::{encoded_row, no_record};
 use super::{Backend, BackendError, auth, checksum, schema, v2};
 
-/// Rows, or bytes of records, that go from the reading thread to the indexing one together.
-const BATCH_ROWS: usize = 2048;
-const BATCH_BYTES: usize = 1 << 20;
+/// Bytes of records that go from the reading thread to the indexing one together.
+const BATCH_BYTES: usize = 256 << 10;
 /// Batches on their way between the two.
-const BATCHES_MAX: usize = 4;
+const BATCHES_MAX: usize = 16;
+
+/// Rows as they were read. The indexing thread makes records of them: so the two have about as much to do.
+struct Batch {
+    /// Each with the place of its record.
+    rows: Vec<(Revision, RowKind, Range<usize>)>,
+    records: Vec<u8>,
+}
+
+impl Batch {
+    fn new() -> Self {
+        Self { rows: Vec::new(), records: Vec::with_capacity(BATCH_BYTES) }
+    }
+}
 
 impl Backend {
     /// The store as of the last commit, in one scan in order of revision. Called at start-up and
@@ -26,12 +39,13 @@ impl Backend {
     pub fn load(&self, options: Options) -> Result<Store, BackendError> {
         let generation = self.generation();
         let connection = schema::open_reader(&generation.path)?;
-        read_all(&connection, options)
+        read_all(connection, options)
             .map_err(|error| BackendError::sqlite("reading", &generation.path, &error))
     }
 }
 
-fn read_all(connection: &Connection, options: Options) -> rusqlite::Result<Store> {
+fn read_all(reader: Connection, options: Options) -> rusqlite::Result<Store> {
+    let connection = &reader;
     connection.execute_batch("BEGIN")?;
     let mut loader = Store::loader(options);
     load_meta(connection, &mut loader)?;
@@ -40,32 +54,35 @@ fn read_all(connection: &Connection, options: Options) -> rusqlite::Result<Store
     load_members(connection, &mut loader)?;
     auth::load(connection, &mut loader)?;
     v2::load(connection, &mut loader)?;
-    let (sender, batches) = mpsc::sync_channel::<Vec<StoredRow>>(BATCHES_MAX);
+    let (sender, batches) = mpsc::sync_channel(BATCHES_MAX);
     thread::scope(|scope| {
-        scope.spawn(|| {
-            for (revision, kind, record) in batches.into_iter().flatten() {
-                loader.row(revision, kind, record);
+        let reading = scope.spawn(move || read_rows(&reader, &sender));
+        for Batch { rows, records } in batches {
+            for (revision, kind, place) in rows {
+                loader.row(revision, kind, &records[place]).map_err(no_record)?;
             }
-        });
-        read_rows(connection, sender)
+        }
+        reading.join().expect("it returns its errors")
     })?;
     Ok(loader.finish())
 }
 
-fn read_rows(connection: &Connection, sender: SyncSender<Vec<StoredRow>>) -> rusqlite::Result<()> {
-    let send = |batch| sender.send(batch).expect("the other thread takes all there is");
+/// Ends early when the other thread has an error of its own, and takes no more.
+fn read_rows(connection: &Connection, sender: &SyncSender<Batch>) -> rusqlite::Result<()> {
     let mut statement = connection.prepare("SELECT * FROM rev ORDER BY main, sub")?;
-    let (mut batch, mut bytes) = (Vec::new(), 0);
-    for row in statement.query_map([], read_row)? {
-        let row = row?;
-        bytes += row.2.as_bytes().len();
-        batch.push(row);
-        if batch.len() == BATCH_ROWS || bytes >= BATCH_BYTES {
-            send(mem::replace(&mut batch, Vec::with_capacity(BATCH_ROWS)));
-            bytes = 0;
+    let (mut rows, mut batch) = (statement.query([])?, Batch::new());
+    while let Some(row) = rows.next()? {
+        let (revision, kind, record) = encoded_row(row)?;
+        if batch.records.len() + record.len() > BATCH_BYTES
+            && sender.send(mem::replace(&mut batch, Batch::new())).is_err()
+        {
+            break;
         }
+        let begin = batch.records.len();
+        batch.records.extend_from_slice(record);
+        batch.rows.push((revision, kind, begin..batch.records.len()));
     }
-    send(batch);
+    let _ = sender.send(batch);
     Ok(())
 }
 

@@ -13,7 +13,6 @@ mod tests;
 
 use std::sync::LazyLock;
 
-use rusqlite::types::ValueRef::{Blob, Integer};
 use rusqlite::{Connection, params};
 use store::Revision;
 
@@ -105,7 +104,7 @@ pub(crate) fn insert(
 
 /// Of the row as `rev` shows it.
 fn sum(revision: Revision, kind: i64, record: &[u8]) -> i32 {
-    checksum::of(&[Integer(revision.main), Integer(revision.sub), Integer(kind), Blob(record)])
+    checksum::of_version([revision.main, revision.sub, kind], record)
 }
 
 /// Writes many rows, as [`insert`] does with each.
