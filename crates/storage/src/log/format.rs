@@ -45,7 +45,7 @@ pub(super) enum Kind {
     Committed = 6,
     Seal = 7,
     /// Written whenever a log is opened: a random number that makes the chain of checksums differ
-    /// from the one a torn write may have left behind.
+    /// from the one a torn write may have left behind. Every release skips it, so it serves as padding too.
     Opened = 8,
 }
 

@@ -56,6 +56,8 @@ struct State {
     wanted: u64,
     /// Capacity that the writer waits for, bytes; 0 while it does not.
     needed: u64,
+    /// The same for the last one that it asked for: shorter files may be of no use to it.
+    useful: u64,
     next_number: u64,
     disk_full: bool,
     /// The last spare had to be shorter than wanted, or could not be made.
@@ -95,6 +97,7 @@ impl Spares {
             retired: VecDeque::new(),
             wanted: 0,
             needed: 0,
+            useful: 0,
             next_number: 1,
             disk_full: false,
             is_short: false,
@@ -144,6 +147,7 @@ impl Spares {
     /// When making one failed for another reason than a full disk, or the log is being closed.
     pub fn take(&self, capacity: u64) -> io::Result<Spare> {
         let mut state = self.state.lock();
+        state.useful = capacity;
         loop {
             if let Some(at) = state.ready.iter().position(|spare| spare.capacity >= capacity) {
                 state.needed = 0;
@@ -222,11 +226,19 @@ impl Spares {
                 return Work::Retire(file);
             }
             let wanted = state.wanted;
-            // A shorter one that is there costs nothing, a new one all of its bytes.
-            let least = state.needed.max(wanted / 2);
-            if wanted > 0 && !state.ready.iter().any(|spare| spare.capacity >= least) {
+            // Shorter ones that are there cost nothing, a new one all of its bytes.
+            let least = state.needed.max(state.useful.min(wanted / 2));
+            let ready = state.ready.iter().map(|spare| spare.capacity).filter(|it| *it >= least);
+            // Only a spare that was made shows that a full disk has room again.
+            if state.disk_full || ready.sum::<u64>() < state.needed.max(wanted / 2) {
                 state.next_number += 1;
                 let number = state.next_number - 1;
+                // An entry that fits none of them waits for no more than it needs.
+                let wanted = if state.needed > 0 && !state.ready.is_empty() {
+                    state.needed.next_power_of_two()
+                } else {
+                    wanted
+                };
                 return Work::Fill { number, wanted, needed: state.needed };
             }
             self.work.wait(&mut state);
@@ -239,7 +251,9 @@ impl Spares {
             let mut state = self.state.lock();
             let kept: u64 = state.ready.iter().map(|spare| spare.capacity).sum();
             let bytes_max = SPARES_MAX * self.segment_bytes;
-            let keep = (state.wanted / 2..=self.segment_bytes).contains(&file.capacity)
+            // Short ones too: a disk that discards the blocks of a deleted file holds up the log.
+            let least = state.useful.min(state.wanted / 2);
+            let keep = (least..=self.segment_bytes).contains(&file.capacity)
                 && kept + file.capacity <= bytes_max.min(room)
                 && !state.is_short;
             state.next_number += u64::from(keep);

@@ -17,7 +17,7 @@ use super::recovery::{End, Recovered};
 use super::spares::{Pace, Spare, write_zeros};
 use super::view::{MARK_DISTANCE_BYTES, Mark, Segment};
 use super::{FIRST_SEGMENT_BYTES, LogOptions, Shared, SyncObserver};
-use crate::files::{File, Fs};
+use crate::files::{BLOCK_BYTES, File, Fs};
 use crate::position::LogPosition;
 
 /// The buffer is given back to the allocator when a batch made it longer than this, bytes.
@@ -29,6 +29,9 @@ const SYNC_MAX_HERE: Duration = Duration::from_millis(5);
 
 /// Largest write of a caller that does it itself, bytes.
 const WRITE_BYTES_MAX_HERE: usize = 64 << 10;
+
+/// A write of this many bytes is padded to the end of its last block. Shorter ones would fill segments with padding.
+const PADDED_BYTES_MIN: usize = BLOCK_BYTES;
 
 /// The next segment is longer when the log would fill more than this many.
 const SEGMENTS_BEFORE_GROWTH: u64 = 8;
@@ -215,9 +218,20 @@ impl Writer {
         for job in &taken.jobs {
             last_job = self.put_job(job)?.or(last_job);
         }
+        self.pad();
         self.write_and_sync()?;
         self.publish(last_job);
         Ok(())
+    }
+
+    /// Fills the last block, which is written whole anyway: the next write need not repeat it.
+    fn pad(&mut self) {
+        let gap = (self.end().next_multiple_of(BLOCK_BYTES as u64) - self.end()) as usize;
+        if self.buffer.len() >= PADDED_BYTES_MIN && gap >= record_bytes(0) && self.fits(gap) {
+            let (position, payload) =
+                (LogPosition::default(), &[0; BLOCK_BYTES][record_bytes(0)..gap]);
+            self.put_here(&Draft { kind: Kind::Opened, tag: 0, position, payload });
+        }
     }
 
     fn put_job(&mut self, job: &Job) -> io::Result<Option<u64>> {

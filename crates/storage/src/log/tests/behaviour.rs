@@ -309,3 +309,47 @@ fn segments_are_shorter_on_a_small_disk_and_somebody_is_told() {
     until("the next spare is ready", || log.bytes_on_disk() == 11 * MIB);
     assert!(log.is_short_of_room() && log.has_room());
 }
+
+#[test]
+fn the_short_files_of_a_log_that_had_grown_are_used_again() {
+    let fs = Faulty::default();
+    let (log, _) = Log::open_in(Arc::new(fs.clone()), LogOptions::new("/log")).unwrap();
+    append(&log, records(1, 0..200, 100_000)).unwrap();
+    let purged = fs.paths(".wal").len() - 1;
+    wait(|done| log.purge(at(1, 199), done)).unwrap();
+    until("all of them being spares", || fs.paths(".spare").len() >= purged);
+}
+
+#[test]
+fn a_long_write_ends_with_its_block_unless_no_record_fits_the_gap() {
+    const BLOCK: u64 = crate::files::BLOCK_BYTES as u64;
+    let fs = Faulty::default();
+    let options = || LogOptions { tail_cache_bytes_max: 0, ..LogOptions::new("/log") };
+    let (log, _) = Log::open_in(Arc::new(fs.clone()), options()).unwrap();
+    let mut written = Vec::new();
+    // The payload, and what is left of the last block afterwards.
+    for (bytes, gap) in [(5000, 0), (8112, 0), (8152, 0), (8120, 32), (5000, 0), (56, 4000)] {
+        let entry = record(1, written.len() as u64, bytes);
+        append(&log, vec![entry.clone()]).unwrap();
+        written.push(entry);
+        let end = log.0.shared.view.read().segments[&1].end;
+        assert_eq!(end.next_multiple_of(BLOCK) - end, gap, "after {bytes}");
+    }
+    assert_eq!(all(&log), written);
+    log.close();
+    assert_eq!(all(&Log::open_in(Arc::new(fs), options()).unwrap().0), written);
+}
+
+#[test]
+fn a_full_disk_is_tried_again_although_the_log_has_come_to_want_less() {
+    let fs = Faulty::default();
+    let (log, _) = open(&fs);
+    let spares = &log.0.shared.spares;
+    until("a spare is ready", || spares.bytes() > 0);
+    fs.set_room(Some(0));
+    spares.want(8 * SEGMENT_BYTES);
+    until("the disk being full", || !log.has_room());
+    spares.want(SEGMENT_BYTES);
+    fs.set_room(None);
+    until("room again", || log.has_room());
+}
