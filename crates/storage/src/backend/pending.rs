@@ -42,6 +42,9 @@ impl Default for Batching {
 pub(super) const COMMIT_ROWS: usize = 10_000;
 /// A transaction is due, and takes no further batch, with this many bytes of records.
 const COMMIT_BYTES: usize = 8 << 20;
+/// The same with this many rows to delete: each may change a page of its own, and the log waits while the disk
+/// writes those.
+const COMMIT_REMOVALS: usize = 1_000;
 /// `enqueue` blocks when more rows than this would wait.
 const QUEUE_ROWS_MAX: usize = 4 * COMMIT_ROWS;
 /// `enqueue` blocks when more bytes of records than this would wait.
@@ -52,6 +55,8 @@ const QUEUE_BYTES_MAX: usize = 2 * COMMIT_BYTES;
 pub(super) struct Weight {
     pub rows: usize,
     pub bytes: usize,
+    /// Of the rows, those to delete.
+    removals: usize,
 }
 
 impl Weight {
@@ -63,7 +68,10 @@ impl Weight {
                     weight.rows += 1;
                     weight.bytes += row.record.as_bytes().len();
                 }
-                Change::RowsRemoved(revisions) => weight.rows += revisions.len(),
+                Change::RowsRemoved(revisions) => {
+                    weight.rows += revisions.len();
+                    weight.removals += revisions.len();
+                }
                 Change::V2(applied) => {
                     weight.rows += applied.rows();
                     weight.bytes += applied.bytes();
@@ -77,11 +85,17 @@ impl Weight {
     fn add(&mut self, other: Self) {
         self.rows += other.rows;
         self.bytes += other.bytes;
+        self.removals += other.removals;
     }
 
     pub fn remove(&mut self, other: Self) {
         self.rows -= other.rows;
         self.bytes -= other.bytes;
+        self.removals -= other.removals;
+    }
+
+    fn fills_transaction(self, batching: Batching) -> bool {
+        self.rows >= batching.rows || self.bytes >= COMMIT_BYTES || self.removals >= COMMIT_REMOVALS
     }
 }
 
@@ -336,7 +350,7 @@ impl State {
     }
 
     fn is_due(&self, batching: Batching) -> bool {
-        self.waiting.rows >= batching.rows || self.waiting.bytes >= COMMIT_BYTES
+        self.waiting.fills_transaction(batching)
     }
 
     /// The next order, once everything queued before it was taken. What is queued after it does
@@ -356,7 +370,7 @@ impl State {
             weight.add(Weight::of(&batch));
             self.taken += 1;
             taken.push(batch);
-            if weight.rows >= batching.rows || weight.bytes >= COMMIT_BYTES {
+            if weight.fills_transaction(batching) {
                 break;
             }
         }
@@ -369,4 +383,18 @@ pub(super) fn weight_of(batches: &[Batch]) -> Weight {
     let mut weight = Weight::default();
     batches.iter().for_each(|batch| weight.add(Weight::of(batch)));
     weight
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn steps_of_a_compaction_that_wait_are_committed_one_by_one() {
+        let changes = vec![Change::RowsRemoved(vec![Revision::default(); COMMIT_REMOVALS])];
+        let step = Batch { position: LogPosition::default(), membership: None, changes };
+        let mut state =
+            State { batches: vec![(Instant::now(), step); 3].into(), ..State::default() };
+        assert_eq!(state.take_batches(Batching::default()).len(), 1);
+    }
 }

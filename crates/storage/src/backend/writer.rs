@@ -3,6 +3,7 @@
 mod migrate;
 mod room;
 mod shrink;
+mod vacuum;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -28,10 +29,6 @@ use shrink::Shrinking;
 /// The write-ahead file is synced and copied into the database when it holds this many bytes of pages. Few,
 /// because a write to the log waits for all that the disk has been given before it.
 const CHECKPOINT_BYTES: u64 = 1 << 20;
-/// Pages given back to the file system in one step.
-const VACUUM_PAGES: i64 = 128;
-/// Free pages are kept for reuse up to this many, or a quarter of the file if that is more.
-const FREE_PAGES_KEPT: i64 = 256;
 /// Pause before the next attempt while the disk is full.
 const FULL_RETRY: Duration = Duration::from_millis(500);
 /// Nice value of the thread: replies come first.
@@ -72,6 +69,7 @@ pub(super) struct Writer {
     room: Room,
     /// There may be rows to migrate, or pages to give back.
     housekeeping: bool,
+    vacuum: vacuum::Schedule,
     shrinking: Shrinking,
     /// `None` before the first write.
     migration: Option<Migration>,
@@ -109,6 +107,7 @@ impl Writer {
             checkpointed_pages: 0,
             room: Room::default(),
             housekeeping: false,
+            vacuum: vacuum::Schedule::default(),
             shrinking: Shrinking::default(),
             migration: None,
         };
@@ -167,7 +166,10 @@ impl Writer {
                     outcome?;
                 }
                 Work::Idle if self.shrinking.is_wanted() => self.shrink_step()?,
-                Work::Idle if self.housekeeping => self.housekeeping = self.tidy_step()?,
+                Work::Idle if self.housekeeping => {
+                    self.housekeeping = self.tidy_step()?;
+                    self.vacuum.stepped(self.housekeeping, Instant::now());
+                }
                 Work::Idle => self.make_room()?,
                 Work::Close => return self.sync(),
             }
@@ -176,8 +178,11 @@ impl Writer {
 
     /// When there is something to do that can wait for a quiet moment.
     fn spare_time_wanted(&self) -> Option<Instant> {
-        let is_wanted = self.housekeeping || self.shrinking.is_wanted();
-        if is_wanted { Some(Instant::now()) } else { self.room.look_again_at }
+        if !self.housekeeping && !self.shrinking.is_wanted() {
+            return self.room.look_again_at;
+        }
+        let is_urgent = self.shrinking.is_wanted() || self.is_migrating() || self.room.is_short();
+        Some(self.vacuum.due_at().filter(|_| !is_urgent).unwrap_or_else(Instant::now))
     }
 
     /// Does some of what deleted rows make worth while; true when there may be more.
@@ -236,6 +241,9 @@ impl Writer {
         self.look_at_room();
         // A long read or a full disk may have interrupted it.
         self.housekeeping |= self.is_migrating() && !self.room.is_short() && !self.is_log_long();
+        if self.housekeeping {
+            self.vacuum.committed(Instant::now());
+        }
         if let Some(observer) = &self.shared.commit_observer {
             observer(begin.elapsed());
         }
@@ -337,27 +345,6 @@ impl Writer {
         }
     }
 
-    /// Gives some pages back when many are free; true when there may be more to give.
-    fn vacuum_step(&mut self) -> Result<bool, BackendError> {
-        let pages = self.page_counts()?;
-        let kept = if self.room.is_short() { 0 } else { FREE_PAGES_KEPT.max(pages.all / 4) };
-        if pages.free <= kept {
-            return Ok(false);
-        }
-        match self.give_back() {
-            // Giving pages back takes room in the write-ahead file; the next deletion tries again.
-            Err(BackendError::DiskFull { .. }) => Ok(false),
-            outcome => outcome.map(|()| true),
-        }
-    }
-
-    fn give_back(&mut self) -> Result<(), BackendError> {
-        give_back(&self.connection)
-            .map_err(|error| BackendError::sqlite("vacuuming", &self.path, &error))?;
-        self.sync_and_checkpoint()?;
-        self.note_size()
-    }
-
     /// Lets others know how large the database is, wherever its pages are at the moment.
     fn note_size(&self) -> Result<(), BackendError> {
         let bytes = self.page_counts()?.all.unsigned_abs() * PAGE_BYTES;
@@ -396,16 +383,6 @@ impl Writer {
         self.sync()?;
         remove_state(&self.shared.directory, old.number)
     }
-}
-
-/// SQLite gives one page back for each row that is asked of this statement, so all of them have to be
-/// asked for.
-fn give_back(connection: &Connection) -> rusqlite::Result<()> {
-    let pragma = format!("PRAGMA incremental_vacuum({VACUUM_PAGES})");
-    let mut statement = connection.prepare(&pragma)?;
-    let mut pages = statement.query([])?;
-    while pages.next()?.is_some() {}
-    Ok(())
 }
 
 /// Opens the write-ahead file beside SQLite, to sync it, and makes its name durable. SQLite keeps

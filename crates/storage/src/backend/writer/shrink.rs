@@ -6,7 +6,8 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::{PAGE_BYTES, VACUUM_PAGES, Writer};
+use super::vacuum::VACUUM_PAGES;
+use super::{PAGE_BYTES, Writer};
 use crate::backend::{BackendError, FlushDone, schema};
 use crate::position::LogPosition;
 
