@@ -14,7 +14,7 @@ use storage::Health;
 use crate::node::Shared;
 
 /// Snapshots are at least this far apart: each is a commit of the database.
-const SNAPSHOT_PAUSE: Duration = Duration::from_millis(100);
+const SNAPSHOT_PAUSE: Duration = Duration::from_millis(20);
 
 /// How long a snapshot may take, also on a disk without room.
 const SNAPSHOT_LIMIT: Duration = Duration::from_secs(4);

@@ -1,7 +1,7 @@
 //! Applying committed entries.
 
 use std::io;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use api::Error;
 use futures::{Stream, TryStreamExt};
@@ -19,6 +19,9 @@ use crate::types::{LogId, Membership, StoredMembership, TypeConfig};
 
 /// Commands applied under one hold of the store's lock; readers get their turn in between.
 const COMMANDS_PER_LOCK: usize = 256;
+
+/// A step of compaction is over sooner than another thread has taken the tasks of this one.
+const LOCK_PATIENCE: Duration = Duration::from_millis(2);
 
 /// A record that came too late.
 const OVERTAKEN: &str = "etcdserver: another membership operation was recorded first";
@@ -90,8 +93,10 @@ impl MachineState {
         let mut ends: Vec<Instant> = Vec::with_capacity(pending.commands.len());
         let first;
         {
-            let _no_compaction =
-                self.changing.try_lock().unwrap_or_else(|| blocking(|| self.changing.lock()));
+            let _no_compaction = self
+                .changing
+                .try_lock_for(LOCK_PATIENCE)
+                .unwrap_or_else(|| blocking(|| self.changing.lock()));
             first = Instant::now();
             let applied = || ends.push(Instant::now());
             self.store

@@ -41,10 +41,11 @@ impl MachineState {
     }
 
     /// The compacted revision, if all rows that compaction gave up are with the database as removed.
-    /// Under the lock a step of compaction has handed over what it took out of the index.
     fn trimmed_at(&self) -> Option<i64> {
-        let _between_steps = self.changing.lock();
-        self.store.read(|store| store.is_trimmed().then(|| store.compact_revision()))
+        let removals = self.changing.lock();
+        self.store
+            .read(|store| store.is_trimmed().then(|| store.compact_revision()))
+            .filter(|_| removals.is_empty())
     }
 
     /// As [`MachineState::flush`], for a thread that may wait.
@@ -67,7 +68,7 @@ impl MachineState {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::collections::BTreeMap;
 
     use api::etcdserverpb::CompactionRequest;
@@ -88,7 +89,7 @@ mod tests {
         Entry { log_id: log_id(1, index), payload: EntryPayload::Membership(membership) }
     }
 
-    fn mains(frozen: &FrozenState) -> Vec<i64> {
+    pub(in crate::machine) fn mains(frozen: &FrozenState) -> Vec<i64> {
         let mut mains = Vec::new();
         let note = |row: ExportedRow<'_>| {
             mains.push(row.revision.main);

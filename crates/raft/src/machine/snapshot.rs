@@ -7,7 +7,9 @@ use std::time::Duration;
 use openraft::storage::RaftSnapshotBuilder;
 use storage::{FlushDone, LogPosition, SnapshotReader, SnapshotWriter};
 use tokio::sync::oneshot;
+use tokio::task::spawn_blocking;
 
+use super::compact::Removals;
 use super::membership::ClusterMembership;
 use super::state::MachineState;
 use crate::codec::Wire;
@@ -71,7 +73,8 @@ impl MachineState {
             Ok(outcome) => outcome?,
             Err(_) => self.sync().await?,
         };
-        let reader = blocking(|| self.backend.snapshot().map_err(io::Error::other))?;
+        let backend = self.backend.clone();
+        let reader = spawn_blocking(move || backend.snapshot()).await?.map_err(io::Error::other)?;
         if reader.position() > synced {
             self.sync().await?;
         }
@@ -85,7 +88,8 @@ impl MachineState {
         meta: &SnapshotMeta,
         snapshot: SnapshotData,
     ) -> io::Result<()> {
-        let _no_compaction = blocking(|| self.changing.lock());
+        let mut removals = blocking(|| self.changing.lock());
+        *removals = Removals::default();
         let loaded = blocking(|| {
             let writer = match snapshot {
                 SnapshotData::Incoming(writer) => *writer,

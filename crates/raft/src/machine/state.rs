@@ -12,6 +12,7 @@ use storage::Backend;
 use store::SharedStore;
 use tokio::sync::Notify;
 
+use super::compact::Removals;
 use super::membership::ClusterMembership;
 use super::snapshot::{SnapshotBuilder, SnapshotData};
 use crate::hooks::Hooks;
@@ -36,7 +37,7 @@ pub(crate) struct MachineState {
     /// Held while the store changes and until the change is with the database: whatever comes from
     /// another task than the one that applies must neither overtake rows on their way to the
     /// database nor say of them where in the log they belong.
-    pub(super) changing: Mutex<()>,
+    pub(super) changing: Mutex<Removals>,
     applied: Mutex<Option<LogId>>,
     /// One more than the applied index, so that 0 is "nothing yet"; read without the lock.
     applied_next: AtomicU64,
@@ -64,7 +65,7 @@ impl MachineState {
             membership_applied: Notify::new(),
             members_to_tend: Notify::new(),
             store_options,
-            changing: Mutex::new(()),
+            changing: Mutex::default(),
             applied: Mutex::new(applied),
             applied_next: AtomicU64::new(applied.map_or(0, |log_id| log_id.index + 1)),
             progress: Notify::new(),
@@ -80,7 +81,12 @@ impl MachineState {
     /// Whether nobody but one client of ours waits for what is appended now: there is no other
     /// member to replicate to, and no other proposal.
     pub(crate) fn is_alone_with_one_client(&self) -> bool {
-        self.waiters.in_flight() <= 1 && self.membership.read().stored.nodes().count() == 1
+        self.waiters.in_flight() <= 1 && self.is_alone()
+    }
+
+    /// Whether the cluster has no other member.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.membership.read().stored.nodes().count() == 1
     }
 
     /// The last index applied.

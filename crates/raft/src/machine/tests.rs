@@ -8,7 +8,7 @@ use std::sync::mpsc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use api::etcdserverpb::{CompactionRequest, PutRequest};
+use api::etcdserverpb::{CompactionRequest, DeleteRangeRequest, PutRequest};
 use futures::stream;
 use openraft::EntryPayload;
 use openraft::storage::{RaftLogReader, RaftLogStorage, StorageHelper};
@@ -109,12 +109,7 @@ async fn rows_removed_while_commands_are_applied_do_not_come_back() {
     compactor.stop();
     while machine.compact_step(1_000) {}
     machine.flush().await.expect("on disk");
-    let mut rows = Vec::new();
-    store::History::scan(&machine.backend, 0, i64::MAX, &mut |revision, _, _| {
-        rows.push(revision.main);
-        std::ops::ControlFlow::Continue(())
-    })
-    .expect("readable");
+    let rows = stored_revisions(&machine);
     assert_eq!(rows, [1990, 1991], "what revision 1990 sees and what came after");
 }
 
@@ -240,4 +235,44 @@ async fn a_database_that_stands_still_holds_up_applying_and_nothing_else() {
     drop(go_on);
     applying.await.expect("no panic");
     assert_eq!(machine.applied_index(), Some(40));
+}
+
+fn stored_revisions(machine: &MachineState) -> Vec<i64> {
+    let mut rows = Vec::new();
+    store::History::scan(&machine.backend, 0, i64::MAX, &mut |revision, _, _| {
+        rows.push(revision.main);
+        std::ops::ControlFlow::Continue(())
+    })
+    .expect("readable");
+    rows
+}
+
+/// In the order of their keys, each had a page of the database written.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_go_oldest_first_and_no_restart_or_backup_in_between_brings_a_key_back() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let machine = machine(directory.path());
+    let key = |index: u64| (99 - index % 20).to_string().into();
+    let write =
+        |index| entry(index, Op::Put(PutRequest { key: key(index), ..PutRequest::default() }));
+    let delete = |index| {
+        entry(index, Op::DeleteRange(DeleteRangeRequest { key: key(index), ..Default::default() }))
+    };
+    let compaction = entry(62, Op::Compact(CompactionRequest { revision: 62, physical: false }));
+    apply(&machine, (1..=40).map(write).chain((41..=60).map(delete)).chain([put(61), compaction]))
+        .await;
+    let mut oldest = 2;
+    loop {
+        let goes_on = machine.compact_step(3);
+        machine.flush().await.expect("on disk");
+        let rows = stored_revisions(&machine);
+        assert!(rows[0] <= oldest + 3 && rows.iter().copied().eq(rows[0]..=62), "{rows:?}");
+        oldest = rows[0];
+        let restarted = machine.backend.load(machine.store_options.clone()).expect("readable");
+        assert_eq!(restarted.keys_total(), 1);
+        assert_eq!(super::export::tests::mains(&machine.freeze().expect("frozen")), [62]);
+        if !goes_on {
+            return assert_eq!(oldest, 62);
+        }
+    }
 }
