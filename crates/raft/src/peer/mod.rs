@@ -4,6 +4,7 @@
 //! cluster and the sender's incarnation; nothing is answered before that has been checked. After it
 //! both sides exchange frames. Layout: docs/formats/peer.md. Beside it the port has one page, `web`.
 
+mod appends;
 mod called;
 mod connection;
 mod contact;

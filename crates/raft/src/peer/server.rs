@@ -1,6 +1,6 @@
 //! The peer port: accepts connections and serves what other members ask.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::HashSet;
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -8,22 +8,21 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::{Bytes, BytesMut};
-use futures::StreamExt;
-use futures::stream;
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex as SyncMutex;
 use storage::SnapshotWriter;
 use tls::{Door, Opening as Place, Openings, Stream};
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::sync::{Mutex, OwnedMutexGuard, OwnedRwLockReadGuard, Semaphore, mpsc, oneshot};
+use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use transport::scheduling::in_turn;
 
+use super::appends::{APPENDS_QUEUED_MAX, Append, answer_appends};
 use super::connection::written;
 use super::frame::{self, Frame, Kind, PREFACE};
 use super::halves::{ReadHalf, WriteHalf, split};
-use super::install::{Gate, install};
+use super::install::install;
 use super::message as wire;
 use super::message::{Hello, Method, Refusal};
 use super::opening::Opened;
@@ -52,9 +51,6 @@ const COMPLAINTS_MAX: usize = 64;
 
 /// How long a new connection may take to say who it is.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Appends of one connection handed to raft and not answered yet.
-const APPENDS_QUEUED_MAX: usize = 64;
 
 /// Other requests of one connection worked on at once; beyond it the connection is not read.
 const REQUESTS_AT_ONCE: usize = 256;
@@ -427,9 +423,9 @@ impl Session {
     /// Hands an append to raft in the order of arrival; the replies follow in the same order.
     async fn append(&mut self, frame: Frame) -> io::Result<()> {
         self.shared.local.hears();
-        let append = Append { number: frame.number, payload: frame.payload.clone() };
-        let mut payload = frame.payload;
-        let request = wire::take_append(&mut payload).map_err(io::Error::other)?;
+        let Frame { number, payload, .. } = frame;
+        let request = wire::take_append(&mut payload.clone()).map_err(io::Error::other)?;
+        let append = Append { number, payload, has_entries: !request.entries.is_empty() };
         let taken = self.appends().send((append, request)).await;
         taken.map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "raft takes no appends"))
     }
@@ -494,82 +490,6 @@ impl Session {
 
 fn no_snapshot() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "a piece of a snapshot that was not begun")
-}
-
-/// An append as it arrived. Its bytes are kept: raft may have to be told a second time.
-struct Append {
-    number: u64,
-    payload: Bytes,
-}
-
-/// Feeds one connection's appends to raft and its results back: every append gets an answer.
-/// openraft's stream ends at the first result that is no success and drops what it has taken
-/// behind it, which may be the next try of the leader; so whatever is unanswered then begins a new
-/// stream. Raft takes an append twice as well as once.
-async fn answer_appends(
-    shared: Arc<Shared>,
-    requests: mpsc::Receiver<(Append, AppendEntriesRequest<TypeConfig>)>,
-    replies: mpsc::Sender<Frame>,
-) {
-    let requests = Arc::new(Mutex::new(requests));
-    let mut unanswered = VecDeque::new();
-    loop {
-        let (taken, mut in_raft) = mpsc::channel(2 * APPENDS_QUEUED_MAX);
-        let (end, is_over) = oneshot::channel();
-        let requests = requests.clone().lock_owned().await;
-        let feed = AppendFeed { unanswered, requests, taken, gate: shared.gate.clone(), is_over };
-        let input = stream::unfold(feed, AppendFeed::next);
-        let mut results = Box::pin(shared.raft.stream_append(Box::pin(input)));
-        loop {
-            let Some(Ok(result)) = results.next().await else { return };
-            let Some((append, _passed)) = in_raft.recv().await else { return };
-            let frame = Frame::new(Kind::Reply, append.number, wire::put_append_result(&result));
-            if replies.send(frame).await.is_err() {
-                return;
-            }
-            if result.is_err() {
-                break;
-            }
-        }
-        drop((results, end));
-        unanswered = VecDeque::new();
-        // Each lets go of the gate here: an installation that waits for them must not hold up the
-        // feed, which this waits for.
-        while let Some((append, _passed)) = in_raft.recv().await {
-            unanswered.push_back(append);
-        }
-    }
-}
-
-/// What one of openraft's streams is fed from.
-struct AppendFeed {
-    /// Taken by the stream before and not answered.
-    unanswered: VecDeque<Append>,
-    requests: OwnedMutexGuard<mpsc::Receiver<(Append, AppendEntriesRequest<TypeConfig>)>>,
-    /// Tells the order in which results are to be expected.
-    taken: mpsc::Sender<(Append, OwnedRwLockReadGuard<()>)>,
-    gate: Gate,
-    /// Resolves when the stream has ended: then nothing more is taken.
-    is_over: oneshot::Receiver<()>,
-}
-
-impl AppendFeed {
-    async fn next(mut self) -> Option<(AppendEntriesRequest<TypeConfig>, Self)> {
-        let (append, request) = match self.unanswered.pop_front() {
-            Some(append) => {
-                let request = wire::take_append(&mut append.payload.clone()).ok()?;
-                (append, request)
-            }
-            None => tokio::select! {
-                biased;
-                _ = &mut self.is_over => return None,
-                received = self.requests.recv() => received?,
-            },
-        };
-        let passed = self.gate.pass().await;
-        self.taken.send((append, passed)).await.ok()?;
-        Some((request, self))
-    }
 }
 
 /// Answers what is not an append, a snapshot or a proposal. An undecodable request ends in no

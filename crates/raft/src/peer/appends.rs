@@ -1,0 +1,106 @@
+//! A follower's side of replication: the appends of one connection, and their answers.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::{StreamExt, stream};
+use openraft::raft::AppendEntriesRequest;
+use tokio::sync::{Mutex, OwnedMutexGuard, OwnedRwLockReadGuard, mpsc, oneshot};
+
+use super::frame::{Frame, Kind};
+use super::install::Gate;
+use super::message as wire;
+use crate::node::Shared;
+use crate::types::TypeConfig;
+
+/// Appends of one connection handed to raft and not answered yet.
+pub(super) const APPENDS_QUEUED_MAX: usize = 64;
+
+/// How long an answer that tells the leader nothing new waits for the next one, to leave with it.
+const ANSWER_DELAY_MAX: Duration = Duration::from_millis(10);
+
+/// An append as it arrived. Its bytes are kept: raft may have to be told a second time.
+pub(super) struct Append {
+    pub number: u64,
+    pub payload: Bytes,
+    pub has_entries: bool,
+}
+
+/// Feeds one connection's appends to raft and its results back: every append gets an answer.
+/// openraft's stream ends at the first result that is no success and drops what it has taken
+/// behind it, which may be the next try of the leader; so whatever is unanswered then begins a new
+/// stream. Raft takes an append twice as well as once.
+pub(super) async fn answer_appends(
+    shared: Arc<Shared>,
+    requests: mpsc::Receiver<(Append, AppendEntriesRequest<TypeConfig>)>,
+    replies: mpsc::Sender<Frame>,
+) {
+    let requests = Arc::new(Mutex::new(requests));
+    let mut unanswered = VecDeque::new();
+    loop {
+        let (taken, mut in_raft) = mpsc::channel(2 * APPENDS_QUEUED_MAX);
+        let (end, is_over) = oneshot::channel();
+        let requests = requests.clone().lock_owned().await;
+        let feed = AppendFeed { unanswered, requests, taken, gate: shared.gate.clone(), is_over };
+        let input = stream::unfold(feed, AppendFeed::next);
+        let mut results = Box::pin(shared.raft.stream_append(Box::pin(input)).peekable());
+        let mut had_entries = false;
+        loop {
+            let Some(Ok(result)) = results.next().await else { return };
+            let Some(append) = in_raft.recv().await.map(|(append, _passed)| append) else { return };
+            // Behind entries, an empty append only says that they are committed. Heartbeats, which reads wait
+            // for, come over a connection without entries.
+            if had_entries && !append.has_entries && result.is_ok() {
+                let _ = tokio::time::timeout(ANSWER_DELAY_MAX, results.as_mut().peek()).await;
+            }
+            had_entries = append.has_entries;
+            let frame = Frame::new(Kind::Reply, append.number, wire::put_append_result(&result));
+            if replies.send(frame).await.is_err() {
+                return;
+            }
+            if result.is_err() {
+                break;
+            }
+        }
+        drop((results, end));
+        unanswered = VecDeque::new();
+        // Each lets go of the gate here: an installation that waits for them must not hold up the
+        // feed, which this waits for.
+        while let Some((append, _passed)) = in_raft.recv().await {
+            unanswered.push_back(append);
+        }
+    }
+}
+
+/// What one of openraft's streams is fed from.
+struct AppendFeed {
+    /// Taken by the stream before and not answered.
+    unanswered: VecDeque<Append>,
+    requests: OwnedMutexGuard<mpsc::Receiver<(Append, AppendEntriesRequest<TypeConfig>)>>,
+    /// Tells the order in which results are to be expected.
+    taken: mpsc::Sender<(Append, OwnedRwLockReadGuard<()>)>,
+    gate: Gate,
+    /// Resolves when the stream has ended: then nothing more is taken.
+    is_over: oneshot::Receiver<()>,
+}
+
+impl AppendFeed {
+    async fn next(mut self) -> Option<(AppendEntriesRequest<TypeConfig>, Self)> {
+        let (append, request) = match self.unanswered.pop_front() {
+            Some(append) => {
+                let request = wire::take_append(&mut append.payload.clone()).ok()?;
+                (append, request)
+            }
+            None => tokio::select! {
+                biased;
+                _ = &mut self.is_over => return None,
+                received = self.requests.recv() => received?,
+            },
+        };
+        let passed = self.gate.pass().await;
+        self.taken.send((append, passed)).await.ok()?;
+        Some((request, self))
+    }
+}
