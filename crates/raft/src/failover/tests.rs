@@ -1,8 +1,12 @@
 use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
+use openraft::raft::VoteRequest;
 
 use crate::harness::{cluster, get, introduce, leader, put, until};
+use crate::peer::NetworkFactory;
+use crate::types::Vote;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_has_ended_is_succeeded_without_a_timeout_by_one_that_stands() {
@@ -42,4 +46,18 @@ async fn a_follower_that_gave_up_a_living_leader_is_bound_again() {
     follower.succeed(vote).await;
     until("a heartbeat", || follower.is_bound_again()).await;
     assert!(leading.node.status().is_leader);
+    // A pre-vote, as it changes nothing where a heartbeat was late.
+    let rival = members[1].node.shared();
+    let peer = rival.membership().get_node(&follower.local.member).cloned().expect("a member");
+    let mut network =
+        NetworkFactory(rival.pool.clone()).new_client(follower.local.member, &peer).await;
+    let request = VoteRequest::new(Vote::new(leading.node.term() + 1, rival.local.member), None);
+    for _ in 0..10 {
+        until("a heartbeat", || follower.is_bound_again()).await;
+        let answer = network.pre_vote(request.clone(), RPCOption::new(rival.request_timeout)).await;
+        if answer.is_err_and(|error| error.to_string().contains("hears of its leader")) {
+            return;
+        }
+    }
+    panic!("the question reaches raft each time");
 }
