@@ -1,11 +1,13 @@
 //! From an address to a connection that speaks HTTP/2.
 
+use std::pin::pin;
 use std::sync::Weak;
 
 use bytes::Bytes;
 use h2::client::{self, SendRequest};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
+use transport::http2::WriteCoalescer;
 
 use crate::credentials::Address;
 use crate::{CallError, Credentials, KeepAlive};
@@ -66,19 +68,22 @@ async fn speak<S>(
 where
     S: AsyncRead + AsyncWrite + Unpin + 'static,
 {
+    let coalescer = WriteCoalescer::new(stream);
     let (sender, mut connection) = client::Builder::new()
         .initial_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .enable_push(false)
-        .handshake(stream)
+        .handshake(coalescer.clone())
         .await?;
     // Its errors reach every call on it, and it ends when the last sender is dropped.
     let pings = keepalive.zip(connection.ping_pong());
     tokio::task::spawn_local(async move {
+        let connection = pin!(connection);
+        let connection = coalescer.drive(connection);
         match pings {
-            None => drop(connection.await),
+            None => connection.await,
             Some(((keepalive, streams), pings)) => tokio::select! {
-                _ = connection => {}
+                () = connection => {}
                 () = keepalive.lost(pings, streams) => {}
             },
         }
