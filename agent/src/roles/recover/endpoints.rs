@@ -1,5 +1,7 @@
 //! Asking client URLs whether a majority of the cluster lives.
 
+use std::time::{Duration, Instant};
+
 use http::Method;
 use tls::ClientFiles;
 
@@ -8,6 +10,11 @@ use crate::roles::web_client::WebClient;
 
 /// The header that has a cluster's id.
 const CLUSTER_ID: &str = "x-etcd-cluster-id";
+
+/// A majority that has just lost its leader gets this many election timeouts to find the next, and is asked
+/// this often.
+const ELECTIONS_MAX: u32 = 5;
+const ASK_EVERY: Duration = Duration::from_millis(100);
 
 /// The first of the endpoints that answers for a majority of the cluster, if one does; why the others do
 /// not is told to `note`.
@@ -21,10 +28,12 @@ pub async fn living(
         return Ok(None);
     }
     let client = WebClient::new(files(config), None)?;
+    let deadline =
+        Instant::now() + ELECTIONS_MAX * Duration::from_millis(config.timing.election_ms);
     for endpoint in endpoints {
         let scheme = if endpoint.contains("://") { "" } else { "http://" };
         let url = format!("{scheme}{}", endpoint.trim_end_matches('/'));
-        match look(&client, &url, cluster).await {
+        match look(&client, &url, cluster, deadline).await {
             Ok(()) => return Ok(Some(url)),
             Err(reason) => note(format!("{url} {reason}")),
         }
@@ -32,7 +41,12 @@ pub async fn living(
     Ok(None)
 }
 
-async fn look(client: &WebClient, url: &str, cluster: u64) -> Result<(), String> {
+async fn look(
+    client: &WebClient,
+    url: &str,
+    cluster: u64,
+    deadline: Instant,
+) -> Result<(), String> {
     let members = client.ask(&Method::GET, &format!("{url}/members"), None).await;
     let members = members.map_err(|error| format!("does not answer: {error}"))?;
     let id = members.headers.get(CLUSTER_ID).and_then(|id| id.to_str().ok());
@@ -40,12 +54,18 @@ async fn look(client: &WebClient, url: &str, cluster: u64) -> Result<(), String>
         Some(Ok(id)) if id != cluster => return Err(format!("belongs to another cluster, {id:x}")),
         _ => {}
     }
-    // It is healthy when a read that everybody agrees on succeeds.
-    let health = client.ask(&Method::GET, &format!("{url}/health"), None).await?;
-    let health: serde_json::Value = serde_json::from_slice(&health.body).unwrap_or_default();
-    match health["health"].as_str() {
-        Some("true") => Ok(()),
-        _ => Err("answers for no majority".to_owned()),
+    // Alarms aside, it is healthy when a read that everybody agrees on succeeds.
+    let url = format!("{url}/health?exclude=NOSPACE&exclude=CORRUPT");
+    loop {
+        let health = client.ask(&Method::GET, &url, None).await?;
+        let health: serde_json::Value = serde_json::from_slice(&health.body).unwrap_or_default();
+        if health["health"] == "true" {
+            return Ok(());
+        }
+        if Instant::now() >= deadline {
+            return Err("answers for no majority".to_owned());
+        }
+        tokio::time::sleep(ASK_EVERY).await;
     }
 }
 
@@ -57,4 +77,35 @@ pub fn files(config: &Config) -> ClientFiles {
         _ => None,
     };
     ClientFiles { ca: side.trusted_ca.clone(), cert_and_key: pair, ..ClientFiles::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead, BufReader, Write};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    /// Looks at a member that is healthy from the fourth request on.
+    async fn look_for(patience: Duration) -> Result<(), String> {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let url = format!("http://{}", listener.local_addr().expect("bound"));
+        std::thread::spawn(move || {
+            for is_healthy in [false, false, false, true] {
+                let (mut stream, _) = listener.accept().expect("a client");
+                BufReader::new(&stream).lines().map_while(Result::ok).find(String::is_empty);
+                write!(stream, "HTTP/1.0 200 OK\r\n\r\n{{\"health\":\"{is_healthy}\"}}")
+                    .expect("sent");
+            }
+        });
+        let client = WebClient::new(ClientFiles::default(), None).expect("no files");
+        look(&client, &url, 1, Instant::now() + patience).await
+    }
+
+    /// It was taken for lost, and a second cluster made beside it.
+    #[tokio::test]
+    async fn a_majority_in_an_election_lives() {
+        assert_eq!(look_for(Duration::from_secs(60)).await, Ok(()));
+        assert_eq!(look_for(Duration::ZERO).await, Err("answers for no majority".to_owned()));
+    }
 }
