@@ -44,14 +44,13 @@ impl Status {
         ]
     }
 
-    /// Heads in the middle, where the left gets an odd space; values to the right.
+    /// Heads in the middle, where the right gets an odd space; values to the right.
     fn table(&self) -> String {
         let (mut rule, mut head, mut row) = ("+".to_owned(), "|".to_owned(), "|".to_owned());
         for (title, cell) in HEADS.iter().zip(self.cells()) {
             let width = title.len().max(cell.len());
-            let left = (width - title.len()).div_ceil(2);
             rule += &format!("{:-<1$}+", "", width + 2);
-            head += &format!(" {:left$}{title:<1$} |", "", width - left);
+            head += &format!(" {title:^width$} |");
             row += &format!(" {cell:>width$} |");
         }
         format!("{rule}\n{head}\n{rule}\n{row}\n{rule}\n")
@@ -103,6 +102,8 @@ mod tests {
 +----------+----------+------------+------------+---------+
 "
         );
+        let short = Status { hash: 0x07c2_e140, ..status };
+        assert!(short.to_text(Format::Table).contains("|  HASH   |"));
     }
 
     #[test]
