@@ -71,7 +71,7 @@ const ONE: Spec = Spec { connections: 1, clients: 1, p50: NO_WORSE, ..BASE };
 const STREAM: Spec = Spec { cpu: CPU_STREAM, ..BASE };
 
 const SPECS: [Spec; 14] = [
-    Spec { name: "put-1", label: "put 1 conn 1 client", ..ONE },
+    Spec { name: "put-1", label: "put 1 conn 1 client", p50: Some(Bar::new(1.0, 0.8)), ..ONE },
     Spec { name: "put-100", label: "put 10 conns 100 clients", throughput: THROUGHPUT, ..BASE },
     Spec {
         name: "put-1000",

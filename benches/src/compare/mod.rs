@@ -9,6 +9,7 @@ mod cases;
 mod client;
 mod cluster;
 mod device;
+mod disk_alone;
 mod during_snapshot;
 mod failover;
 mod fetch;

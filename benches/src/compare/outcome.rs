@@ -6,6 +6,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use crate::compare::bars::{Bar, Better, median};
+use crate::compare::disk_alone::DiskAlone;
 use crate::compare::figure::Figure;
 use crate::compare::machine::Machine;
 use crate::compare::options::Bench;
@@ -45,6 +46,8 @@ impl CaseOutcome {
 pub struct Outcome {
     /// Where.
     pub machine: Machine,
+    /// Measured with the longest waits.
+    pub disk_alone: Option<DiskAlone>,
     /// Who, and which version.
     pub servers: BTreeMap<ServerKind, String>,
     /// Turns per case.
@@ -66,6 +69,7 @@ impl Outcome {
         let servers = bench.servers.iter();
         Ok(Self {
             machine: Machine::describe(bench.directory.path())?,
+            disk_alone: None,
             servers: servers.map(|server| (server.kind, server.version.clone())).collect(),
             rounds: bench.options.rounds,
             seconds: bench.options.seconds,

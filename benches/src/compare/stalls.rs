@@ -7,7 +7,8 @@ use anyhow::{Result, ensure};
 
 use crate::compare::bars::Bar;
 use crate::compare::cluster::Cluster;
-use crate::compare::footprint::{REST, Values};
+use crate::compare::disk_alone::DiskAlone;
+use crate::compare::footprint::Values;
 use crate::compare::options::Bench;
 use crate::compare::outcome::Outcome;
 use crate::compare::rounds::{load_keys, measure};
@@ -16,10 +17,13 @@ use crate::load::{self, Limit, Report, Workload};
 
 const PUTS_PER_S: u64 = 2_000;
 
+/// A disk may stall seconds after files were deleted: those of the cluster before must not count against the next.
+const SETTLE: Duration = Duration::from_secs(8);
+
 const STEADY: Option<Bar> = Some(Bar::new(1.0, 0.5));
 const UPKEEP: Option<Bar> = Some(Bar::new(1.0, 0.7));
 
-/// One window of each kind for each server.
+/// One window of each kind for each server and repeat.
 ///
 /// # Errors
 /// When a put, or a step of the upkeep, fails.
@@ -29,22 +33,28 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     }
     let window = Duration::from_secs_f64(bench.options.stall_seconds);
     let (mut steady, mut upkeep, mut cpu) = <([Values; 3], [Values; 3], Values)>::default();
-    for server in &bench.servers {
+    if outcome.disk_alone.is_none() {
+        bench.say("the disk alone".to_owned());
+        settle();
+        outcome.disk_alone = Some(DiskAlone::measure(bench.directory.path(), PUTS_PER_S, window)?);
+    }
+    for server in (0..bench.options.repeats()).flat_map(|_| &bench.servers) {
         bench.say(format!("{members} x {}: {PUTS_PER_S} puts/s", server.kind.label()));
         let (mut cluster, _) = Cluster::start(bench, server, members)?;
         load_keys(&cluster, &cases::bulk(cluster.endpoints()?, bench.options.keys))?;
-        thread::sleep(REST);
+        settle();
         let mut puts = cases::offered(&bench.options, cluster.endpoints()?);
         (puts.rate, puts.limit) = (Some(PUTS_PER_S), Limit::Duration(window));
         let (alone, used) = measure(&cluster, &puts)?;
-        cpu.insert(server.kind, vec![used.cpu.as_secs_f64() * 1e6 / alone.operations as f64]);
+        let cpu_us = used.cpu.as_secs_f64() * 1e6 / alone.operations as f64;
+        cpu.entry(server.kind).or_default().push(cpu_us);
         let beside = beside_upkeep(&mut cluster, puts, window / 3)?;
         for (figures, report) in [(&mut steady, alone), (&mut upkeep, beside)] {
             ensure!(report.errors_total() == 0, "puts failed: {:?}", report.error_texts);
             for (values, value) in
                 figures.iter_mut().zip([report.p50_us, report.p999_us, report.max_us])
             {
-                values.insert(server.kind, vec![value]);
+                values.entry(server.kind).or_default().push(value);
             }
         }
     }
@@ -57,6 +67,11 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         outcome.add(members, &case, "longest us", longest, bar);
     }
     Ok(())
+}
+
+fn settle() {
+    rustix::fs::sync();
+    thread::sleep(SETTLE);
 }
 
 /// A snapshot, a compaction, and the return of a follower that was away for both.

@@ -33,6 +33,13 @@ fn write_head(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     for (kind, version) in &outcome.servers {
         writeln!(text, "- {}: {version}", kind.label())?;
     }
+    if let Some(disk) = &outcome.disk_alone {
+        let (rate, tail, longest) = (disk.per_s, disk.p999_us, disk.max_us);
+        writeln!(
+            text,
+            "- the disk alone, up to {rate} synced writes/s: p99.9 {tail} us, longest {longest} us"
+        )?;
+    }
     Ok(())
 }
 
