@@ -46,7 +46,7 @@ impl Shared {
         match (is_in_use, goes_down) {
             (true, _) => Ok(()),
             (false, true) => Err(Error::NotCapable),
-            (false, false) => self.ask_all(CommandKind::V2).await,
+            (false, false) => Box::pin(self.ask_all(CommandKind::V2)).await,
         }
     }
 

@@ -19,6 +19,7 @@ mod durations;
 mod fail_point;
 mod failover;
 mod founding;
+mod group_commit;
 mod handover;
 #[cfg(test)]
 #[allow(dead_code, reason = "the program beside it uses the rest")]

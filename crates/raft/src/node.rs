@@ -27,6 +27,7 @@ use crate::controller::{
 };
 use crate::departure::Departure;
 use crate::failover::Failover;
+use crate::group_commit::GroupCommit;
 use crate::leadership::{Leadership, Leading};
 use crate::log::Pulse;
 use crate::machine::FrozenState;
@@ -41,6 +42,7 @@ use crate::upkeep::Upkeep;
 /// What every part of a running member shares.
 pub(crate) struct Shared {
     pub(crate) raft: Raft,
+    pub(crate) group_commit: GroupCommit,
     pub(crate) local: Arc<Local>,
     pub(crate) pool: Arc<Pool>,
     pub(crate) log: Log,

@@ -9,16 +9,13 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::Bytes;
-use openraft::errors::ClientWriteError;
-use openraft::raft::ClientWriteResult;
 use store::{Command, Outcome};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
+use crate::group_commit::Proposal;
 use crate::node::Shared;
 use crate::peer::{Frame, Kind, ProposalWay};
-use crate::proposal::ProposalResponder;
-use crate::types::TypeConfig;
 use crate::waiters::Signal;
 
 /// Entries that may be committed and not applied here before commands are turned away: etcd's number.
@@ -131,13 +128,8 @@ impl Shared {
     async fn propose_here(&self, command: Command, term: u64) -> Result<(), Error> {
         let machine = self.local.machine.clone();
         let sequence = command.id().sequence;
-        let responder = ProposalResponder::new(move |result| {
-            if turned_away(&result) {
-                machine.waiters.not_proposed(sequence);
-            }
-        });
-        let write = self.raft.write(command).with_leader(term).responder(responder);
-        write.await.map_err(|_| Error::Stopped)
+        let refuse = Box::new(move || machine.waiters.not_proposed(sequence));
+        self.group_commit.propose(Proposal { command, term: Some(term), refuse }).await
     }
 
     /// Proposes what another member forwarded; only a refusal is answered, because the other member
@@ -156,17 +148,8 @@ impl Shared {
         let Ok(command) = Command::decode(Bytes::copy_from_slice(&encoded)) else {
             return refuse();
         };
-        let responder = ProposalResponder::new(move |result| {
-            if turned_away(&result) {
-                refuse();
-            }
-        });
-        let write = self.raft.write(command).responder(responder);
-        let write = match term {
-            Some(term) => write.with_leader(term),
-            None => write,
-        };
-        if let Err(error) = write.await {
+        let proposal = Proposal { command, term, refuse: Box::new(refuse) };
+        if let Err(error) = self.group_commit.propose(proposal).await {
             tracing::debug!(%error, "raft takes no proposals");
         }
     }
@@ -180,15 +163,6 @@ impl Shared {
             Error::Timeout
         }
     }
-}
-
-/// Whether a command certainly did not enter the log. A discarded entry may still come back through
-/// another leader, so it does not count.
-fn turned_away(result: &ClientWriteResult<TypeConfig>) -> bool {
-    matches!(
-        result,
-        Err(ClientWriteError::ForwardToLeader(_) | ClientWriteError::ChangeMembershipError(_))
-    )
 }
 
 #[cfg(test)]

@@ -23,6 +23,10 @@ pub(crate) const PROPOSAL_BYTES_IN_FLIGHT_MAX: usize = 256 << 20;
 /// of it. Short beside the shortest time allowed, five seconds.
 const EXPIRY_PAUSE: Duration = Duration::from_millis(250);
 
+/// In a sequence number, tells the leader that the client writes back to back. It decides nothing but how long the
+/// command is held, so it does no harm where a member of the first release has it by chance.
+pub(crate) const BACK_TO_BACK: u64 = 1 << 63;
+
 const SHARDS: usize = 16;
 
 /// What a waiting client is told.
@@ -63,7 +67,7 @@ impl Waiters {
     /// For the clients of `member`. Sequence numbers start at a random place, so that an entry an
     /// earlier process of this member proposed is not taken for one of ours.
     pub(crate) fn new(member: MemberId) -> Self {
-        let next = AtomicU64::new(u64::from(rand::rng().random::<u32>()) << 32);
+        let next = AtomicU64::new(u64::from(rand::rng().random::<u32>()) << 30);
         Self {
             member,
             next,
@@ -77,7 +81,11 @@ impl Waiters {
 
     /// A name for the next command.
     pub(crate) fn next_id(&self) -> CommandId {
-        CommandId { member: self.member, sequence: self.next.fetch_add(1, Ordering::Relaxed) }
+        let mark = if transport::cadence::is_back_to_back() { BACK_TO_BACK } else { 0 };
+        CommandId {
+            member: self.member,
+            sequence: self.next.fetch_add(1, Ordering::Relaxed) | mark,
+        }
     }
 
     /// Registers interest in a command of `bytes` before it is proposed, until about `deadline`. When it

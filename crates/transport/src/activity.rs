@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tonic::Status;
 
 use super::backlog::UnsentBytes;
+use crate::cadence::Cadence;
 use crate::rpc::frame::Frame;
 use crate::rpc::response_body::Answer;
 
@@ -22,6 +23,7 @@ use crate::rpc::response_body::Answer;
 /// depends on the order.
 #[derive(Debug, Default)]
 pub struct Activity {
+    cadence: Cadence,
     calls: AtomicUsize,
     has_answered: AtomicBool,
     closes: watch::Sender<bool>,
@@ -49,6 +51,11 @@ impl Activity {
 pub struct Call(Arc<Activity>);
 
 impl Call {
+    /// That of its connection.
+    pub(crate) fn cadence(&self) -> &Cadence {
+        &self.0.cadence
+    }
+
     /// A call has come in.
     pub fn open(activity: Arc<Activity>) -> Self {
         activity.calls.fetch_add(1, Relaxed);

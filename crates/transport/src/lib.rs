@@ -4,6 +4,7 @@
 
 mod activity;
 pub mod backlog;
+pub mod cadence;
 mod detect;
 mod http1;
 mod http1_timeouts;

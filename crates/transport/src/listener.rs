@@ -2,8 +2,9 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use http::{Request, Response};
 use hyper::body::Incoming;
@@ -12,6 +13,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use super::activity::{Activity, Call, CallBody};
+use super::cadence::IS_BACK_TO_BACK;
 use super::detect::{Protocol, Rewind, recognize};
 use super::http2;
 use super::socket::{Listening, Socket};
@@ -266,7 +268,9 @@ impl<S: Service> Handler<S> {
         activity: Arc<Activity>,
     ) -> Result<Response<CallBody>, h2::Error> {
         let call = Call::open(activity);
-        let answer = self.service.answer(self.port, self.connection, request).await;
+        let answer = pin!(self.service.answer(self.port, self.connection, request));
+        let answer = IS_BACK_TO_BACK.scope(call.cadence().called(Instant::now), answer).await;
+        call.cadence().answered(Instant::now);
         if status::is_unprocessed(&answer) {
             return Err(Box::pin(refuse(call)).await);
         }

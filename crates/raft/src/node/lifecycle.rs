@@ -10,12 +10,14 @@ use openraft::errors::{InitializeError, RaftError};
 use parking_lot::Mutex as SyncMutex;
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinSet;
+use transport::scheduling::in_turn;
 
 use super::{Node, Shared};
 use crate::config::{Config, PeerListener};
 use crate::controller::{SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop};
 use crate::departure::Departure;
 use crate::failover::{Failover, succeed_ended_leaders};
+use crate::group_commit::GroupCommit;
 use crate::handover::HANDOVER_TIMEOUT;
 use crate::hooks::Hooks;
 use crate::leadership::{Leadership, observe};
@@ -79,8 +81,10 @@ impl Node {
         .await
         .map_err(|error| StartError::Raft(error.to_string()))?;
         let (leadership, leadership_seen) = watch::channel(Leadership::default());
+        let (group_commit, proposals) = GroupCommit::new();
         let shared = Arc::new(Shared {
             raft,
+            group_commit,
             local,
             pool,
             log: opened.log,
@@ -110,6 +114,7 @@ impl Node {
         shared.learn_members().await?;
         let monitor = crate::join::Monitor::new(&shared, &config);
         let mut tasks = spawn_tasks(&shared, leadership, reads, config.peer_listeners);
+        tasks.spawn(in_turn(proposals.run(shared.clone())));
         tasks.spawn(answer_calls(shared.clone(), calls));
         if let Some((join, notes)) = config.join.zip(notes) {
             tasks.spawn(notes);

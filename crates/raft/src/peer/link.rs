@@ -215,6 +215,11 @@ impl Link {
         if let Some(connection) = slot.connection.as_ref().filter(|open| !open.is_closed()) {
             return Ok(connection.clone());
         }
+        // In a box: every proposal would carry the room for it, 2.7 kB, and copy it three times.
+        Box::pin(self.reconnect(&mut slot)).await
+    }
+
+    async fn reconnect(&self, slot: &mut Slot) -> Result<Arc<Connection>, LinkError> {
         let lost = slot.connection.take().filter(|lost| lost.can_be_recalled());
         slot.lost = lost.or_else(|| slot.lost.take());
         if slot.failed_at.is_some_and(|at| at.elapsed() < RETRY_AFTER) {

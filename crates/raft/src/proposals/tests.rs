@@ -2,7 +2,7 @@ use api::etcdserverpb::PutRequest;
 use store::Op;
 use tokio::task::JoinSet;
 
-use crate::harness::{Member, cluster, introduce, leader, until};
+use crate::harness::{Member, cluster, introduce, leader, put, until};
 
 /// Writes at once.
 const WRITES: i64 = 200;
@@ -46,4 +46,17 @@ async fn write_while_it_dies(asked: &Member, leading: &Member) -> i64 {
     leading.node.kill().await;
     let outcomes = writes.join_all().await;
     outcomes.iter().filter(|outcome| outcome.is_ok()).count() as i64
+}
+
+/// After each burst the leader expects as many again, and they do not come.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bursts_of_every_size_are_written() {
+    let (_, members) = cluster(3, 100_000, 100_000).await;
+    introduce(&members).await;
+    let mut revisions = std::collections::BTreeSet::new();
+    for size in [300, 1, 40, 5, 3, 2, 1] {
+        let writes = members.iter().cycle().take(size).map(|member| put(&member.node, "k", "v"));
+        revisions.extend(futures::future::join_all(writes).await);
+    }
+    assert_eq!(revisions.len(), 352);
 }

@@ -1,0 +1,153 @@
+//! Proposals of clients that write side by side enter the log together.
+//!
+//! A round of replication costs every member a sync and several wake-ups, whether it carries one command or
+//! fifty. So the leader holds proposals back for a moment while others are to be expected
+//! (docs/decisions/0019).
+
+mod pace;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use api::Error;
+use openraft::errors::ClientWriteError;
+use openraft::raft::ClientWriteResult;
+use store::Command;
+use tokio::sync::{Notify, mpsc};
+use tokio::task::coop::unconstrained;
+use tokio::time::{Instant, sleep_until};
+
+use crate::node::Shared;
+use crate::proposal::ProposalResponder;
+use crate::types::TypeConfig;
+use crate::waiters::BACK_TO_BACK;
+use pace::Pace;
+
+/// Proposals that wait for the task, and that it takes at once.
+const QUEUED_MAX: usize = 65_536;
+const TAKEN_MAX: usize = 4_096;
+
+/// A command on its way into this member's log.
+pub(crate) struct Proposal {
+    pub(crate) command: Command,
+    /// It is taken only while this member leads in that term.
+    pub(crate) term: Option<u64>,
+    /// Called when it certainly did not enter the log.
+    pub(crate) refuse: Box<dyn FnOnce() + Send>,
+}
+
+/// Where proposals line up.
+pub(crate) struct GroupCommit(mpsc::Sender<Proposal>);
+
+impl GroupCommit {
+    /// The queue and the task that serves it.
+    pub(crate) fn new() -> (Self, GroupCommitTask) {
+        let (sender, queue) = mpsc::channel(QUEUED_MAX);
+        (
+            Self(sender),
+            GroupCommitTask { queue, in_raft: Arc::default(), pace: Pace::new(Instant::now()) },
+        )
+    }
+
+    /// Queues a proposal behind all earlier ones.
+    ///
+    /// # Errors
+    /// [`Error::Stopped`] when raft has ended.
+    pub(crate) async fn propose(&self, proposal: Proposal) -> Result<(), Error> {
+        self.0.send(proposal).await.map_err(|_| Error::Stopped)
+    }
+}
+
+/// The serving side of [`GroupCommit`].
+pub(crate) struct GroupCommitTask {
+    queue: mpsc::Receiver<Proposal>,
+    in_raft: Arc<InRaft>,
+    pace: Pace,
+}
+
+impl GroupCommitTask {
+    /// Works until raft has ended.
+    pub(crate) async fn run(mut self, shared: Arc<Shared>) {
+        let mut group = Vec::new();
+        while self.queue.recv_many(&mut group, TAKEN_MAX).await > 0 {
+            self.gather(&mut group, shared.local.machine.is_alone()).await;
+            // Raft would begin with a part of them if this task had to yield.
+            if unconstrained(self.submit(&shared, &mut group)).await.is_err() {
+                break;
+            }
+        }
+        self.queue.close();
+        shared.local.machine.waiters.give_up();
+    }
+
+    async fn gather(&mut self, group: &mut Vec<Proposal>, is_alone: bool) {
+        loop {
+            let in_raft = self.in_raft.count.load(Ordering::Relaxed);
+            // Without replication a round is too cheap to wait for company.
+            let is_urgent =
+                is_alone || group.iter().any(|it| it.command.id().sequence & BACK_TO_BACK != 0);
+            if self.pace.releases(group.len(), in_raft, is_urgent, Instant::now()) {
+                return;
+            }
+            tokio::select! {
+                biased;
+                1.. = self.queue.recv_many(group, TAKEN_MAX) => {}
+                () = self.in_raft.fewer.notified() => {}
+                () = sleep_until(self.pace.deadline()) => {}
+            }
+        }
+    }
+
+    async fn submit(&self, shared: &Shared, group: &mut Vec<Proposal>) -> Result<(), Error> {
+        let size = group.len();
+        for (number, Proposal { command, term, refuse }) in (1..).zip(group.drain(..)) {
+            let counted = (number == size).then(|| Counted::new(self.in_raft.clone(), size));
+            let responder = ProposalResponder::new(move |result| {
+                drop(counted);
+                if turned_away(&result) {
+                    refuse();
+                }
+            });
+            let write = shared.raft.write(command).responder(responder);
+            let write = match term {
+                Some(term) => write.with_leader(term),
+                None => write,
+            };
+            write.await.map_err(|_| Error::Stopped)?;
+        }
+        Ok(())
+    }
+}
+
+/// Proposals that raft has, and has not finished.
+#[derive(Default)]
+struct InRaft {
+    count: AtomicUsize,
+    fewer: Notify,
+}
+
+/// Counts a group until raft lets go of its last proposal, in whichever way.
+struct Counted(Arc<InRaft>, usize);
+
+impl Counted {
+    fn new(in_raft: Arc<InRaft>, size: usize) -> Self {
+        in_raft.count.fetch_add(size, Ordering::Relaxed);
+        Self(in_raft, size)
+    }
+}
+
+impl Drop for Counted {
+    fn drop(&mut self) {
+        self.0.count.fetch_sub(self.1, Ordering::Relaxed);
+        self.0.fewer.notify_one();
+    }
+}
+
+/// Whether a command certainly did not enter the log. A discarded entry may still come back through
+/// another leader, so it does not count.
+fn turned_away(result: &ClientWriteResult<TypeConfig>) -> bool {
+    matches!(
+        result,
+        Err(ClientWriteError::ForwardToLeader(_) | ClientWriteError::ChangeMembershipError(_))
+    )
+}
