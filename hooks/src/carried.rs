@@ -3,9 +3,9 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 
+use release::digest;
 use release::{ReleaseId, Releases};
 
-use crate::digest;
 use crate::error::Error;
 use crate::files::FileError;
 use crate::paths::Paths;

@@ -27,7 +27,6 @@ pub mod data_dir;
 pub mod data_location;
 pub mod databag;
 pub mod decide;
-mod digest;
 mod error;
 pub mod facts;
 pub mod files;

@@ -6,8 +6,8 @@
 use std::fs::{self, File};
 
 use juju::{Hook, Tools};
+use release::digest;
 
-use crate::digest;
 use crate::source::Source;
 use crate::stored_state::{Resource, ResourceAnswer, StoredState};
 

@@ -7,9 +7,9 @@
 use std::time::Duration;
 
 use juju::UnitName;
+use release::digest;
 
 use crate::agent::Agent;
-use crate::digest;
 use crate::facts::PeerRelation;
 use crate::options::Options;
 

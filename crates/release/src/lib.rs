@@ -17,11 +17,13 @@
 //! - [`Sum`]: SHA-1, SHA-256 or SHA-512, told apart by length
 //! - [`archive`]: what is unpacked and what is refused
 //! - [`fetch`](mod@fetch): the transfer, its limits and its progress
+//! - [`digest`]: tells builds apart
 //! - [`command`]: all of it for a command line
 
 pub mod archive;
 mod command;
 mod command_line;
+pub mod digest;
 mod error;
 pub mod fetch;
 mod id;

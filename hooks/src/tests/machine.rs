@@ -17,7 +17,7 @@ use crate::service::Service;
 
 /// All hook tools; what it answers lies in files beside it.
 const TOOL: &str = r#"#!/bin/sh
-d=$(dirname "$0")/..; t=$(basename "$0")
+d=${0%/*}/..; t=${0##*/}
 echo "$t $*" >> "$d/calls"
 case "$t" in
   is-leader) echo true ;;
@@ -44,7 +44,7 @@ esac
 
 /// The service manager: a start is noted with what it starts.
 const SYSTEMCTL: &str = r#"#!/bin/sh
-d=$(dirname "$0")/..
+d=${0%/*}/..
 echo "systemctl $*" >> "$d/calls"
 case "$1" in
   is-active) cat "$d/service"; [ "$(cat "$d/service")" = active ] ;;

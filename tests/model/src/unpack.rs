@@ -10,7 +10,7 @@ use crate::error::{At, Result};
 const MANIFEST: &str = "charm.files";
 
 /// Programs of at least this many bytes are shared; a test's script, which it may edit, is not.
-const SHARED_BYTES_MIN: u64 = 1 << 20;
+const SHARED_BYTES_MIN: u64 = 64 << 10;
 
 /// Writes the charm over what is there. Files of the former charm that the new one lacks are
 /// deleted, files the charm made itself stay.

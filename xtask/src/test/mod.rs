@@ -81,9 +81,11 @@ pub(crate) struct Suites {
 impl Suites {
     /// Builds what no test target builds for them, and sees to it that real etcd is there.
     fn prepare(filter: &[String]) -> Result<Self> {
-        reference::provide();
-        let charm = deploys_charm(filter).then(unpacked_charm).transpose()?;
-        let member = member_process(filter)?;
+        let (charm, member) = std::thread::scope(|threads| -> Result<_> {
+            // It mostly waits for downloads.
+            threads.spawn(reference::provide);
+            Ok((deploys_charm(filter).then(unpacked_charm).transpose()?, member_process(filter)?))
+        })?;
         let package = installs(filter).then(|| debian_package(&member)).transpose()?;
         let has_docker = ["docker", "busybox"].iter().all(|name| on_path(name).is_some());
         let image = (installs(filter) && has_docker).then(|| image_archive(&member)).transpose()?;

@@ -12,6 +12,11 @@ const CHUNK_BYTES: usize = 1 << 20;
 ///
 /// What `reader` answers.
 pub fn of(mut reader: impl Read) -> io::Result<u64> {
+    fold(&mut reader)
+}
+
+/// Not generic, so that it is compiled here: this crate is optimised for the tests too.
+fn fold(reader: &mut dyn Read) -> io::Result<u64> {
     const BASIS: u64 = 0xcbf2_9ce4_8422_2325;
     const PRIME: u64 = 0x0000_0100_0000_01b3;
     let mut buffer = vec![0; CHUNK_BYTES];
