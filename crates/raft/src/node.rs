@@ -392,9 +392,9 @@ impl Node {
         self.shared.local.machine.membership.read().lineage.parents.clone()
     }
 
-    /// Takes one step of physical compaction, at most `rows_max` rows; false when nothing is left.
-    pub fn compact_step(&self, rows_max: usize) -> bool {
-        self.shared.local.machine.compact_step(rows_max)
+    /// Takes one step of physical compaction up to revision `upto`, at most `rows_max` rows; false when nothing is left.
+    pub fn compact_step(&self, upto: i64, rows_max: usize) -> bool {
+        self.shared.local.machine.compact_step(upto, rows_max)
     }
 
     /// Freezes what this member has applied, with everything it has acknowledged. Blocks on the disk.

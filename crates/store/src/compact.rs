@@ -20,17 +20,17 @@ impl Trim {
 
 impl Store {
     /// One step: removes at most `rows_max` rows that compaction does not leave and no reader
-    /// pinned at `lowest_pin` or above can want. `false`: nothing is left to do for now.
+    /// at `upto` or above can want. `false`: nothing is left to do for now.
     ///
     /// A walk keeps the revision it started with. A reader pinned later is at or above that
     /// revision already: it could not have started below the compacted one.
     pub(crate) fn compact_step(
         &mut self,
-        lowest_pin: Option<i64>,
+        upto: i64,
         rows_max: usize,
         changes: &mut Vec<Change>,
     ) -> bool {
-        let allowed = lowest_pin.map_or(self.compacted, |pin| pin.min(self.compacted));
+        let allowed = upto.min(self.compacted);
         let (main, mut cursor) = match self.trim.running.take() {
             Some(running) => running,
             None if allowed <= self.trim.done => return false,

@@ -241,14 +241,14 @@ impl SharedStore {
         Ok(ResponseOp { response: Some(Response::ResponseRange(response)) })
     }
 
-    /// One step of physical compaction: forgets at most `rows_max` rows that compaction gave up
+    /// One step of physical compaction: forgets at most `rows_max` rows that compactions up to `upto` gave up
     /// and names them in `changes`, for the database to remove. `false`: nothing is left to do now.
     /// Called where `apply` is called, so that the removal reaches the database after the rows.
-    pub fn compact_step(&self, rows_max: usize, changes: &mut Vec<Change>) -> bool {
+    pub fn compact_step(&self, upto: i64, rows_max: usize, changes: &mut Vec<Change>) -> bool {
         let mut store = self.store.write();
         // Under the exclusive lock: no reader can pin between this question and the removal.
-        let lowest_pin = self.pins.lowest();
-        store.compact_step(lowest_pin, rows_max, changes)
+        let upto = self.pins.lowest().map_or(upto, |pin| pin.min(upto));
+        store.compact_step(upto, rows_max, changes)
     }
 
     /// The hash over everything readable at `revision`, 0 for now. Scans the history.

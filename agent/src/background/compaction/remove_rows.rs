@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::member::Member;
 
-/// A step waits while the database has more rows before it: a transaction's worth, a quarter of what its queue takes.
+/// A step waits while the database has more rows before it: a quarter of what its queue takes.
 const PENDING_ROWS_MAX: usize = 10_000;
 /// How often that is looked at, and how many times: under any load compaction has to go on.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
@@ -28,7 +28,7 @@ pub async fn run(member: Arc<Member>, steps: Steps) {
         let revision = *compacted.borrow_and_update();
         if revision > 0 {
             hash(&member, steps).await;
-            remove(&member, steps).await;
+            remove(&member, revision, steps).await;
             member.applied.rows_removed(revision);
         }
         if compacted.changed().await.is_err() {
@@ -48,7 +48,8 @@ async fn hash(member: &Arc<Member>, steps: Steps) {
     let _ = hashing.await;
 }
 
-async fn remove(member: &Arc<Member>, steps: Steps) {
+/// Rows of a later compaction stay: it has not been hashed.
+async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) {
     let (metrics, begin) = (&member.metrics.compaction, Instant::now());
     loop {
         wait_for_database(member).await;
@@ -56,7 +57,7 @@ async fn remove(member: &Arc<Member>, steps: Steps) {
         // Handing rows to a busy database may wait for it.
         let step = tokio::task::spawn_blocking(move || {
             let begin = Instant::now();
-            (node.compact_step(steps.rows_max), begin.elapsed())
+            (node.compact_step(revision, steps.rows_max), begin.elapsed())
         });
         let (more, took) = step.await.unwrap_or_default();
         metrics.step_took(took);

@@ -36,28 +36,28 @@ impl Removals {
 }
 
 impl MachineState {
-    /// Removes at most `rows_max` rows that no revision still readable needs. Returns whether more
+    /// Removes at most `rows_max` rows that compactions up to `upto` gave up. Returns whether more
     /// are left. The rows leave the database with the next batch; what a crash undoes is found
     /// again at the next start. Blocks; may be called from any thread.
     ///
     /// Nothing is applied during a look or a removal. Otherwise rows could be removed that have not reached the
     /// database yet, and come back; and the batch would carry a position older than rows that are
     /// in the database, which a restart would then apply a second time.
-    pub(crate) fn compact_step(&self, rows_max: usize) -> bool {
+    pub(crate) fn compact_step(&self, upto: i64, rows_max: usize) -> bool {
         let mut removals = self.changing.lock();
         for _ in 0..LOOKS_PER_STEP {
             if removals.are_leaving {
                 return self.remove_rows(&mut removals, rows_max);
             }
-            self.find_rows(&mut removals, rows_max);
+            self.find_rows(&mut removals, upto, rows_max);
             MutexGuard::bump(&mut removals);
         }
         true
     }
 
-    fn find_rows(&self, removals: &mut Removals, rows_max: usize) {
+    fn find_rows(&self, removals: &mut Removals, upto: i64, rows_max: usize) {
         let mut changes = Vec::new();
-        removals.are_partial = self.store.compact_step(rows_max, &mut changes);
+        removals.are_partial = self.store.compact_step(upto, rows_max, &mut changes);
         for change in changes {
             let Change::RowsRemoved(rows) = change else { unreachable!("compaction only removes") };
             removals.rows.extend(rows.into_iter().map(Reverse));

@@ -59,7 +59,7 @@ impl Compactor {
         let (machine, stopped) = (machine.clone(), stop.clone());
         let thread = std::thread::spawn(move || {
             while !stopped.load(Ordering::Relaxed) {
-                machine.compact_step(rows_max);
+                machine.compact_step(i64::MAX, rows_max);
             }
         });
         Self { stop, thread }
@@ -82,7 +82,7 @@ async fn compaction_never_moves_the_applied_position_back() {
     let compaction = CompactionRequest { revision: 4, physical: false };
     apply(&machine, [entry(5, Op::Compact(compaction))]).await;
     apply(&machine, (6..9).map(put)).await;
-    while machine.compact_step(1) {}
+    while machine.compact_step(i64::MAX, 1) {}
     let durable = machine.flush().await.expect("on disk");
     assert_eq!(durable, Some(LogPosition::new(1, 8)));
     assert!(machine.store.read(|store| store.is_trimmed()));
@@ -107,7 +107,7 @@ async fn rows_removed_while_commands_are_applied_do_not_come_back() {
         apply(&machine, puts.into_iter().chain([entry(index, Op::Compact(compaction))])).await;
     }
     compactor.stop();
-    while machine.compact_step(1_000) {}
+    while machine.compact_step(i64::MAX, 1_000) {}
     machine.flush().await.expect("on disk");
     let rows = stored_revisions(&machine);
     assert_eq!(rows, [1990, 1991], "what revision 1990 sees and what came after");
@@ -263,7 +263,7 @@ async fn rows_go_oldest_first_and_no_restart_or_backup_in_between_brings_a_key_b
         .await;
     let mut oldest = 2;
     loop {
-        let goes_on = machine.compact_step(3);
+        let goes_on = machine.compact_step(i64::MAX, 3);
         machine.flush().await.expect("on disk");
         let rows = stored_revisions(&machine);
         assert!(rows[0] <= oldest + 3 && rows.iter().copied().eq(rows[0]..=62), "{rows:?}");
@@ -274,5 +274,21 @@ async fn rows_go_oldest_first_and_no_restart_or_backup_in_between_brings_a_key_b
         if !goes_on {
             return assert_eq!(oldest, 62);
         }
+    }
+}
+
+/// They went with those of the first, before they were hashed.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_of_a_second_compaction_stay_until_it_has_its_turn() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let machine = machine(directory.path());
+    let compact = |index, revision| {
+        entry(index, Op::Compact(CompactionRequest { revision, physical: false }))
+    };
+    apply(&machine, (1..10).map(put).chain([compact(10, 4), compact(11, 8)])).await;
+    for upto in [4, 8] {
+        while machine.compact_step(upto, 1) {}
+        machine.flush().await.expect("on disk");
+        assert_eq!(stored_revisions(&machine), Vec::from_iter(upto..=10));
     }
 }

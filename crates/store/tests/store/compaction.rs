@@ -188,7 +188,7 @@ fn a_step_removes_no_more_than_asked() {
     (0..100).for_each(|n| _ = member.put("k", &n.to_string()));
     member.compact(member.store.current_revision()).unwrap();
     let mut changes = Vec::new();
-    assert!(member.store.compact_step(7, &mut changes));
+    assert!(member.store.compact_step(i64::MAX, 7, &mut changes));
     let expected: Vec<_> = (2..9).map(|main| Revision::new(main, 0)).collect();
     assert_eq!(changes, [Change::RowsRemoved(expected)]);
 }

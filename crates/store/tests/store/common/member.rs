@@ -99,7 +99,7 @@ impl Member {
     /// One step of physical compaction.
     pub fn step(&mut self, rows_max: usize) -> bool {
         let mut changes = Vec::new();
-        let more = self.store.compact_step(rows_max, &mut changes);
+        let more = self.store.compact_step(i64::MAX, rows_max, &mut changes);
         self.take(changes);
         more
     }
