@@ -52,7 +52,7 @@ struct State {
     ready: Vec<Spare>,
     /// Files of purged segments, to be kept or deleted.
     retired: VecDeque<Spare>,
-    /// Capacity the next spare must have, bytes; 0 before the first request.
+    /// Capacity of a new spare, made when less than half of it is ready, bytes; 0 before the first request.
     wanted: u64,
     /// Capacity that the writer waits for, bytes; 0 while it does not.
     needed: u64,
@@ -314,7 +314,10 @@ impl Spares {
         self.note_shortage(true);
         let mut state = self.state.lock();
         state.disk_full = true;
-        self.ready.notify_all();
+        // A writer that goes on waiting would ask again, and so end the pause.
+        if state.draining {
+            self.ready.notify_all();
+        }
         if !state.closing && state.retired.is_empty() {
             self.work.wait_for(&mut state, FULL_RETRY);
         }
