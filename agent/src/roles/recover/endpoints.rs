@@ -16,6 +16,9 @@ const CLUSTER_ID: &str = "x-etcd-cluster-id";
 const ELECTIONS_MAX: u32 = 5;
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
+/// How long the last answer may take: a frozen process accepts connections.
+const ANSWER_MAX: Duration = Duration::from_secs(10);
+
 /// The first of the endpoints that answers for a majority of the cluster, if one does; why the others do
 /// not is told to `note`.
 pub async fn living(
@@ -28,12 +31,13 @@ pub async fn living(
         return Ok(None);
     }
     let client = WebClient::new(files(config), None)?;
-    let deadline =
-        Instant::now() + ELECTIONS_MAX * Duration::from_millis(config.timing.election_ms);
+    let patience = ELECTIONS_MAX * Duration::from_millis(config.timing.election_ms);
     for endpoint in endpoints {
         let scheme = if endpoint.contains("://") { "" } else { "http://" };
         let url = format!("{scheme}{}", endpoint.trim_end_matches('/'));
-        match look(&client, &url, cluster, deadline).await {
+        let looking = look(&client, &url, cluster, Instant::now() + patience);
+        let found = tokio::time::timeout(patience + ANSWER_MAX, looking).await;
+        match found.unwrap_or_else(|_| Err("does not answer in time".to_owned())) {
             Ok(()) => return Ok(Some(url)),
             Err(reason) => note(format!("{url} {reason}")),
         }
