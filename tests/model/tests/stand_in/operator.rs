@@ -109,9 +109,11 @@ fn an_action_that_takes_long_holds_up_its_own_machine_alone() {
         }
         assert_eq!(action.join().unwrap().unwrap().status, "completed");
     });
+    model.drain().unwrap();
     let journal = model.journal();
     let place = |unit: &str, hook: &str| {
         journal.iter().rposition(|entry| entry.unit == unit && entry.hook == hook).unwrap()
     };
-    assert!(place("tiny/1", "config-changed") < place("tiny/0", "action:greet"));
+    // So it was the hook of the other machine that let it go; which of those two ends first is open.
+    assert!(place("tiny/0", "action:greet") < place("tiny/0", "config-changed"));
 }
