@@ -35,7 +35,7 @@ enum Last {
 }
 
 impl Cadence {
-    /// A call has come; returns whether it is one of a row of single calls without pauses.
+    /// A call has come; returns whether calls and answers have been taking turns without pauses.
     pub fn called(&self, now: impl FnOnce() -> Instant) -> bool {
         let mut last = self.0.lock();
         *last = match *last {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Nothing is held for longer than this after the last group has left.
+/// Nothing is held for longer than this after the last group has left, but for the steps of the timer.
 const HOLD_MAX: Duration = Duration::from_millis(2);
 
 /// Fewer writers than these wait for nobody.
