@@ -13,8 +13,6 @@ impl Writer {
     pub(super) fn upgrade(&mut self) -> rusqlite::Result<()> {
         if self.migration.is_none() {
             self.migration = Some(Migration::begin(&self.connection)?);
-            // An earlier process may also have left pages to give back.
-            self.housekeeping = true;
         }
         Ok(())
     }
