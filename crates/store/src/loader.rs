@@ -1,5 +1,7 @@
 //! Building the store out of what the database holds, at start-up or from a snapshot.
 
+use std::sync::Arc;
+
 use api::etcdserverpb::AlarmMember;
 
 use crate::auth::AuthChange;
@@ -42,7 +44,7 @@ impl Loader {
         &mut self,
         revision: Revision,
         kind: RowKind,
-        encoded: &[u8],
+        encoded: &Arc<[u8]>,
     ) -> Result<(), MalformedRecord> {
         assert!(revision > self.last, "row {revision} follows {}", self.last);
         self.last = revision;

@@ -68,12 +68,12 @@ impl Record {
     /// # Errors
     /// When they do not parse as a `KeyValue`.
     pub fn from_encoded(bytes: &[u8]) -> Result<Self, MalformedRecord> {
-        Self::with_view(bytes).map(|(record, _)| record)
+        RecordView::parse(bytes).map(|_| Self(bytes.into()))
     }
 
-    /// As [`Self::from_encoded`], with the fields that checking has found.
-    pub(crate) fn with_view(bytes: &[u8]) -> Result<(Self, RecordView<'_>), MalformedRecord> {
-        RecordView::parse(bytes).map(|view| (Self(bytes.into()), view))
+    /// As [`Self::from_encoded`] without a copy, and with the fields that checking has found.
+    pub(crate) fn with_view(bytes: &Arc<[u8]>) -> Result<(Self, RecordView<'_>), MalformedRecord> {
+        RecordView::parse(bytes).map(|view| (Self(bytes.clone()), view))
     }
 
     /// The encoded message.

@@ -52,7 +52,7 @@ pub(crate) fn check_pair(row: &Row<'_>) -> rusqlite::Result<()> {
 /// The same where other columns come before them.
 pub(crate) fn check_pair_from(row: &Row<'_>, first: usize) -> rusqlite::Result<()> {
     let values = [row.get_ref(first)?, row.get_ref(first + 1)?];
-    if is_intact(row, first + PAIR_COLUMNS, of(&values)) {
+    if stored_sum(row, first + PAIR_COLUMNS)?.is_none_or(|sum| sum == i64::from(of(&values))) {
         return Ok(());
     }
     let column = row.as_ref().column_name(first + 1)?;
@@ -61,19 +61,43 @@ pub(crate) fn check_pair_from(row: &Row<'_>, first: usize) -> rusqlite::Result<(
 
 /// Main, sub, kind and record of a row of `rev`; refuses one that is not as it was written.
 pub(crate) fn version<'a>(row: &'a Row<'_>) -> rusqlite::Result<(i64, i64, i64, &'a [u8])> {
-    let number = |column| -> rusqlite::Result<i64> { Ok(row.get_ref(column)?.as_i64()?) };
-    let (main, sub, kind) = (number(0)?, number(1)?, number(2)?);
-    let record = row.get_ref(3)?.as_blob()?;
-    if !is_intact(row, VERSION_COLUMNS, of_version([main, sub, kind], record)) {
-        return Err(mismatch(&format!("a row of revision {main}")));
-    }
+    let (version, record) = UncheckedVersion::of(row)?;
+    let [main, sub, kind] = version.check(record)?;
     Ok((main, sub, kind, record))
 }
 
-fn is_intact(row: &Row<'_>, column: usize, sum: i32) -> bool {
+/// The numbers of such a row, for whoever compares the sum later.
+pub(super) struct UncheckedVersion {
+    main: i64,
+    sub: i64,
+    pub kind: i64,
+    sum: Option<i64>,
+}
+
+impl UncheckedVersion {
+    /// With the bytes of the row.
+    pub fn of<'a>(row: &'a Row<'_>) -> rusqlite::Result<(Self, &'a [u8])> {
+        let number = |column| -> rusqlite::Result<i64> { Ok(row.get_ref(column)?.as_i64()?) };
+        let (main, sub, kind) = (number(0)?, number(1)?, number(2)?);
+        let sum = stored_sum(row, VERSION_COLUMNS)?;
+        Ok((Self { main, sub, kind, sum }, row.get_ref(3)?.as_blob()?))
+    }
+
+    /// Main, sub and kind, when they and the record are as they were written.
+    pub fn check(self, record: &[u8]) -> rusqlite::Result<[i64; 3]> {
+        let numbers = [self.main, self.sub, self.kind];
+        if self.sum.is_some_and(|sum| sum != i64::from(of_version(numbers, record))) {
+            return Err(mismatch(&format!("a row of revision {}", self.main)));
+        }
+        Ok(numbers)
+    }
+}
+
+fn stored_sum(row: &Row<'_>, column: usize) -> rusqlite::Result<Option<i64>> {
     match row.get_ref(column) {
-        Err(_) | Ok(ValueRef::Null) => true,
-        Ok(stored) => stored == ValueRef::Integer(sum.into()),
+        Err(_) | Ok(ValueRef::Null) => Ok(None),
+        Ok(ValueRef::Integer(sum)) => Ok(Some(sum)),
+        Ok(_) => Err(mismatch("a row")),
     }
 }
 

@@ -114,25 +114,26 @@ fn rows_after(
 
 /// Reads main, sub, kind and record; a damaged row is an error, never skipped.
 pub(super) fn read_row(row: &Row<'_>) -> rusqlite::Result<StoredRow> {
-    let (revision, kind, record) = encoded_row(row)?;
-    Ok((revision, kind, Record::from_encoded(record).map_err(no_record)?))
+    let (main, sub, kind, record) = checksum::version(row)?;
+    Ok((
+        Revision::new(main, sub),
+        row_kind(kind)?,
+        Record::from_encoded(record).map_err(no_record)?,
+    ))
 }
 
-/// The same without a look into the record.
-pub(super) fn encoded_row<'a>(row: &'a Row<'_>) -> rusqlite::Result<(Revision, RowKind, &'a [u8])> {
-    let (main, sub, kind, record) = checksum::version(row)?;
-    let kind = match kind {
-        schema::KIND_PUT => RowKind::Put,
-        schema::KIND_DELETE => RowKind::Delete,
-        _ => return Err(damaged(2, "unknown kind of row")),
-    };
-    Ok((Revision::new(main, sub), kind, record))
+pub(super) fn row_kind(kind: i64) -> rusqlite::Result<RowKind> {
+    match kind {
+        schema::KIND_PUT => Ok(RowKind::Put),
+        schema::KIND_DELETE => Ok(RowKind::Delete),
+        _ => Err(damaged(2, "unknown kind of row")),
+    }
 }
 
 pub(super) fn no_record(_: MalformedRecord) -> rusqlite::Error {
     damaged(3, "not a record")
 }
 
-fn damaged(column: usize, reason: &str) -> rusqlite::Error {
+pub(super) fn damaged(column: usize, reason: &str) -> rusqlite::Error {
     rusqlite::Error::FromSqlConversionFailure(column, rusqlite::types::Type::Blob, reason.into())
 }

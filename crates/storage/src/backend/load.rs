@@ -1,34 +1,13 @@
 //! Reading the whole database at start-up.
 
-use std::ops::Range;
-use std::sync::mpsc::{self, SyncSender};
-use std::{mem, thread};
+mod versions;
 
 use api::etcdserverpb::{AlarmMember, Member};
 use prost::Message;
 use rusqlite::Connection;
-use store::{LeaseId, Loader, MemberAttributes, MemberId, Options, Revision, RowKind, Store};
+use store::{LeaseId, Loader, MemberAttributes, MemberId, Options, Store};
 
-use super::history::{encoded_row, no_record};
 use super::{Backend, BackendError, auth, checksum, schema, v2};
-
-/// Bytes of records that go from the reading thread to the indexing one together.
-const BATCH_BYTES: usize = 256 << 10;
-/// Batches on their way between the two.
-const BATCHES_MAX: usize = 16;
-
-/// Rows as they were read. The indexing thread makes records of them: so the two have about as much to do.
-struct Batch {
-    /// Each with the place of its record.
-    rows: Vec<(Revision, RowKind, Range<usize>)>,
-    records: Vec<u8>,
-}
-
-impl Batch {
-    fn new() -> Self {
-        Self { rows: Vec::new(), records: Vec::with_capacity(BATCH_BYTES) }
-    }
-}
 
 impl Backend {
     /// The store as of the last commit, in one scan in order of revision. Called at start-up and
@@ -54,36 +33,8 @@ fn read_all(reader: Connection, options: Options) -> rusqlite::Result<Store> {
     load_members(connection, &mut loader)?;
     auth::load(connection, &mut loader)?;
     v2::load(connection, &mut loader)?;
-    let (sender, batches) = mpsc::sync_channel(BATCHES_MAX);
-    thread::scope(|scope| {
-        let reading = scope.spawn(move || read_rows(&reader, &sender));
-        for Batch { rows, records } in batches {
-            for (revision, kind, place) in rows {
-                loader.row(revision, kind, &records[place]).map_err(no_record)?;
-            }
-        }
-        reading.join().expect("it returns its errors")
-    })?;
+    versions::load(reader, &mut loader)?;
     Ok(loader.finish())
-}
-
-/// Ends early when the other thread has an error of its own, and takes no more.
-fn read_rows(connection: &Connection, sender: &SyncSender<Batch>) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare("SELECT * FROM rev ORDER BY main, sub")?;
-    let (mut rows, mut batch) = (statement.query([])?, Batch::new());
-    while let Some(row) = rows.next()? {
-        let (revision, kind, record) = encoded_row(row)?;
-        if batch.records.len() + record.len() > BATCH_BYTES
-            && sender.send(mem::replace(&mut batch, Batch::new())).is_err()
-        {
-            break;
-        }
-        let begin = batch.records.len();
-        batch.records.extend_from_slice(record);
-        batch.rows.push((revision, kind, begin..batch.records.len()));
-    }
-    let _ = sender.send(batch);
-    Ok(())
 }
 
 pub(super) fn load_meta(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {

@@ -5,7 +5,7 @@
 //! such a record is a row of the table `tail`, where two and more share a page. A larger page only
 //! moves the gap to longer records, and makes every commit write more.
 //!
-//! Whoever reads, reads `rev`, which puts the two together. It was a table of its own once, with whole
+//! The view `rev` puts the two together. It was a table of its own once, with whole
 //! records; a release that knows only that reads and writes the view just as well.
 
 #[cfg(test)]
@@ -13,10 +13,11 @@ mod tests;
 
 use std::sync::LazyLock;
 
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, Statement, params};
 use store::Revision;
 
 use super::checksum;
+use super::history::damaged;
 use super::transaction::kind_number;
 use super::whole::WholeRow;
 
@@ -69,6 +70,31 @@ pub(super) const VIEW: &str = "
         DELETE FROM version WHERE main = old.main AND sub = old.sub;
     END;
 ";
+
+/// Does what the view does, for a reader of `version`.
+pub(super) struct Tails<'a> {
+    select: Statement<'a>,
+    joined: Vec<u8>,
+}
+
+impl<'a> Tails<'a> {
+    pub fn new(connection: &'a Connection) -> rusqlite::Result<Self> {
+        let select = connection.prepare("SELECT bytes FROM tail WHERE id = ?1")?;
+        Ok(Self { select, joined: Vec::new() })
+    }
+
+    /// The kind by itself and the whole record, out of those two columns of a row.
+    pub fn join<'b>(&'b mut self, kind: i64, head: &'b [u8]) -> rusqlite::Result<(i64, &'b [u8])> {
+        if kind <= 3 {
+            return Ok((kind, head));
+        }
+        let mut found = self.select.query([kind >> 2])?;
+        let tail = found.next()?.ok_or_else(|| damaged(3, "the end of a record is missing"))?;
+        head.clone_into(&mut self.joined);
+        self.joined.extend_from_slice(tail.get_ref(0)?.as_blob()?);
+        Ok((kind & 3, &self.joined))
+    }
+}
 
 /// How much of the end of a record goes to `tail`.
 fn tail_bytes(record_bytes: usize) -> usize {

@@ -174,7 +174,7 @@ fn a_snapshot_installed_under_a_stream_ends_it() {
     stream.next().unwrap().unwrap();
     let mut loader = Store::loader(quorate_store::Options::default());
     for (revision, kind, record) in member.history.rows() {
-        loader.row(revision, kind, record.as_bytes()).expect("a record");
+        loader.row(revision, kind, &record.as_bytes().into()).expect("a record");
     }
     member.store.replace(loader.finish());
     assert!(matches!(stream.next(), Some(Err(ReadError::Etcd(Error::Compacted)))));

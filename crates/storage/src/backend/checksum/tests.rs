@@ -77,11 +77,14 @@ fn what_is_stored_beside_the_values_is_checked_too() {
         "UPDATE meta SET value = 0 WHERE name = 'auth_enabled'",
         "UPDATE meta SET name = 'auth_enablee' WHERE name = 'auth_enabled'",
         "UPDATE version SET main = 3",
-        "UPDATE version SET kind = 2",
+        "UPDATE version SET kind = kind + 1",
+        "UPDATE version SET sum = 'text'",
+        "UPDATE tail SET bytes = 7",
+        "DELETE FROM tail",
     ] {
         let (member, name) = (MemberId(3), "a".to_owned());
         let place = written(vec![
-            row(2, 10),
+            row(2, 1_500),
             Change::Lease { id: LeaseId(7), ttl_s: 60 },
             Change::MemberAttributes(MemberAttributes { member, name, client_urls: Vec::new() }),
             Change::Auth(AuthChange::Enabled(true)),

@@ -139,7 +139,7 @@ impl Member {
             let previous = quorate_store::Previous::None;
             let row = quorate_store::Row { revision, kind, record: record.clone(), previous };
             history.take(&[Change::Row(row)]);
-            loader.row(revision, kind, record.as_bytes()).expect("a record");
+            loader.row(revision, kind, &record.as_bytes().into()).expect("a record");
         }
         leases.into_iter().for_each(|(id, ttl_s)| loader.lease(id, ttl_s));
         let store = Arc::new(SharedStore::new(loader.finish(), history.clone()));

@@ -1,0 +1,131 @@
+//! All versions of all keys: one thread reads them, another indexes them.
+//!
+//! In between each is checked and gets memory of its own. What that costs differs by several times with the size of
+//! the values and the machine's page faults, so it falls to whichever thread is ahead.
+//!
+//! This scan alone goes to the tables behind the view `rev`, which costs SQLite more steps for each row.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::mpsc::{self, SyncSender, TrySendError};
+use std::{mem, thread};
+
+use rusqlite::Connection;
+use store::{Loader, Revision, RowKind};
+
+use crate::backend::checksum::UncheckedVersion;
+use crate::backend::history::{no_record, row_kind};
+use crate::backend::rows;
+
+/// Bytes of records that go from the reading thread to the indexing one together.
+const BATCH_BYTES: usize = 128 << 10;
+/// Batches on their way between the two.
+const BATCHES_MAX: usize = 16;
+/// No page is read twice, and so few stay in the processor's cache.
+const CACHE_PAGES: i64 = 32;
+
+enum Batch {
+    Read(ReadRows),
+    Checked(Vec<CheckedRow>),
+}
+
+struct ReadRows {
+    /// Each with the place of its record.
+    rows: Vec<(UncheckedVersion, Range<usize>)>,
+    records: Vec<u8>,
+}
+
+type CheckedRow = (Revision, RowKind, Arc<[u8]>);
+
+impl Batch {
+    fn checked(self) -> rusqlite::Result<Vec<CheckedRow>> {
+        let ReadRows { rows, records } = match self {
+            Self::Read(read) => read,
+            Self::Checked(rows) => return Ok(rows),
+        };
+        let check = |(version, place): (UncheckedVersion, Range<usize>)| {
+            let record = &records[place];
+            let [main, sub, kind] = version.check(record)?;
+            Ok((Revision::new(main, sub), row_kind(kind)?, record.into()))
+        };
+        rows.into_iter().map(check).collect()
+    }
+}
+
+impl ReadRows {
+    fn with_capacity(rows: usize) -> Self {
+        Self { rows: Vec::with_capacity(rows), records: Vec::with_capacity(BATCH_BYTES) }
+    }
+
+    fn push(&mut self, version: UncheckedVersion, record: &[u8]) {
+        let begin = self.records.len();
+        self.records.extend_from_slice(record);
+        self.rows.push((version, begin..self.records.len()));
+    }
+}
+
+pub(super) fn load(connection: Connection, loader: &mut Loader) -> rusqlite::Result<()> {
+    let (sender, batches) = mpsc::sync_channel(BATCHES_MAX);
+    thread::scope(|scope| {
+        let reading = scope.spawn(move || read(&connection, &sender));
+        for batch in batches {
+            for (revision, kind, record) in batch.checked()? {
+                loader.row(revision, kind, &record).map_err(no_record)?;
+            }
+        }
+        reading.join().expect("it returns its errors")
+    })
+}
+
+/// Ends early when the other thread has an error of its own, and takes no more.
+fn read(connection: &Connection, sender: &SyncSender<Batch>) -> rusqlite::Result<()> {
+    connection.pragma_update(None, "cache_size", CACHE_PAGES)?;
+    // In the first release `rev` is the table, with whole records.
+    let has_tails = connection.table_exists(None, "version")?;
+    let table = if has_tails { "version" } else { "rev" };
+    let mut tails = has_tails.then(|| rows::Tails::new(connection)).transpose()?;
+    let mut statement = connection.prepare(&format!("SELECT * FROM {table} ORDER BY main, sub"))?;
+    let (mut rows, mut batch) = (statement.query([])?, ReadRows::with_capacity(0));
+    while let Some(row) = rows.next()? {
+        let (mut version, mut record) = UncheckedVersion::of(row)?;
+        if let Some(tails) = &mut tails {
+            (version.kind, record) = tails.join(version.kind, record)?;
+        }
+        if batch.records.len() + record.len() > BATCH_BYTES {
+            let next = ReadRows::with_capacity(batch.rows.len());
+            if !hand_over(mem::replace(&mut batch, next), sender)? {
+                return Ok(());
+            }
+        }
+        batch.push(version, record);
+    }
+    hand_over(batch, sender).map(drop)
+}
+
+/// False when nobody takes it.
+fn hand_over(rows: ReadRows, sender: &SyncSender<Batch>) -> rusqlite::Result<bool> {
+    match sender.try_send(Batch::Read(rows)) {
+        Err(TrySendError::Full(batch)) => Ok(sender.send(Batch::Checked(batch.checked()?)).is_ok()),
+        sent => Ok(sent.is_ok()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_that_is_ahead_finds_the_damage_itself() {
+        let mut rows = ReadRows::with_capacity(1);
+        let push = |row: &rusqlite::Row<'_>| {
+            UncheckedVersion::of(row).map(|(version, record)| rows.push(version, record))
+        };
+        Connection::open_in_memory()
+            .unwrap()
+            .query_row("SELECT 2, 0, 1, x'00', 7", [], push)
+            .unwrap();
+        let (full, _batches) = mpsc::sync_channel(0);
+        let error = hand_over(rows, &full).unwrap_err();
+        assert!(error.to_string().contains("revision 2 does not match its checksum"), "{error}");
+    }
+}
