@@ -33,9 +33,17 @@ impl Figure {
 
     /// Ours divided by the best etcd; None when one of them is missing or 0.
     pub fn ratio(&self) -> Option<f64> {
+        self.ratio_to(self.best_etcd()?)
+    }
+
+    /// The same to the earlier build.
+    pub fn ratio_to_earlier(&self) -> Option<f64> {
+        self.ratio_to(*self.values.get(&ServerKind::Earlier)?)
+    }
+
+    fn ratio_to(&self, other: f64) -> Option<f64> {
         let ours = *self.values.get(&ServerKind::Ours)?;
-        let best = self.best_etcd()?;
-        (ours > 0.0 && best > 0.0).then(|| ours / best)
+        (ours > 0.0 && other > 0.0).then(|| ours / other)
     }
 
     /// Whether the bar is met, and the goal; None without a ratio or a bar.

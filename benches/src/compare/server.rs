@@ -15,10 +15,16 @@ use crate::compare::options::Options;
 pub enum ServerKind {
     /// Quorate.
     Ours,
+    /// An earlier build of Quorate; takes part when its program is given.
+    #[value(skip)]
+    Earlier,
     /// etcd 3.4: weak at reads and transactions, frugal otherwise.
     Etcd34,
     /// etcd 3.5: the quickest etcd in most cases.
     Etcd35,
+    /// One more release of etcd; takes part when its program is given.
+    #[value(skip)]
+    OtherEtcd,
 }
 
 impl ServerKind {
@@ -26,14 +32,16 @@ impl ServerKind {
     pub fn label(self) -> &'static str {
         match self {
             Self::Ours => "ours",
+            Self::Earlier => "earlier",
             Self::Etcd34 => "etcd 3.4",
             Self::Etcd35 => "etcd 3.5",
+            Self::OtherEtcd => "other etcd",
         }
     }
 
     /// Whether it is what we are measured against.
     pub fn is_etcd(self) -> bool {
-        self != Self::Ours
+        !matches!(self, Self::Ours | Self::Earlier)
     }
 }
 
@@ -56,6 +64,10 @@ impl Server {
     pub fn find(kind: ServerKind, options: &Options) -> Result<Self> {
         let (program, option) = match kind {
             ServerKind::Ours => (options.ours.clone(), "--ours"),
+            ServerKind::Earlier => (options.earlier.clone().unwrap_or_default(), "--earlier"),
+            ServerKind::OtherEtcd => {
+                (options.other_etcd.clone().unwrap_or_default(), "--other-etcd")
+            }
             ServerKind::Etcd34 => (options.etcd34.clone(), "--etcd34"),
             ServerKind::Etcd35 => match &options.etcd35 {
                 Some(program) => (program.clone(), "--etcd35"),
@@ -64,9 +76,8 @@ impl Server {
         };
         let version = version(&program).with_context(|| {
             let name = kind.label();
-            format!(
-                "{name} is missing: give its program with {option}, or leave it out of --servers"
-            )
+            let list = if options.servers.contains(&kind) { " of --servers" } else { "" };
+            format!("{name} is missing: give its program with {option}, or leave it out{list}")
         })?;
         Ok(Self { kind, program, version })
     }

@@ -84,12 +84,14 @@ fn join(outcome: &Outcome, values: &BTreeMap<ServerKind, f64>) -> String {
 
 fn write_figures(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     let labels: Vec<_> = outcome.servers.keys().map(|kind| kind.label()).collect();
+    let has_earlier = outcome.servers.contains_key(&ServerKind::Earlier);
+    let (last, rule) = if has_earlier { (" to earlier |", "---|") } else { ("", "") };
     writeln!(
         text,
-        "\n| members | case | measure | {} | best etcd | ratio | bar | goal | pass |",
+        "\n| members | case | measure | {} | best etcd | ratio | bar | goal | pass |{last}",
         labels.join(" | ")
     )?;
-    writeln!(text, "|---|---|---|{}---|---|---|---|---|", "---|".repeat(labels.len()))?;
+    writeln!(text, "|---|---|---|{}---|---|---|---|---|{rule}", "---|".repeat(labels.len()))?;
     for figure in &outcome.figures {
         writeln!(text, "{}", line(figure, outcome.servers.keys()))?;
     }
@@ -98,7 +100,11 @@ fn write_figures(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
 
 fn line<'a>(figure: &Figure, kinds: impl Iterator<Item = &'a ServerKind>) -> String {
     let values = kinds.map(|kind| cell(figure.values.get(kind).copied()));
-    let ratio = figure.ratio().map_or("-".to_owned(), |ratio| format!("{ratio:.2}"));
+    let ratio = ratio_cell(figure.ratio());
+    let last = match figure.values.contains_key(&ServerKind::Earlier) {
+        true => format!(" {} |", ratio_cell(figure.ratio_to_earlier())),
+        false => String::new(),
+    };
     let (bar, goal) = match figure.bar {
         Some(bar) => (bar.first.to_string(), bar.goal.to_string()),
         None => ("-".to_owned(), "-".to_owned()),
@@ -110,13 +116,17 @@ fn line<'a>(figure: &Figure, kinds: impl Iterator<Item = &'a ServerKind>) -> Str
         None => "-",
     };
     format!(
-        "| {} | {} | {} | {} | {} | {ratio} | {bar} | {goal} | {pass} |",
+        "| {} | {} | {} | {} | {} | {ratio} | {bar} | {goal} | {pass} |{last}",
         figure.members,
         figure.case,
         figure.measure,
         values.collect::<Vec<_>>().join(" | "),
         cell(figure.best_etcd()),
     )
+}
+
+fn ratio_cell(ratio: Option<f64>) -> String {
+    ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.2}"))
 }
 
 /// Three digits, thousands apart; a dash for what was not measured.
@@ -150,6 +160,18 @@ mod tests {
         let cells = [0.0, 1.0, 5.804, 42.84, 263.4, 28_591.2, 1_033_174.0].map(|v| cell(Some(v)));
         assert_eq!(cells, ["0", "1", "5.8", "42.8", "263", "28,591", "1,033,174"]);
         assert_eq!(cell(None), "-");
+    }
+
+    #[test]
+    fn an_earlier_build_has_a_ratio_of_its_own_and_is_no_etcd() {
+        let kinds = [ServerKind::Ours, ServerKind::Earlier, ServerKind::OtherEtcd];
+        let values = kinds.into_iter().zip([20.0, 25.0, 40.0]).collect();
+        let (case, better) = ("put".into(), Better::Lower);
+        let figure = Figure { members: 1, case, measure: "us", better, values, bar: None };
+        assert_eq!(
+            line(&figure, kinds.iter()),
+            "| 1 | put | us | 20 | 25 | 40 | 40 | 0.50 | - | - | - | 0.80 |"
+        );
     }
 
     #[test]
