@@ -2,6 +2,7 @@
 //! the member has sent something since the last one, and rarer while no call is open), over HTTP/1
 //! whether it is idle.
 
+use std::cell::Cell;
 use std::io::IoSlice;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -33,6 +34,15 @@ impl Activity {
     /// Whether a call is open.
     pub fn has_calls(&self) -> bool {
         self.calls.load(Relaxed) > 0
+    }
+
+    /// Notes that the connection has been woken. False for a lone client: no other connection of this thread
+    /// was since the last time, and there is at most one call or unsent piece of an answer.
+    pub(crate) fn wakes_in_company(&self) -> bool {
+        thread_local! {
+            static LAST_WOKEN: Cell<*const Activity> = const { Cell::new(std::ptr::null()) };
+        }
+        !std::ptr::eq(LAST_WOKEN.replace(self), self) || self.calls.load(Relaxed) > 1
     }
 
     /// Whether something was sent since this was asked last.
@@ -154,6 +164,16 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
+
+    #[test]
+    fn a_client_is_lone_until_there_is_another_connection_or_a_second_call() {
+        let [one, other] = <[Arc<Activity>; 2]>::default();
+        let _first = Call::open(one.clone());
+        let woken = [&one, &one, &other, &one, &one].map(|it| it.wakes_in_company());
+        assert_eq!(woken, [true, false, true, true, false]);
+        let _second = Call::open(one.clone());
+        assert!(one.wakes_in_company());
+    }
 
     /// etcdctl pings once per round trip while it reads a large answer: 12 MB and more never arrived,
     /// because the answer counted once, when the library took it whole, and the call as ended.

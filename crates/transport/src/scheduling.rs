@@ -10,10 +10,15 @@ use std::task::Poll;
 
 /// Runs `future`, whenever it is woken, after the tasks that are ready on this thread. With none that costs one
 /// more poll of the task, and no system call.
-pub async fn in_turn<F: Future>(future: F) -> F::Output {
+pub fn in_turn<F: Future>(future: F) -> impl Future<Output = F::Output> {
+    in_turn_if(|| true, future)
+}
+
+/// The same only while waiting may bring more to do; at once otherwise.
+pub(crate) async fn in_turn_if<F: Future>(expects_more: impl Fn() -> bool, future: F) -> F::Output {
     let (mut future, mut is_its_turn) = (pin!(future), true);
     poll_fn(|context| {
-        if std::mem::take(&mut is_its_turn) {
+        if std::mem::take(&mut is_its_turn) || !expects_more() {
             return future.as_mut().poll(context);
         }
         is_its_turn = true;
@@ -22,4 +27,23 @@ pub async fn in_turn<F: Future>(future: F) -> F::Output {
         Poll::Pending
     })
     .await
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn a_task_lets_others_go_first_only_when_it_expects_more() {
+        for (expects_more, first) in [(true, None), (false, Some(Ok(7)))] {
+            let (sender, receiver) = tokio::sync::oneshot::channel();
+            let mut task = pin!(in_turn_if(|| expects_more, receiver));
+            assert_eq!(task.as_mut().now_or_never(), None);
+            sender.send(7).unwrap();
+            assert_eq!(task.as_mut().now_or_never(), first);
+            assert_eq!(first.or_else(|| task.now_or_never()), Some(Ok(7)));
+        }
+    }
 }

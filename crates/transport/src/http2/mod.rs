@@ -20,7 +20,7 @@ use self::inline_executor::InlineExecutor;
 pub use self::write_coalescing::WriteCoalescer;
 use super::activity::{Activity, CallBody};
 use super::listener::DRAIN_MAX;
-use super::scheduling::in_turn;
+use super::scheduling::in_turn_if;
 
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
@@ -62,7 +62,7 @@ pub async fn serve<S, H, F>(
     let io = TokioIo::new(coalescer.clone());
     let mut connection = std::pin::pin!(builder(settings).serve_connection(io, service));
     tokio::select! {
-        () = in_turn(coalescer.drive(connection.as_mut())) => return,
+        () = in_turn_if(|| activity.wakes_in_company(), coalescer.drive(connection.as_mut())) => return,
         _ = stop.wait_for(|stop| *stop) => {
             connection.as_mut().graceful_shutdown();
             activity.close();
