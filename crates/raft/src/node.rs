@@ -282,7 +282,17 @@ impl Node {
     /// # Errors
     /// [`Error::MemberNotFound`], [`Error::MemberNotEnoughStarted`].
     pub async fn member_remove(&self, id: MemberId) -> Result<(), Error> {
-        self.change_members(Method::Remove, &MemberRemoveRequest { id: id.0 }).await.map(|_| ())
+        let local = &self.shared.local;
+        match self.change_members(Method::Remove, &MemberRemoveRequest { id: id.0 }).await {
+            // The leader ends the connections of a removed member, at times ahead of its answer; but it
+            // has said farewell by then.
+            Err(Error::TimeoutDueToConnectionLost | Error::Timeout)
+                if id.0 == local.member && local.is_removed() =>
+            {
+                Ok(())
+            }
+            answer => answer.map(|_| ()),
+        }
     }
 
     /// Changes where a member's peers reach it.

@@ -37,6 +37,27 @@ async fn a_leader_is_disputed_from_the_moment_it_gives_leadership_away() {
     assert!(!leading.node.leads_undisputed());
 }
 
+/// Its client was told of a lost connection, and had nobody to ask again: the member ended.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_that_removes_itself_says_so_although_the_answer_is_lost() {
+    let (_, mut members) = cluster(3, 100_000, 100_000).await;
+    introduce(&members).await;
+    let leading = members.remove(leader(&members).await).node;
+    let (asked, shared) = (&members[0].node, leading.shared());
+    let round_trip = async || asked.call_leader(7, "abc".into()).await.expect("an answer");
+    round_trip().await;
+    let _never_answered = shared.changing.lock().await;
+    let removing = async {
+        // Behind the request, on the same connection.
+        round_trip().await;
+        shared.take_out(asked.member_id().0).await.expect("a majority");
+        until("the farewell", || asked.shared().local.is_removed()).await;
+        leading.kill().await;
+    };
+    let (answer, ()) = tokio::join!(biased; asked.member_remove(asked.member_id()), removing);
+    assert_eq!(answer, Ok(()));
+}
+
 #[test]
 fn a_change_is_handed_on_only_when_it_has_not_begun() {
     let not_sent = LinkError::NotSent(std::io::ErrorKind::ConnectionRefused.into());
