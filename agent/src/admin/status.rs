@@ -40,6 +40,7 @@ pub struct Status {
     alarms: Vec<Alarm>,
     health: Option<Health>,
     advice: Vec<String>,
+    waits: Vec<WaitStatus>,
     in_use_bytes: u64,
     quota_bytes: u64,
     archives: Vec<PathBuf>,
@@ -57,6 +58,13 @@ struct MemberStatus {
     is_learner: bool,
     is_leader: bool,
     is_alive: Option<bool>,
+}
+
+/// A condition that needs an operator.
+#[derive(Debug, Serialize)]
+struct WaitStatus {
+    kind: &'static str,
+    message: String,
 }
 
 /// A certificate, or a bundle of authorities, in use.
@@ -102,6 +110,7 @@ impl From<&AlarmMember> for Alarm {
 /// Looks at everything once.
 pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
     let stage = lifecycle.stage();
+    let waits = lifecycle.waits().list().into_iter();
     let process = Status {
         name: lifecycle.name().to_owned(),
         version: env!("CARGO_PKG_VERSION"),
@@ -109,6 +118,7 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
         began_s: lifecycle.began_s(),
         state: stage.state.as_str(),
         reason: stage.reason,
+        waits: waits.map(|wait| WaitStatus { kind: wait.kind, message: wait.message }).collect(),
         certificates: lifecycle.certificates().map(|all| certificates(all)).unwrap_or_default(),
         // Before what it came to: a look that ends in between must not lend its time to older problems.
         certificates_read_ms: lifecycle.certificates().and_then(|all| all.read_ms()),

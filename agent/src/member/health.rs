@@ -42,6 +42,8 @@ pub struct View {
     pub in_use_bytes: u64,
     /// 0 for no quota.
     pub quota_bytes: u64,
+    /// The conditions of this member that need an operator.
+    pub waits: Vec<String>,
 }
 
 /// Whether a leader is known and a read that everybody agrees on succeeds just now.
@@ -92,6 +94,7 @@ impl View {
             full: raised(AlarmType::Nospace),
             in_use_bytes: member.applied.bytes_in_use(),
             quota_bytes: member.quota.bytes(),
+            waits: member.node.waits().messages(),
         }
     }
 }
@@ -115,6 +118,7 @@ pub fn judge(view: &View) -> (Health, Vec<String>) {
         )
     }));
     advice.extend(room(view));
+    advice.extend(view.waits.iter().cloned());
     let health = match (view.is_ready, advice.is_empty()) {
         (false, _) => Health::Down,
         (true, false) => Health::Degraded,
@@ -157,6 +161,7 @@ mod tests {
             (View { corrupt: gone(), ..view() }, Health::Degraded, "member b", "join anew"),
             (View { full: gone(), ..view() }, Health::Degraded, "at b", "compact"),
             (View { quota_bytes: 7, ..view() }, Health::Degraded, "7 of 7 bytes", "compact"),
+            (View { waits: vec!["b: stop it".into()], ..view() }, Health::Degraded, "b", "stop it"),
             (View { is_ready: false, ..view() }, Health::Down, "no majority", "start"),
         ] {
             let (word, advice) = judge(&view);

@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use parking_lot::Mutex;
-use raft::LeaveError;
+use raft::{LeaveError, OperatorWaits};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::member::Member;
@@ -81,6 +81,7 @@ pub struct Lifecycle {
     member: Mutex<Option<Arc<Member>>>,
     leave_requests: mpsc::Sender<LeaveRequest>,
     certificates: OnceLock<Arc<Certificates>>,
+    waits: OperatorWaits,
 }
 
 impl Lifecycle {
@@ -96,6 +97,7 @@ impl Lifecycle {
             member: Mutex::new(None),
             leave_requests,
             certificates: OnceLock::new(),
+            waits: OperatorWaits::default(),
         };
         (Arc::new(lifecycle), received)
     }
@@ -103,6 +105,11 @@ impl Lifecycle {
     /// `--name`.
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// The conditions that need an operator; the member shares them.
+    pub fn waits(&self) -> &OperatorWaits {
+        &self.waits
     }
 
     /// When it began, seconds since 1970.

@@ -20,6 +20,9 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 /// A longer answer is none: ours have some 200 bytes.
 const ANSWER_BYTES_MAX: usize = 4096;
 
+/// Conditions in one report, so that it stays below [`ANSWER_BYTES_MAX`].
+const WAITS_MAX: usize = 3;
+
 /// How one member is.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -40,6 +43,9 @@ pub struct Report {
     pub is_disk_full: bool,
     /// When the first of its certificates ends, seconds since 1970; `None` without TLS.
     pub certificate_ends_s: Option<i64>,
+    /// Its conditions that need an operator.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waits: Vec<String>,
 }
 
 /// What became of the question.
@@ -67,6 +73,7 @@ impl Report {
             quota_bytes: member.quota.bytes(),
             is_disk_full: !member.disk_has_room(),
             certificate_ends_s: ends.min(),
+            waits: member.node.waits().messages().into_iter().take(WAITS_MAX).collect(),
         }
     }
 

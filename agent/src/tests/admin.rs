@@ -91,6 +91,7 @@ async fn a_lone_member_tells_all_it_knows() {
         ("alarms", json!([])),
         ("health", json!("healthy")),
         ("advice", json!([])),
+        ("waits", json!([])),
         ("archives", json!([])),
     ] {
         assert_eq!(status[key], expected, "{key} in {status}");

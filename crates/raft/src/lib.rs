@@ -58,6 +58,7 @@ mod types;
 mod upkeep;
 mod url;
 mod waiters;
+mod waits;
 mod watchdog;
 mod witness;
 
@@ -89,6 +90,7 @@ pub use suffrage::Suffrage;
 pub use timers::Timers;
 pub use upkeep::{Platform, Upkeep};
 pub use url::each_address;
+pub use waits::{OperatorWait, OperatorWaits};
 pub use witness::{Witness, WitnessReading};
 
 /// Call numbers from here on are this crate's own; the agent uses lower ones.

@@ -38,6 +38,7 @@ use crate::snapshot_trigger::SnapshotTrigger;
 use crate::suffrage::Suffrage;
 use crate::types::Raft;
 use crate::upkeep::Upkeep;
+use crate::waits::OperatorWaits;
 
 /// What every part of a running member shares.
 pub(crate) struct Shared {
@@ -357,6 +358,11 @@ impl Node {
     /// Whether this member comes to its membership by itself.
     pub fn operates_itself(&self) -> bool {
         self.shared.operates_itself
+    }
+
+    /// The conditions of this member that need an operator.
+    pub fn waits(&self) -> &OperatorWaits {
+        &self.shared.upkeep.waits
     }
 
     /// Whether this member stands for elections; it votes either way.

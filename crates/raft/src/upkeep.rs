@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use tokio::sync::watch;
 
 use crate::timers::Timers;
+use crate::waits::OperatorWaits;
 
 /// What the platform says of the members, by their names. `None` is "not known", also while the platform
 /// does not answer: nobody is removed for it.
@@ -43,11 +44,18 @@ pub struct Upkeep {
     pub platform: watch::Receiver<Platform>,
     /// It begins nothing by itself; what an operator asks for is done.
     pub is_paused: bool,
+    /// Where every part of the member reports a condition that needs an operator.
+    pub waits: OperatorWaits,
 }
 
 impl Default for Upkeep {
     fn default() -> Self {
         let (_, platform) = watch::channel(Platform::default());
-        Self { timers: Timers::default(), platform, is_paused: false }
+        Self {
+            timers: Timers::default(),
+            platform,
+            is_paused: false,
+            waits: OperatorWaits::default(),
+        }
     }
 }

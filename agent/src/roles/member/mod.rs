@@ -205,6 +205,7 @@ async fn refuse(
     lifecycle.enter(State::Refused, format!("{error:#}"));
     if config.boot.is_on && !config.boot.exits_on_refusal {
         tracing::error!("{error:#}");
+        lifecycle.waits().report("refused", format!("{error:#}"));
         let _probes = Probes::reopen(config, lifecycle).await;
         signals.next().await;
     }

@@ -14,7 +14,7 @@ use super::listeners::Sockets;
 use super::settings;
 use crate::config::Config;
 use crate::member::lifecycle::Lifecycle;
-use crate::routes::http::reply;
+use crate::routes::http::{metrics, reply};
 use transport::listener::{Acceptor, Listener, Port, Service};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;
@@ -32,7 +32,7 @@ pub struct Probes {
 }
 
 impl Probes {
-    /// Shares the sockets, which stay open for the member. Only `quorate boot` does.
+    /// Shares the sockets, which stay open for the member. Only a member that joins by itself does.
     ///
     /// # Errors
     /// When the process has no descriptor left.
@@ -46,7 +46,7 @@ impl Probes {
             (Unready(lifecycle.clone()), Arc::new(ConnectionThreads::start(0)?));
         let acceptor = Acceptor::new(service, settings::http2(config), stopped, threads);
         let mut probes = Self { stop, acceptors: JoinSet::new() };
-        for (port, listener) in listeners.iter().filter(|_| config.boot.is_on) {
+        for (port, listener) in listeners.iter().filter(|_| config.join.is_some()) {
             let (Port::Metrics, Listening::Tcp(socket)) = (port, &listener.socket) else {
                 continue;
             };
@@ -89,6 +89,10 @@ impl Service for Unready {
     ) -> Response<Answer> {
         if request.uri().path().starts_with("/livez") {
             return reply::text(StatusCode::OK, "ok\n");
+        }
+        let waits = self.0.waits().list().len();
+        if request.uri().path() == "/metrics" && waits > 0 {
+            return reply::text(StatusCode::OK, metrics::render_waiting(waits));
         }
         let stage = self.0.stage();
         let line = format!("{}: {}", stage.state.as_str(), stage.reason);

@@ -109,6 +109,7 @@ pub fn raft(
             timers: timers(config),
             platform: tokio::sync::watch::channel(platform).1,
             is_paused: config.boot.is_paused,
+            waits: raft::OperatorWaits::default(),
         },
         store: store::Options {
             value_bytes_max: config.tuning.value_cache_bytes,

@@ -98,6 +98,7 @@ pub async fn start(
     let hooks = Arc::new(AgentHooks::new(parts.clone(), fatal_sender.clone()));
     let mut raft =
         settings::raft(&config, peers, certificates.outgoing(), parts.metrics.disk.observers());
+    raft.upkeep.waits = lifecycle.waits().clone();
     let joined = match &supervisor {
         Some(supervisor) => supervisor.join(&mut raft, &lifecycle).await?,
         None => joining::join(&raft, &lifecycle).await?,

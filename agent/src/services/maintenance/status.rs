@@ -12,6 +12,9 @@ use transport::rpc::status::Failure;
 /// follows the cluster version down, as etcd's does.
 const STORAGE_VERSION: &str = "3.7.0";
 
+/// Starts each entry of `errors` that is not one of etcd's; `quoratectl status` looks for it.
+const OPERATOR_NEEDED: &str = "operator needed: ";
+
 /// Answers a `StatusRequest`.
 ///
 /// # Errors
@@ -24,6 +27,9 @@ pub fn status(member: &Member) -> Result<Frame, Failure> {
         let owned = |version: Option<&str>| version.map(str::to_owned);
         (owned(store.cluster_version()), owned(store.downgrade_target()))
     });
+    let mut errors = errors(status.leader, &alarms);
+    let waits = member.node.waits().messages();
+    errors.extend(waits.iter().map(|wait| format!("{OPERATOR_NEEDED}{wait}")));
     let response = StatusResponse {
         header: Some(member.header()),
         version: ETCD_VERSION.to_owned(),
@@ -32,7 +38,7 @@ pub fn status(member: &Member) -> Result<Frame, Failure> {
         raft_index: status.committed_index,
         raft_term: status.term,
         raft_applied_index: status.applied_index,
-        errors: errors(status.leader, &alarms),
+        errors,
         db_size_in_use: signed(in_use),
         is_learner: status.is_learner(),
         storage_version: versions.0.unwrap_or_else(|| STORAGE_VERSION.to_owned()),

@@ -11,6 +11,9 @@ const BEHIND_MAX: u64 = 5_000;
 /// Part of its quota that a member may use.
 const FULL: f64 = 0.8;
 
+/// Starts each entry of a status's `errors` that describes a condition with its remedy.
+const OPERATOR_NEEDED: &str = "operator needed: ";
+
 const DAY_S: i64 = 24 * 3600;
 
 /// Days before its end when a certificate is to be renewed.
@@ -61,6 +64,8 @@ fn absence(seen: &Seen) -> Option<String> {
 fn condition(seen: &Seen, facts: &Facts, now_s: i64) -> Vec<String> {
     let Some(status) = seen.answer() else { return Vec::new() };
     let (name, mut advice) = (seen.name(), Vec::new());
+    let waits = status.errors.iter().filter_map(|error| error.strip_prefix(OPERATOR_NEEDED));
+    advice.extend(waits.map(|wait| format!("{name}: {wait}")));
     let behind = facts.applied().saturating_sub(status.raft_applied_index);
     if behind > BEHIND_MAX {
         advice.push(format!("{name} is {behind} entries behind: see its disk and its network"));
@@ -111,6 +116,14 @@ mod tests {
         let facts = Facts { members: vec![seen(1, well(9)), seen(2, well(8))], ..Facts::default() };
         assert_eq!(advise(&facts, 0), Vec::<String>::new());
         assert_eq!(facts.leader().map(Seen::name).as_deref(), Some("m1"));
+    }
+
+    #[test]
+    fn a_condition_that_needs_an_operator_is_shown_with_its_member() {
+        let errors = vec!["alarm:NOSPACE ".into(), "operator needed: stop the copy".into()];
+        let status = StatusResponse { leader: 1, errors, ..StatusResponse::default() };
+        let facts = Facts { members: vec![seen(1, Some(Ok(status)))], ..Facts::default() };
+        assert_eq!(advise(&facts, 0), ["m1: stop the copy"]);
     }
 
     #[test]

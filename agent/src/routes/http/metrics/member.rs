@@ -10,6 +10,19 @@ use crate::logging;
 use crate::member::Member;
 use crate::metrics::{counter, gauge};
 
+const WAITS: &str = "quorate_operator_waits";
+const WAITS_HELP: &str =
+    "Conditions that last until an operator acts; status and log have the remedy";
+
+/// The page of a process that has no running member and `waits` conditions that need an operator. It
+/// includes `etcd_server_has_leader`, so that etcd's stock alerts fire although the scrape succeeds.
+pub fn render_waiting(waits: usize) -> String {
+    format!(
+        "# HELP {WAITS} {WAITS_HELP}.\n# TYPE {WAITS} gauge\n{WAITS} {waits}\n\
+         # TYPE etcd_server_has_leader gauge\netcd_server_has_leader 0\n"
+    )
+}
+
 /// Reads a member.
 pub struct MemberCollector(pub Arc<Member>);
 
@@ -51,6 +64,7 @@ fn consensus(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Resul
     let stalls = member.node.disk_stalls() as f64;
     let help = "Times leadership was given away because the disk of the log did not answer";
     counter(e, "quorate_disk_stalls", help, stalls)?;
+    gauge(e, WAITS, WAITS_HELP, member.node.waits().list().len() as f64)?;
     let receiving: u64 =
         member.node.peer_stats().iter().map(|stats| stats.snapshots_received.under_way).sum();
     let help = "A snapshot is being received and taken over";

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use prometheus_client::collector::Collector;
 use prometheus_client::registry::Registry;
 
+pub use self::member::render_waiting;
 pub use self::peers::PeerCollector;
 use crate::member::Member;
 

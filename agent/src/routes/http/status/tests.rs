@@ -22,6 +22,7 @@ fn report() -> Report {
         quota_bytes: 4 << 20,
         is_disk_full: false,
         certificate_ends_s: Some(NOW_S + 90 * DAY_S),
+        waits: Vec::new(),
     }
 }
 

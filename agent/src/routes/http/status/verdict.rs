@@ -64,6 +64,9 @@ fn notices(facts: &Facts) -> Vec<String> {
                  the disk"
             ));
         }
+        // Those of this member are part of its health.
+        let waits = report.waits.iter().filter(|_| !member.is_own);
+        notices.extend(waits.map(|wait| format!("member {name}: {wait}")));
         notices.extend(report.certificate_ends_s.and_then(|end| expiry(name, end, facts.now_s)));
     }
     if facts.has_certificate_problem {
