@@ -1,8 +1,12 @@
 //! What can go wrong with the database.
 
+use std::io;
 use std::path::{Path, PathBuf};
 
+use rusqlite::ffi::{SQLITE_IOERR_SHMSIZE, SQLITE_IOERR_TRUNCATE, SQLITE_IOERR_WRITE};
 use thiserror::Error;
+
+use crate::files::is_full;
 
 /// The database cannot be opened, read or written.
 #[derive(Clone, Debug, Error)]
@@ -52,7 +56,12 @@ impl BackendError {
         Self::Io { doing, path: path.to_owned(), reason: reason.to_string() }
     }
 
+    /// Classifies an error of SQLite. Must be called on the thread that got the error, before any
+    /// other call that can set `errno`.
     pub(crate) fn sqlite(doing: &'static str, path: &Path, error: &rusqlite::Error) -> Self {
+        if is_write_without_space(error, &io::Error::last_os_error()) {
+            return Self::DiskFull { path: path.to_owned() };
+        }
         match error.sqlite_error_code() {
             Some(rusqlite::ErrorCode::DiskFull) => Self::DiskFull { path: path.to_owned() },
             Some(rusqlite::ErrorCode::DatabaseCorrupt | rusqlite::ErrorCode::NotADatabase) => {
@@ -64,6 +73,35 @@ impl BackendError {
                 }
                 _ => Self::io(doing, path, error),
             },
+        }
+    }
+}
+
+/// SQLite reports only `ENOSPC` as `SQLITE_FULL`; a write that fails with `EDQUOT` is a plain I/O
+/// error to it. The cause is still in `errno`, which is also what `sqlite3_system_errno` returns.
+/// A failed fsync stays fatal whatever its cause, because the kernel may have dropped the pages.
+fn is_write_without_space(error: &rusqlite::Error, errno: &io::Error) -> bool {
+    let code = error.sqlite_error().map(|error| error.extended_code);
+    matches!(code, Some(SQLITE_IOERR_WRITE | SQLITE_IOERR_TRUNCATE | SQLITE_IOERR_SHMSIZE))
+        && is_full(errno)
+}
+
+#[cfg(test)]
+mod tests {
+    use rusqlite::ffi::{self, SQLITE_IOERR_FSYNC};
+    use rustix::io::Errno;
+
+    use super::*;
+
+    #[test]
+    fn an_exceeded_disk_quota_is_a_full_disk_and_other_io_errors_are_not() {
+        for (code, errno, expected) in [
+            (SQLITE_IOERR_WRITE, Errno::DQUOT, true),
+            (SQLITE_IOERR_WRITE, Errno::IO, false),
+            (SQLITE_IOERR_FSYNC, Errno::DQUOT, false),
+        ] {
+            let error = rusqlite::Error::SqliteFailure(ffi::Error::new(code), None);
+            assert_eq!(is_write_without_space(&error, &errno.into()), expected, "{code} {errno}");
         }
     }
 }

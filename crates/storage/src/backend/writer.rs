@@ -262,11 +262,13 @@ impl Writer {
 
     /// Ends a transaction that failed.
     fn undo(&self, error: &rusqlite::Error) -> BackendError {
+        // Before the rollback, which may overwrite `errno`.
+        let error = BackendError::sqlite("writing", &self.path, error);
         if !self.connection.is_autocommit() {
             // A failed rollback shows in the next attempt, as an error of its own.
             let _ = self.connection.execute_batch("ROLLBACK");
         }
-        BackendError::sqlite("writing", &self.path, error)
+        error
     }
 
     fn write(&mut self, batches: &[Batch]) -> rusqlite::Result<()> {
