@@ -90,7 +90,7 @@ async fn answer(
     let access = admit(member, method, caller, &raw).await?;
     match method {
         Method::Range => kv::range(member, &access, raw).await,
-        _ => respond_admitted(member, method, &access, raw).await.map(Reply::Whole),
+        _ => respond_admitted(member, method, &access, raw).await,
     }
 }
 
@@ -120,7 +120,7 @@ pub async fn respond(
     let access = admit(member, method, caller, &raw).await?;
     match method {
         Method::Range => kv::range_whole(member, &access, raw).await,
-        _ => respond_admitted(member, method, &access, raw).await,
+        _ => respond_admitted(member, method, &access, raw).await?.whole().await,
     }
 }
 
@@ -129,13 +129,13 @@ async fn respond_admitted(
     method: Method,
     access: &Access,
     raw: Bytes,
-) -> Result<Frame, Failure> {
+) -> Result<Reply, Failure> {
     match method {
         // What goes through the log waits, and takes ten times the room of a read.
         Method::Put => Box::pin(kv::put(member, access, raw)).await,
         Method::Txn => Box::pin(kv::txn(member, access, raw)).await,
         Method::DeleteRange => Box::pin(kv::delete_range(member, access, raw)).await,
-        rare => Box::pin(respond_rare(member, rare, access, raw)).await,
+        rare => Box::pin(respond_rare(member, rare, access, raw)).await.map(Reply::Whole),
     }
 }
 

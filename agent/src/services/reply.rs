@@ -5,6 +5,7 @@ use bytes::Buf;
 use crate::services::kv::LongRange;
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::response_body::Answer;
+use transport::rpc::status::Failure;
 
 /// One message.
 pub enum Reply {
@@ -12,6 +13,19 @@ pub enum Reply {
     Whole(Frame),
     /// To be made while it is sent.
     Long(Box<LongRange>),
+}
+
+impl Reply {
+    /// The message in one buffer, for callers that cannot send it in pieces.
+    ///
+    /// # Errors
+    /// As [`LongRange::whole`].
+    pub async fn whole(self) -> Result<Frame, Failure> {
+        match self {
+            Self::Whole(frame) => Ok(frame),
+            Self::Long(range) => Box::pin(range.whole()).await,
+        }
+    }
 }
 
 impl From<Reply> for Answer {

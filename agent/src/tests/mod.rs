@@ -9,6 +9,7 @@ mod health;
 mod http;
 mod kv;
 mod lease;
+mod limits;
 mod metrics;
 mod noise;
 mod queues;

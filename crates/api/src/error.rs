@@ -20,6 +20,8 @@ macro_rules! table {
             InvalidArgument(String),
             /// `Unimplemented` with a text that says what is missing.
             Unimplemented(String),
+            /// `ResourceExhausted` with a text that names the limit.
+            ResourceExhausted(String),
             /// `Unavailable` with a text of its own: nothing was executed.
             Unavailable(String),
             /// Said as [`Self::Stopped`], by a member that has left its cluster: nothing was executed, for
@@ -37,6 +39,7 @@ macro_rules! table {
                     Self::Unknown(_) => Code::Unknown,
                     Self::InvalidArgument(_) => Code::InvalidArgument,
                     Self::Unimplemented(_) => Code::Unimplemented,
+                    Self::ResourceExhausted(_) => Code::ResourceExhausted,
                     Self::Unavailable(_) | Self::HasLeft => Code::Unavailable,
                     Self::Internal(_) => Code::Internal,
                 }
@@ -50,6 +53,7 @@ macro_rules! table {
                     Self::Unknown(text)
                     | Self::InvalidArgument(text)
                     | Self::Unimplemented(text)
+                    | Self::ResourceExhausted(text)
                     | Self::Unavailable(text)
                     | Self::Internal(text) => text,
                 }

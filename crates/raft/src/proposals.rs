@@ -96,7 +96,7 @@ impl Shared {
         let only_in = way.keeps_to_term().then_some(term);
         let waiters = &self.local.machine.waiters;
         let mut waiting =
-            waiters.register(command.id(), command.encoded().len(), deadline, only_in)?;
+            waiters.register(command.id(), command.memory_bytes(), deadline, only_in)?;
         // Neither of these waits, and so neither needs its timer, unless a queue is full.
         match (&way, timeout_at(deadline, self.send(command, &way, term)).await) {
             (_, Ok(Ok(true))) => {}

@@ -33,7 +33,7 @@ impl Hooks for NoHooks {
 pub(crate) fn parts(directory: &Path, hooks: Arc<dyn Hooks>) -> (LogStore, Arc<MachineState>) {
     let (log, state) = Log::open(LogOptions::new(directory.join("wal"))).expect("a log");
     let backend = Backend::open(BackendOptions::new(directory.join("db"))).expect("a database");
-    let options = store::Options { value_bytes_max: u64::MAX, max_txn_ops: 128 };
+    let options = store::Options { value_bytes_max: u64::MAX, ..store::Options::default() };
     let store = backend.load(options.clone()).expect("our own database");
     let trigger = Arc::new(SnapshotTrigger::new(u64::MAX, 0));
     let machine = MachineState::new(

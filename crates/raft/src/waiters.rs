@@ -7,7 +7,7 @@ use std::time::Duration;
 use api::Error;
 use parking_lot::Mutex;
 use rand::RngExt;
-use store::{CommandId, MemberId, Outcome};
+use store::{CommandId, Delivery, MemberId, Outcome};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
@@ -18,6 +18,10 @@ pub(crate) const PROPOSALS_IN_FLIGHT_MAX: usize = 20_000;
 /// Bytes of the commands that may be on their way at once: each is in memory until it is applied,
 /// and a thousand of the longest ones must not cost the process its life.
 pub(crate) const PROPOSAL_BYTES_IN_FLIGHT_MAX: usize = 256 << 20;
+
+/// Bytes of key-value pairs that are copied into replies while applying, divided among the
+/// proposals in flight. Larger replies are encoded while they are sent.
+const INLINE_REPLY_BYTES: usize = 64 << 20;
 
 /// How often clients are looked through whose time is over, while there are any: how late they hear
 /// of it. Short beside the shortest time allowed, five seconds.
@@ -118,6 +122,16 @@ impl Waiters {
         }
         self.some.notify_one();
         Ok(waiting)
+    }
+
+    /// Whether a client of this member waits for the command's response. None does for commands of
+    /// other members, after a timeout, or while the log is replayed.
+    pub(crate) fn delivery(&self, id: CommandId) -> Delivery {
+        if id.member != self.member || !self.shard(id.sequence).lock().contains_key(&id.sequence) {
+            return Delivery::Discard;
+        }
+        let share = INLINE_REPLY_BYTES / self.in_flight().max(1);
+        Delivery::Send { inline_bytes_max: share.min(transport::backlog::whole_bytes()) }
     }
 
     /// Hands an outcome to whoever waits for it here; most commands are other members'.
@@ -286,6 +300,18 @@ mod tests {
         assert!((&mut waiting.receiver).await.is_err());
         drop(waiting);
         assert_eq!(waiters.in_flight(), 0);
+    }
+
+    #[test]
+    fn a_response_is_built_only_while_a_client_of_this_member_waits() {
+        let waiters = Waiters::new(MemberId(1));
+        let id = waiters.next_id();
+        assert_eq!(waiters.delivery(id), Delivery::Discard);
+        let waiting = waiters.register(id, 1, later(), None).expect("below the bound");
+        assert!(matches!(waiters.delivery(id), Delivery::Send { .. }));
+        assert_eq!(waiters.delivery(CommandId { member: MemberId(2), ..id }), Delivery::Discard);
+        drop(waiting);
+        assert_eq!(waiters.delivery(id), Delivery::Discard);
     }
 
     #[test]

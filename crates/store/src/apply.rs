@@ -19,6 +19,7 @@ use crate::change::Change;
 use crate::command::{Command, Op};
 use crate::history::{History, HistoryError};
 use crate::ids::LeaseId;
+use crate::response::{Collector, Deferred};
 use crate::store::Store;
 use crate::transaction::Transaction;
 use crate::v2;
@@ -35,6 +36,8 @@ pub enum Reply {
     DeleteRange(DeleteRangeResponse),
     /// To [`Op::Txn`].
     Txn(TxnResponse),
+    /// To one of the three above, when the response is too large to be built while applying.
+    Deferred(Box<Deferred>),
     /// To [`Op::Compact`]: history is given up logically; rows go later.
     Compact(CompactionResponse),
     /// To [`Op::LeaseGrant`].
@@ -95,8 +98,9 @@ impl Store {
         command: &Command,
         history: &dyn History,
         changes: &mut Vec<Change>,
+        collector: &mut Collector,
     ) -> Result<Outcome, HistoryError> {
-        match self.apply_permitted(command, history, changes) {
+        match self.apply_permitted(command, history, changes, collector) {
             Ok(reply) => Ok(Ok(reply)),
             Err(Failure::Rejected(error)) => Ok(Err(error)),
             Err(Failure::History(error)) => Err(error),
@@ -108,11 +112,12 @@ impl Store {
         command: &Command,
         history: &dyn History,
         changes: &mut Vec<Change>,
+        collector: &mut Collector,
     ) -> Result<Reply, Failure> {
         if let Origin::Client(who) = command.origin() {
             self.check_permitted(who.as_ref(), command.op())?;
         }
-        self.apply_op(command.op(), history, changes)
+        self.apply_op(command.op(), history, changes, collector)
     }
 
     fn apply_op(
@@ -120,23 +125,26 @@ impl Store {
         op: &Op,
         history: &dyn History,
         changes: &mut Vec<Change>,
+        collector: &mut Collector,
     ) -> Result<Reply, Failure> {
         self.alarms.check(op)?;
         match op {
             Op::Put(request) => {
                 self.check_put_against_state(request)?;
                 let mut transaction = Transaction::begin(self, history, changes);
-                let response = transaction.put(request)?;
+                let response = transaction.put(request, collector)?;
                 transaction.end();
                 Ok(Reply::Put(response))
             }
             Op::DeleteRange(request) => {
                 let mut transaction = Transaction::begin(self, history, changes);
-                let response = transaction.delete_range(request)?;
+                let response = transaction.delete_range(request, collector)?;
                 transaction.end();
                 Ok(Reply::DeleteRange(response))
             }
-            Op::Txn(request) => self.apply_txn(request, history, changes).map(Reply::Txn),
+            Op::Txn(request) => {
+                self.apply_txn(request, history, changes, collector).map(Reply::Txn)
+            }
             Op::Compact(request) => self.apply_compact(request, changes),
             Op::LeaseGrant(request) => self.apply_lease_grant(request, changes),
             Op::LeaseRevoke(leases) => self.apply_lease_revoke(leases, history, changes),
@@ -155,7 +163,7 @@ impl Store {
             // The raft layer has kept it; nothing here depends on it.
             Op::MembershipRecord(_) => Ok(Reply::Empty),
             Op::Auth(op) => self.apply_auth(op, changes),
-            Op::V2(request) => Ok(self.apply_v2(request, changes)),
+            Op::V2(request) => Ok(self.apply_v2(request, changes, collector)),
         }
     }
 
@@ -168,10 +176,15 @@ impl Store {
     }
 
     /// What has come to its end is a matter between members: nobody waits for those events.
-    fn apply_v2(&mut self, request: &v2::Request, changes: &mut Vec<Change>) -> Reply {
+    fn apply_v2(
+        &mut self,
+        request: &v2::Request,
+        changes: &mut Vec<Change>,
+        collector: &Collector,
+    ) -> Reply {
         let applied = match self.v2.apply(request) {
             Ok(applied) => applied,
-            Err(error) => return Reply::V2(Err(error)),
+            Err(error) => return Reply::V2(Err(error.shortened(collector.inline_bytes_left()))),
         };
         let reply = match (&request.write, applied.first()) {
             (v2::Write::Expire(_), _) | (_, None) => Reply::Empty,

@@ -1,8 +1,12 @@
 //! What a request may add to the store, for the quota check before it is proposed. Estimates on
-//! etcd's terms: the sum of the parts, the greater branch of a transaction.
+//! etcd's terms: the sum of the parts, the greater branch of a transaction. Also the memory that a
+//! command takes beyond its encoding.
 
 use api::etcdserverpb::request_op::Request;
-use api::etcdserverpb::{PutRequest, RequestOp, TxnRequest};
+use api::etcdserverpb::{Compare, PutRequest, RequestOp, ResponseOp, TxnRequest};
+
+use crate::command::{Command, Op};
+use crate::store::Store;
 
 /// Bytes a row costs beside key and value.
 const ROW_OVERHEAD_BYTES: u64 = 256;
@@ -27,6 +31,73 @@ fn branch_cost(ops: &[RequestOp]) -> u64 {
         _ => 0,
     };
     ops.iter().map(cost).sum()
+}
+
+impl Store {
+    /// Bytes that the puts with `ignore_value` in `op` would copy from the current values, which
+    /// [`put_cost`] and [`txn_cost`] cannot know.
+    pub fn copied_bytes(&self, op: &Op) -> u64 {
+        let size = |put: &PutRequest| self.live(&put.key).map_or(0, |entry| entry.size().into());
+        sum_over_copying_puts(op, &size)
+    }
+}
+
+impl Op {
+    /// Whether a put in it has `ignore_value`, and so writes more than the request contains.
+    pub fn copies_values(&self) -> bool {
+        sum_over_copying_puts(self, &|_| 1) > 0
+    }
+
+    /// Whether the reply can contain stored keys or values.
+    pub(crate) fn returns_stored_data(&self) -> bool {
+        match self {
+            Self::Put(put) => put.prev_kv,
+            Self::DeleteRange(delete) => delete.prev_kv,
+            Self::Txn(_) | Self::V2(_) => true,
+            _ => false,
+        }
+    }
+}
+
+/// Adds up `size` over the puts with `ignore_value`, in the greater branch of each transaction.
+fn sum_over_copying_puts(op: &Op, size: &impl Fn(&PutRequest) -> u64) -> u64 {
+    fn of_txn(txn: &TxnRequest, size: &impl Fn(&PutRequest) -> u64) -> u64 {
+        let of_op = |op: &RequestOp| match &op.request {
+            Some(Request::RequestPut(put)) if put.ignore_value => size(put),
+            Some(Request::RequestTxn(nested)) => of_txn(nested, size),
+            _ => 0,
+        };
+        u64::max(txn.success.iter().map(of_op).sum(), txn.failure.iter().map(of_op).sum())
+    }
+    match op {
+        Op::Put(put) if put.ignore_value => size(put),
+        Op::Txn(txn) => of_txn(txn, size),
+        _ => 0,
+    }
+}
+
+impl Command {
+    /// Approximate memory from proposal to reply, for limits on commands in flight. An operation
+    /// of a transaction can take four bytes encoded and hundreds decoded.
+    pub fn memory_bytes(&self) -> usize {
+        let decoded = match self.op() {
+            Op::Txn(txn) => decoded_bytes(txn),
+            Op::V2(request) => request.write.directory_bytes_max(),
+            _ => 0,
+        };
+        self.encoded().len() + decoded
+    }
+}
+
+fn decoded_bytes(txn: &TxnRequest) -> usize {
+    let of_op = |op: &RequestOp| match &op.request {
+        Some(Request::RequestTxn(nested)) => decoded_bytes(nested),
+        _ => 0,
+    };
+    let ops = txn.success.capacity() + txn.failure.capacity();
+    txn.compare.capacity() * size_of::<Compare>()
+        + ops * (size_of::<RequestOp>() + size_of::<ResponseOp>())
+        + txn.success.iter().chain(&txn.failure).map(of_op).sum::<usize>()
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use api::etcdserverpb::{
 use bytes::Bytes;
 use parking_lot::RwLock;
 
-use crate::apply::Outcome;
+use crate::apply::{Outcome, Reply};
 use crate::change::Change;
 use crate::command::{Command, Op};
 use crate::hash::HashKv;
@@ -20,6 +20,7 @@ use crate::ids::MemberId;
 use crate::pins::Pins;
 use crate::range::{self, Direct, Quick, RangeChunks, RangePieces, Shared, Stop, View};
 use crate::read_error::ReadError;
+use crate::response::{Collector, Delivery};
 use crate::store::Store;
 use crate::txn::{Path, branch};
 
@@ -65,10 +66,13 @@ impl SharedStore {
         outcomes: &mut Vec<Outcome>,
         changes: &mut Vec<Change>,
     ) -> Result<(), HistoryError> {
-        self.apply_each(commands, outcomes, changes, || {})
+        let whole = |_: &Command| Delivery::Send { inline_bytes_max: usize::MAX };
+        self.apply_each(commands, outcomes, changes, whole, || {})
     }
 
-    /// As [`Self::apply`]; `applied` is called after every command, under the lock.
+    /// As [`Self::apply`], which builds every response whole, but with bounded memory: `delivery`
+    /// says what to do with the response of a command that can return stored data. `applied` is
+    /// called after every command. Both run under the lock.
     ///
     /// # Errors
     /// As [`Self::apply`].
@@ -77,12 +81,17 @@ impl SharedStore {
         commands: &[Command],
         outcomes: &mut Vec<Outcome>,
         changes: &mut Vec<Change>,
+        delivery: impl Fn(&Command) -> Delivery,
         mut applied: impl FnMut(),
     ) -> Result<(), HistoryError> {
         let mut store = self.store.write();
         store.begin_slice();
         for command in commands {
-            let outcome = store.apply(command, &*self.history, changes)?;
+            let returns_data = command.op().returns_stored_data();
+            let delivery = if returns_data { delivery(command) } else { Delivery::Discard };
+            let mut collector = Collector::new(delivery, store.current);
+            let outcome = store.apply(command, &*self.history, changes, &mut collector)?;
+            let outcome = outcome.map(|reply| collector.finish(reply, |main| self.pins.pin(main)));
             if matches!((&outcome, command.op()), (Ok(_), Op::Compact(_))) {
                 self.pins.compacted();
             }
@@ -191,7 +200,8 @@ impl SharedStore {
         RangeChunks::start(self, &request, header, chunk_bytes_max)
     }
 
-    /// Answers a transaction that has only ranges, at one revision. May wait for the history.
+    /// Answers a transaction that has only ranges, at one revision, with [`Reply::Txn`] or, past
+    /// `inline_bytes_max`, [`Reply::Deferred`]. May wait for the history.
     ///
     /// # Errors
     /// As [`Self::range`]; `Internal` when the branch taken is not only ranges: such a transaction
@@ -200,7 +210,8 @@ impl SharedStore {
         &self,
         request: &TxnRequest,
         header: &ResponseHeader,
-    ) -> Result<TxnResponse, ReadError> {
+        inline_bytes_max: usize,
+    ) -> Result<Reply, ReadError> {
         let view = Shared::new(self, None);
         let (now, succeeded) = view
             .with(|store| {
@@ -218,27 +229,20 @@ impl SharedStore {
                 Ok((store.current, path[0]))
             })
             .map_err(Stop::into_error)?;
-        let responses = branch(request, succeeded)
-            .iter()
-            .map(|op| self.respond_at(&view, op.request.as_ref(), now))
-            .collect::<Result<_, _>>()?;
-        let header = ResponseHeader { revision: now, ..*header };
-        Ok(TxnResponse { header: Some(header), succeeded, responses })
-    }
-
-    fn respond_at(
-        &self,
-        view: &Shared<'_>,
-        op: Option<&Request>,
-        now: i64,
-    ) -> Result<ResponseOp, ReadError> {
-        let Some(Request::RequestRange(range)) = op else {
-            let text = "a transaction with writes was given to the read path".to_owned();
-            return Err(api::Error::Internal(text).into());
-        };
-        let main = if range.revision > 0 { range.revision } else { now };
-        let response = range::response_at(view, range, main, now)?;
-        Ok(ResponseOp { response: Some(Response::ResponseRange(response)) })
+        let mut collector = Collector::new(Delivery::Send { inline_bytes_max }, now);
+        let mut responses = Vec::new();
+        for op in branch(request, succeeded) {
+            let Some(Request::RequestRange(range)) = &op.request else {
+                let text = "a transaction with writes was given to the read path".to_owned();
+                return Err(api::Error::Internal(text).into());
+            };
+            let response = collector.range(&view, range, now)?;
+            collector.next_op();
+            responses.push(ResponseOp { response: Some(Response::ResponseRange(response)) });
+        }
+        let header = Some(ResponseHeader { revision: now, ..*header });
+        let reply = Reply::Txn(TxnResponse { header, succeeded, responses });
+        Ok(collector.finish(reply, |_| view.into_pin()))
     }
 
     /// One step of physical compaction: forgets at most `rows_max` rows that compactions up to `upto` gave up

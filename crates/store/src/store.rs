@@ -1,6 +1,7 @@
 //! All replicated state, and how a version of a key enters it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use api::etcdserverpb::{AlarmMember, AlarmType};
 
@@ -14,6 +15,7 @@ use crate::index::{Entry, Index, NewVersion, Replaced};
 use crate::lease::{LeaseInfo, Leases};
 use crate::ledger::Ledger;
 use crate::record::Record;
+use crate::response::Budget;
 use crate::v2;
 
 /// What the store may use and how it counts.
@@ -25,12 +27,15 @@ pub struct Options {
     /// Most operations in a list of a transaction; the store itself does not look at it, the
     /// request check does ([`crate::check_txn`]).
     pub max_txn_ops: usize,
+    /// Bytes for the row lists of all deferred and sorted responses in progress. Local to this
+    /// member: it never decides whether a command is applied.
+    pub response_bytes_max: usize,
 }
 
 impl Default for Options {
-    /// 1 GiB of values and etcd's limit of 128 operations.
+    /// 1 GiB of values, etcd's limit of 128 operations, 256 MiB for responses.
     fn default() -> Self {
-        Self { value_bytes_max: 1 << 30, max_txn_ops: 128 }
+        Self { value_bytes_max: 1 << 30, max_txn_ops: 128, response_bytes_max: 256 << 20 }
     }
 }
 
@@ -64,6 +69,7 @@ pub struct Store {
     pub(crate) downgrade: Option<String>,
     pub(crate) ledger: Ledger,
     pub(crate) v2: v2::Tree,
+    pub(crate) response_budget: Arc<Budget>,
     /// Rows of the slice of commands applied last, ascending: the caller may not have handed them
     /// to the database yet, so the history may not have them. Emptied when the next slice comes.
     fresh: Vec<FreshRow>,
@@ -75,6 +81,7 @@ impl Store {
     /// An empty store.
     pub fn new(options: Options) -> Self {
         Self {
+            response_budget: Budget::new(options.response_bytes_max),
             options,
             index: Index::new(),
             current: FIRST_REVISION,

@@ -4,11 +4,12 @@ use api::etcdserverpb::{DeleteRangeRequest, DeleteRangeResponse, PutRequest, Put
 use bytes::Bytes;
 
 use crate::apply::header;
-use crate::change::{Change, Previous, Row, RowKind};
+use crate::change::{Change, RowKind};
 use crate::history::{History, HistoryError};
 use crate::ids::{LeaseId, Revision};
-use crate::index::{Bounds, Entry, NewVersion};
+use crate::index::{Bounds, Entry, NewVersion, Replaced};
 use crate::record::{Record, RecordView};
+use crate::response::Collector;
 use crate::store::Store;
 
 /// Changes the store; later operations see earlier ones. There is no way back: whatever can be
@@ -47,7 +48,11 @@ impl<'a> Transaction<'a> {
 
     /// Writes one key. The request has been checked against the state before the transaction; a
     /// key that an earlier operation of it deleted counts as empty and without lease.
-    pub fn put(&mut self, request: &PutRequest) -> Result<PutResponse, HistoryError> {
+    pub fn put(
+        &mut self,
+        request: &PutRequest,
+        collector: &mut Collector,
+    ) -> Result<PutResponse, HistoryError> {
         let kept = if request.ignore_value { self.newest(&request.key)? } else { None };
         let value = kept.as_ref().map_or(request.value.as_ref(), |kept| kept.view().value);
         let revision = self.next_revision();
@@ -55,12 +60,13 @@ impl<'a> Transaction<'a> {
             let entry = entry.filter(|entry| entry.is_live());
             next_version(request, entry, value, revision)
         });
-        let row = written.into_row(revision, RowKind::Put);
-        let prev_kv = match request.prev_kv {
-            true => previous(&row, self.history)?.map(|record| record.to_key_value()),
-            false => None,
-        };
-        self.changes.push(Change::Row(row));
+        let mut prev_kv = None;
+        if request.prev_kv && collector.is_collecting() {
+            let replaced = Vec::from_iter(written.replaced.clone());
+            prev_kv =
+                collector.previous(replaced, self.history, &self.store.response_budget)?.pop();
+        }
+        self.changes.push(Change::Row(written.into_row(revision, RowKind::Put)));
         Ok(PutResponse { header: header(self.revision()), prev_kv })
     }
 
@@ -73,17 +79,16 @@ impl<'a> Transaction<'a> {
     pub fn delete_range(
         &mut self,
         request: &DeleteRangeRequest,
+        collector: &mut Collector,
     ) -> Result<DeleteRangeResponse, HistoryError> {
-        let mut prev_kvs = Vec::new();
         let keys = self.live_keys(&Bounds::new(&request.key, &request.range_end));
+        let mut replaced = Vec::new();
+        let returns_previous = request.prev_kv && collector.is_collecting();
         for key in &keys {
-            let history = self.history;
-            let row = self.delete(key);
-            if request.prev_kv {
-                let previous = previous(row, history)?.expect("the key was live");
-                prev_kvs.push(previous.to_key_value());
-            }
+            let previous = self.delete(key);
+            replaced.extend(previous.filter(|_| returns_previous));
         }
+        let prev_kvs = collector.previous(replaced, self.history, &self.store.response_budget)?;
         Ok(DeleteRangeResponse {
             header: header(self.revision()),
             deleted: keys.len() as i64,
@@ -91,8 +96,8 @@ impl<'a> Transaction<'a> {
         })
     }
 
-    /// Deletes one key that exists.
-    pub fn delete(&mut self, key: &[u8]) -> &Row {
+    /// Deletes one key that exists, and returns its last version.
+    pub fn delete(&mut self, key: &[u8]) -> Option<Replaced> {
         let revision = self.next_revision();
         let written = self.store.set(key, |_| NewVersion {
             revision,
@@ -101,11 +106,9 @@ impl<'a> Transaction<'a> {
             lease: LeaseId::NONE,
             record: Record::tombstone(key, revision.main),
         });
+        let replaced = written.replaced.clone();
         self.changes.push(Change::Row(written.into_row(revision, RowKind::Delete)));
-        match self.changes.last() {
-            Some(Change::Row(row)) => row,
-            _ => unreachable!("pushed above"),
-        }
+        replaced
     }
 
     fn live_keys(&self, bounds: &Bounds) -> Vec<Bytes> {
@@ -125,15 +128,6 @@ impl<'a> Transaction<'a> {
         self.sub += 1;
         revision
     }
-}
-
-/// The record that a row replaced.
-fn previous(row: &Row, history: &dyn History) -> Result<Option<Record>, HistoryError> {
-    Ok(match &row.previous {
-        Previous::None => None,
-        Previous::Hot(record) => Some(record.clone()),
-        Previous::Cold(revision) => Some(history.load(*revision)?),
-    })
 }
 
 fn next_version(

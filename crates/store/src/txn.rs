@@ -8,17 +8,16 @@ use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::response_op::Response;
 use api::etcdserverpb::{
-    Compare, RangeRequest, RangeResponse, RequestOp, ResponseHeader, ResponseOp, TxnRequest,
-    TxnResponse,
+    Compare, RangeRequest, RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
 };
 
 use crate::apply::{Failure, header};
 use crate::change::Change;
 use crate::history::{History, HistoryError};
 use crate::index::Bounds;
-use crate::range::{self, Direct, Quick};
-use crate::read_error::ReadError;
+use crate::range::{Direct, Quick};
 use crate::record::RecordView;
+use crate::response::Collector;
 use crate::store::Store;
 use crate::transaction::Transaction;
 
@@ -32,13 +31,14 @@ impl Store {
         request: &TxnRequest,
         history: &dyn History,
         changes: &mut Vec<Change>,
+        collector: &mut Collector,
     ) -> Result<TxnResponse, Failure> {
         let mut path = Path::new();
         self.choose(request, history, &mut path)?;
         self.check_branch(request, &mut path.iter(), &Self::check_put_op)?;
         self.check_branch(request, &mut path.iter(), &Self::check_range_op)?;
         let mut transaction = Transaction::begin(self, history, changes);
-        let mut response = execute(&mut transaction, request, &mut path.iter())?;
+        let mut response = execute(&mut transaction, request, &mut path.iter(), collector)?;
         response.header = header(transaction.end());
         Ok(response)
     }
@@ -138,41 +138,40 @@ fn execute(
     transaction: &mut Transaction<'_>,
     request: &TxnRequest,
     path: &mut std::slice::Iter<'_, bool>,
-) -> Result<TxnResponse, Failure> {
+    collector: &mut Collector,
+) -> Result<TxnResponse, HistoryError> {
     let succeeded = *path.next().expect("one step per transaction on the way");
     let ops = branch(request, succeeded);
     let mut responses = Vec::with_capacity(ops.len());
     for op in ops {
         let response = match &op.request {
             Some(Request::RequestRange(range)) => {
-                Some(Response::ResponseRange(execute_range(transaction, range)?))
+                let history = Some(transaction.history);
+                let view = Direct::new(transaction.store, history, Quick::UNLIMITED);
+                Some(Response::ResponseRange(collector.range(
+                    &view,
+                    range,
+                    transaction.revision(),
+                )?))
             }
-            Some(Request::RequestPut(put)) => Some(Response::ResponsePut(transaction.put(put)?)),
+            Some(Request::RequestPut(put)) => {
+                Some(Response::ResponsePut(transaction.put(put, collector)?))
+            }
             Some(Request::RequestDeleteRange(delete)) => {
-                Some(Response::ResponseDeleteRange(transaction.delete_range(delete)?))
+                Some(Response::ResponseDeleteRange(transaction.delete_range(delete, collector)?))
             }
             Some(Request::RequestTxn(nested)) => {
-                Some(Response::ResponseTxn(execute(transaction, nested, path)?))
+                Some(Response::ResponseTxn(execute(transaction, nested, path, collector)?))
             }
             None => None,
         };
+        if !matches!(response, None | Some(Response::ResponseTxn(_))) {
+            collector.next_op();
+        }
         responses.push(ResponseOp { response });
     }
     // The header of a nested response stays empty, as etcd leaves it (observed on 3.4).
     Ok(TxnResponse { header: Some(ResponseHeader::default()), succeeded, responses })
-}
-
-fn execute_range(
-    transaction: &Transaction<'_>,
-    range: &RangeRequest,
-) -> Result<RangeResponse, Failure> {
-    let now = transaction.revision();
-    let view = Direct::new(transaction.store, Some(transaction.history), Quick::UNLIMITED);
-    let main = if range.revision > 0 { range.revision } else { now };
-    range::response_at(&view, range, main, now).map_err(|error| match error {
-        ReadError::Etcd(error) => Failure::Rejected(error),
-        ReadError::History(error) => Failure::History(error),
-    })
 }
 
 fn compare_matches(compare: &Compare, view: &RecordView<'_>) -> bool {

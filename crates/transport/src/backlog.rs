@@ -82,11 +82,20 @@ impl MemoryPermit {
         }
     }
 
-    /// Takes one for so many bytes, waiting for [`PLACE_MAX`] if need be.
+    /// Takes one for so many bytes, waiting up to five seconds for other responses to be sent.
     ///
     /// # Errors
-    /// `TooManyRequests` when others that do not read have them all.
+    /// `ResourceExhausted` when the response alone exceeds the limit; `TooManyRequests` when slow
+    /// clients hold the memory.
     pub async fn take(bytes: usize) -> Result<Self, Error> {
+        if bytes >> 10 > PERMITS_KILOBYTES {
+            return Err(Error::ResourceExhausted(format!(
+                "etcdserver: a response of {} MiB exceeds the limit of {} MiB for JSON and v2 \
+                 responses; request fewer keys at a time",
+                bytes.div_ceil(1 << 20),
+                PERMITS_KILOBYTES >> 10
+            )));
+        }
         if let Some(permit) = Self::try_take(bytes) {
             return Ok(permit);
         }
@@ -102,9 +111,9 @@ impl MemoryPermit {
     }
 }
 
-/// What an answer takes of [`PLACES`]. A single one may be as long as it is.
+/// What a response takes of [`PERMITS`].
 fn kilobytes(bytes: usize) -> u32 {
-    if bytes < LONG_ANSWER_BYTES { 0 } else { (bytes >> 10).min(PERMITS_KILOBYTES) as u32 }
+    if bytes < whole_bytes() { 0 } else { (bytes >> 10).min(PERMITS_KILOBYTES + 1) as u32 }
 }
 
 struct HeldBytes {
@@ -153,10 +162,11 @@ mod tests {
     async fn long_whole_answers_wait_for_each_other_and_not_for_ever() {
         const ALL: usize = PERMITS_KILOBYTES << 10;
         let bytes = || Bytes::from_static(b"an answer");
-        let alone = MemoryPermit::take(2 * ALL).await.expect("nobody else").hold(bytes());
+        assert!(matches!(MemoryPermit::take(2 * ALL).await, Err(Error::ResourceExhausted(_))));
+        let alone = MemoryPermit::take(ALL).await.expect("nobody else").hold(bytes());
         assert!(MemoryPermit::try_take(LONG_ANSWER_BYTES).is_none());
         assert!(
-            MemoryPermit::try_take(LONG_ANSWER_BYTES - 1).is_some(),
+            MemoryPermit::try_take(SMALL_PIECE_BYTES - 1).is_some(),
             "short ones need no permit"
         );
         assert_eq!(MemoryPermit::take(ALL).await.unwrap_err(), Error::TooManyRequests);

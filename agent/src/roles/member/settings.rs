@@ -114,6 +114,7 @@ pub fn raft(
         store: store::Options {
             value_bytes_max: config.tuning.value_cache_bytes,
             max_txn_ops: config.limits.txn_ops_max,
+            ..store::Options::default()
         },
         observers,
     }

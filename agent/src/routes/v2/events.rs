@@ -1,13 +1,11 @@
 //! The body that a client waits for: one event, or one after the other.
 
-use bytes::Bytes;
 use futures::stream;
 use http_body::Frame as BodyFrame;
 use http_body_util::StreamBody;
-use store::v2::json;
 use tonic::Status;
 
-use crate::services::v2::Watching;
+use crate::services::v2::{Watching, event_json};
 use transport::rpc::frame::Frame;
 use transport::rpc::response_body::Answer;
 
@@ -16,7 +14,7 @@ pub fn body(watching: Watching, goes_on: bool) -> Answer {
     let events = stream::unfold(Some(watching), move |watching| async move {
         let mut watching = watching?;
         let event = watching.event().await?;
-        let line = Frame::plain(Bytes::from(json::event(&event)));
+        let line = Frame::plain(event_json(&event).await?);
         let next = if goes_on { watching.after(&event) } else { None };
         Some((Ok::<_, Status>(BodyFrame::data(line)), next))
     });

@@ -16,6 +16,9 @@ const ENCODED_BYTES_MAX: usize = 3;
 /// The other parameters of a form.
 const PARAMETERS_BYTES_MAX: usize = 64 * 1024;
 
+/// Parameters of one request. An empty one takes two bytes in the form and fifty in memory.
+const PARAMETERS_MAX: usize = 10_000;
+
 /// Names with their values; those of the body come first.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Form(Vec<(String, String)>);
@@ -48,6 +51,9 @@ impl Form {
     /// As [`Self::of`].
     pub fn add(&mut self, text: &[u8]) -> Result<(), String> {
         for pair in text.split(|byte| *byte == b'&').filter(|pair| !pair.is_empty()) {
+            if self.0.len() >= PARAMETERS_MAX {
+                return Err(format!("more than {PARAMETERS_MAX} parameters"));
+            }
             if pair.contains(&b';') {
                 return Err("invalid semicolon separator in query".to_owned());
             }

@@ -84,7 +84,7 @@ async fn respond(
         }
     };
     let status = if outcome.is_creation { StatusCode::CREATED } else { StatusCode::OK };
-    Ok(answer::of_keys(member, status, outcome.index, Answer::Full(outcome.json.into())))
+    Ok(answer::of_keys(member, status, outcome.index, Answer::Full(outcome.json)))
 }
 
 /// The headers go at once; the event follows when there is one.

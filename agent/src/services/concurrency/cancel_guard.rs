@@ -10,6 +10,7 @@ use tokio::task::JoinHandle;
 use tonic::Code;
 
 use super::requests::deletion;
+use crate::services::kv;
 
 /// Dropped before [`Self::disarm`], it has the key removed.
 pub(super) struct CancelGuard {
@@ -43,7 +44,9 @@ impl CancelGuard {
     /// Proposes the command that makes the key. Ends with the time limit of proposals.
     pub async fn create(&mut self, command: Command) -> Outcome {
         let node = self.node.clone();
-        let task = self.runtime.spawn(async move { node.propose_command(command).await });
+        let task = self.runtime.spawn(async move {
+            kv::whole_txn(node.store().clone(), node.propose_command(command).await).await
+        });
         self.key_state = KeyState::Creating(task);
         let KeyState::Creating(task) = &mut self.key_state else { unreachable!("set just now") };
         let outcome = task.await.unwrap_or(Err(Error::Stopped));

@@ -33,7 +33,8 @@ pub(super) async fn txn(
     access: &Access,
     request: &TxnRequest,
 ) -> Result<TxnResponse, Failure> {
-    answer(kv::txn(member, access, request.encode_to_vec().into()).await)
+    let reply = kv::txn(member, access, request.encode_to_vec().into()).await;
+    answer(reply.map_err(unmapped)?.whole().await)
 }
 
 /// Grants a lease.
@@ -56,7 +57,8 @@ pub async fn delete(
     key: Bytes,
 ) -> Result<DeleteRangeResponse, Failure> {
     let request = DeleteRangeRequest { key, ..Default::default() };
-    answer(kv::delete_range(member, access, request.encode_to_vec().into()).await)
+    let reply = kv::delete_range(member, access, request.encode_to_vec().into()).await;
+    answer(reply.map_err(unmapped)?.whole().await)
 }
 
 /// Who was first in a queue at a revision, 0 for now.

@@ -1,12 +1,13 @@
 //! DeleteRange: what is in the range goes in one revision.
 
 use bytes::Bytes;
-use store::{CommandKind, Op, Reply};
+use store::{CommandKind, Op};
 
+use super::response;
 use crate::member::Member;
 use crate::member::auth::Access;
 use crate::member::fault;
-use transport::rpc::frame::Frame;
+use crate::services::reply::Reply;
 use transport::rpc::status::Failure;
 
 /// Answers a `DeleteRangeRequest`.
@@ -14,7 +15,7 @@ use transport::rpc::status::Failure;
 /// # Errors
 /// Those of [`store::check_delete_range`], `PermissionDenied`, `RequestTooLarge`, and those of a
 /// proposal.
-pub async fn delete_range(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
+pub async fn delete_range(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, Failure> {
     let command = member.command(access, CommandKind::DeleteRange, &raw)?;
     drop(raw);
     let Op::DeleteRange(request) = command.op() else {
@@ -22,11 +23,5 @@ pub async fn delete_range(member: &Member, access: &Access, raw: Bytes) -> Resul
     };
     store::check_delete_range(request)?;
     access.check(member, |store, who| store.auth().check_delete_range(who, request)).await?;
-    match member.propose(access, command).await? {
-        Reply::DeleteRange(mut response) => {
-            member.complete(&mut response.header);
-            Ok(Frame::encode(&response))
-        }
-        _ => Err(fault::mismatched_reply().into()),
-    }
+    response::of_write(member, member.propose(access, command).await?).await
 }

@@ -1,4 +1,5 @@
-//! The answer to a range that is too long to be made where the request arrived.
+//! A response with so many key-value pairs that it is encoded while it is sent: that of a range,
+//! a transaction, or a write with `prev_kv`.
 
 use std::sync::Arc;
 
@@ -7,7 +8,7 @@ use api::etcdserverpb::RangeRequest;
 use bytes::Bytes;
 use futures::stream::try_unfold;
 use raft::Node;
-use store::RangePieces;
+use store::{Deferred, RangePieces, ReadError, ResponsePieces};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::Code;
 
@@ -28,12 +29,35 @@ const PIECES_AHEAD_MAX: usize = 2;
 
 /// One message, read at one revision, of known length; the rest of it is made when it is wanted.
 pub struct LongRange {
-    pieces: RangePieces,
+    pieces: Pieces,
+    /// The revision of the write that this responds to, if it is one.
+    applied_at: Option<i64>,
     message_bytes: usize,
     /// Bounds what is worked on at the same time, over all clients.
     long_reads: Arc<Semaphore>,
     pace: Arc<ListPace>,
     node: Node,
+}
+
+enum Pieces {
+    Range(Box<RangePieces>),
+    Deferred(ResponsePieces),
+}
+
+impl Pieces {
+    fn bytes_left(&self) -> u64 {
+        match self {
+            Self::Range(pieces) => pieces.bytes_left(),
+            Self::Deferred(pieces) => pieces.bytes_left(),
+        }
+    }
+
+    fn next(&mut self, bytes_max: usize) -> Result<Option<Bytes>, ReadError> {
+        match self {
+            Self::Range(pieces) => pieces.next(bytes_max),
+            Self::Deferred(pieces) => pieces.next(bytes_max),
+        }
+    }
 }
 
 impl LongRange {
@@ -43,19 +67,41 @@ impl LongRange {
     /// As a range; `ResourceExhausted` when the message would be longer than etcd's ever are.
     pub async fn open(member: &Member, request: RangeRequest) -> Result<Self, Failure> {
         request_stages::passed(Stage::Checks);
+        let (store, header) = (member.store.clone(), member.header());
+        let open = move || Ok(Pieces::Range(Box::new(store.range_pieces(&request, &header)?)));
+        let range = Self::start(member, None, open).await?;
+        request_stages::passed(Stage::Read);
+        Ok(range)
+    }
+
+    /// As [`Self::open`], for a transaction or a write.
+    pub(super) async fn of_deferred(
+        member: &Member,
+        deferred: Box<Deferred>,
+        applied_at: Option<i64>,
+    ) -> Result<Self, Failure> {
+        let store = member.store.clone();
+        let open = move || deferred.into_pieces(&store).map(Pieces::Deferred);
+        Self::start(member, applied_at, open).await.map_err(|error| failure(error, applied_at))
+    }
+
+    async fn start(
+        member: &Member,
+        applied_at: Option<i64>,
+        open: impl FnOnce() -> Result<Pieces, ReadError> + Send + 'static,
+    ) -> Result<Self, Error> {
         let long_reads = member.long_reads.clone();
         let permit = long_reads.clone().acquire_owned().await;
-        let (store, header) = (member.store.clone(), member.header());
         let pieces = tokio::task::spawn_blocking(move || {
             let _permit = permit;
-            store.range_pieces(&request, &header)
+            open()
         });
         let pieces = pieces.await.map_err(|_| Error::Stopped)?.map_err(fault::read)?;
-        request_stages::passed(Stage::Read);
         match pieces.bytes_left() {
             bytes @ ..=MESSAGE_BYTES_MAX => {
                 let (pace, node) = (member.list_pace.clone(), member.node.clone());
-                Ok(Self { pieces, message_bytes: bytes as usize, long_reads, pace, node })
+                let message_bytes = bytes as usize;
+                Ok(Self { pieces, applied_at, message_bytes, long_reads, pace, node })
             }
             bytes => Err(too_long(bytes)),
         }
@@ -69,10 +115,12 @@ impl LongRange {
     /// All of it at once.
     ///
     /// # Errors
-    /// When the database fails; `TooManyRequests` when too many such answers wait for their readers.
+    /// When the database fails; as [`MemoryPermit::take`].
     pub async fn whole(self) -> Result<Frame, Failure> {
-        let place = MemoryPermit::take(self.message_bytes).await?;
-        let (made, _) = self.make(usize::MAX).await?;
+        let applied_at = self.applied_at;
+        let failed = |error| failure(error, applied_at);
+        let place = MemoryPermit::take(self.message_bytes).await.map_err(failed)?;
+        let (made, _) = self.make(usize::MAX).await.map_err(failed)?;
         Ok(Frame::message(place.hold(made.unwrap_or_default())))
     }
 
@@ -96,8 +144,19 @@ impl LongRange {
     }
 }
 
-fn too_long(bytes: u64) -> Failure {
+fn too_long(bytes: u64) -> Error {
     let text = format!("trying to send message larger than max ({bytes} vs. {MESSAGE_BYTES_MAX})");
+    Error::ResourceExhausted(text)
+}
+
+/// The client must not take a write for failed, or repeat it, because its response was lost.
+fn failure(error: Error, applied_at: Option<i64>) -> Failure {
+    let Some(revision) = applied_at else { return error.into() };
+    let cause = error.text().trim_start_matches("etcdserver: ");
+    let text = format!(
+        "etcdserver: the request was applied at revision {revision}, but its response cannot be \
+         sent: {cause}"
+    );
     Failure::new(Code::ResourceExhausted, text)
 }
 
@@ -118,8 +177,9 @@ impl Sending {
         if has_begun && range.node.proposals_pending() > 0 {
             range.pace.wait(backlog::piece_bytes()).await;
         }
-        let message_bytes = range.message_bytes;
-        let (piece, range) = range.make(backlog::piece_bytes()).await?;
+        let (message_bytes, applied_at) = (range.message_bytes, range.applied_at);
+        let made = range.make(backlog::piece_bytes()).await;
+        let (piece, range) = made.map_err(|error| failure(error, applied_at))?;
         let bytes = piece.unwrap_or_default();
         let piece = Bytes::from_owner(Piece { bytes, _place: place.ok() });
         let frame = match has_begun {

@@ -6,6 +6,7 @@ mod long_range;
 mod put;
 mod range;
 mod range_stream;
+mod response;
 mod txn;
 
 pub use compact::{compact, compact_to};
@@ -14,4 +15,5 @@ pub use long_range::LongRange;
 pub use put::put;
 pub use range::{range, range_whole};
 pub use range_stream::range_stream;
+pub use response::whole_txn;
 pub use txn::txn;

@@ -57,8 +57,5 @@ async fn read(member: &Member, request: &RangeRequest) -> Result<Reply, Failure>
 /// # Errors
 /// As [`range`].
 pub async fn range_whole(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
-    match range(member, access, raw).await? {
-        Reply::Whole(frame) => Ok(frame),
-        Reply::Long(range) => Box::pin(range.whole()).await,
-    }
+    range(member, access, raw).await?.whole().await
 }

@@ -1,16 +1,17 @@
 //! Txn: compare, then act. One that only reads does not enter the log.
 
+use api::etcdserverpb::TxnRequest;
 use api::etcdserverpb::request_op::Request;
-use api::etcdserverpb::{TxnRequest, TxnResponse};
 use bytes::Bytes;
-use prost::Message;
-use store::{Command, CommandKind, Op, Reply};
+use store::{Command, CommandKind, Op};
 
+use super::response;
 use crate::member::auth::Access;
 use crate::member::fault;
 use crate::member::{Member, admission, quota};
 use crate::metrics::request_stages::{self, Stage};
-use transport::backlog::MemoryPermit;
+use crate::services::reply::Reply;
+use transport::backlog;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
@@ -19,7 +20,8 @@ use transport::rpc::status::Failure;
 /// # Errors
 /// Those of [`store::check_txn`], `PermissionDenied`, `RequestTooLarge`, `NoSpace`, and
 /// those of a proposal.
-pub async fn txn(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
+pub async fn txn(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, Failure> {
+    store::check_txn_size(&raw, member.limits.txn_ops_max)?;
     let command = member.command(access, CommandKind::Txn, &raw)?;
     drop(raw);
     let Op::Txn(request) = command.op() else { return Err(fault::mismatched_reply().into()) };
@@ -30,17 +32,11 @@ pub async fn txn(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, 
         return Box::pin(read(member, access, command, serializable)).await;
     }
     access.check(member, |store, who| store.check_txn_permitted(who, request)).await?;
-    let cost = store::txn_cost(request);
+    let cost = store::txn_cost(request) + response::copied_bytes(member, command.op())?;
     if cost > 0 {
         quota::admit(member, cost).await?;
     }
-    match member.propose(access, command).await? {
-        Reply::Txn(mut response) => {
-            member.complete(&mut response.header);
-            Ok(Frame::encode(&response))
-        }
-        _ => Err(fault::mismatched_reply().into()),
-    }
+    response::of_write(member, member.propose(access, command).await?).await
 }
 
 /// Whether a transaction only reads, and if so whether all its reads are serializable. A nested
@@ -61,7 +57,7 @@ async fn read(
     access: &Access,
     command: Command,
     serializable: bool,
-) -> Result<Frame, Failure> {
+) -> Result<Reply, Failure> {
     admission::admit_read(member, serializable)?;
     if !serializable {
         member.read_index().await?;
@@ -72,30 +68,23 @@ async fn read(
         _ => unreachable!("the caller looked"),
     })?;
     request_stages::passed(Stage::Checks);
-    let mut response = look(member, command.clone()).await?;
-    let bytes = response.encoded_len();
-    let permit = match MemoryPermit::try_take(bytes) {
-        Some(permit) => permit,
-        None => {
-            // What is there would wait in memory: it is read again when there is room.
-            drop(response);
-            let permit = MemoryPermit::take(bytes).await?;
-            response = look(member, command).await?;
-            permit
-        }
+    let reply = match look(member, command).await? {
+        store::Reply::Txn(response) => Reply::Whole(Frame::encode(&response)),
+        store::Reply::Deferred(deferred) => response::of_deferred(member, deferred, None).await?,
+        _ => return Err(fault::mismatched_reply().into()),
     };
     request_stages::passed(Stage::Read);
     right.confirm(member)?;
-    Ok(Frame::plain(permit.hold(Frame::encode(&response).into_bytes())))
+    Ok(reply)
 }
 
-async fn look(member: &Member, command: Command) -> Result<TxnResponse, Failure> {
+async fn look(member: &Member, command: Command) -> Result<store::Reply, Failure> {
     let permit = member.long_reads.clone().acquire_owned().await;
     let (store, header) = (member.store.clone(), member.header());
     let response = tokio::task::spawn_blocking(move || {
         let _permit = permit;
         match command.op() {
-            Op::Txn(request) => store.txn_read_only(request, &header),
+            Op::Txn(request) => store.txn_read_only(request, &header, backlog::whole_bytes()),
             _ => unreachable!("the caller looked"),
         }
     });

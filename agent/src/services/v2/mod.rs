@@ -12,7 +12,7 @@ mod write;
 pub use access::admit;
 pub use read::{Read, get};
 pub use watch::Watching;
-pub use write::write;
+pub use write::{event_json, write};
 
 use store::v2::Index;
 
@@ -23,5 +23,5 @@ pub struct Answer {
     /// The tree's index.
     pub index: Index,
     /// The event, as JSON.
-    pub json: String,
+    pub json: bytes::Bytes,
 }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use store::v2::{Error, Listing, Path, json};
+use transport::backlog::{self, MemoryPermit};
 
 use super::Answer;
 use crate::member::v2::now;
@@ -10,6 +12,9 @@ use crate::member::{Member, admission};
 
 /// Nodes that may be listed and written out on an asynchronous thread, as for ranges of v3.
 const QUICK_NODES_MAX: usize = 1024;
+
+/// Attempts at a long listing; it may have grown while the request waited for memory.
+const ATTEMPTS_MAX: usize = 4;
 
 /// What to read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,26 +44,60 @@ pub async fn get(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
 }
 
 async fn list(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
-    let is_quick = member.store.read(|store| {
+    let quick = member.store.read(|store| {
         let tree = store.v2();
-        tree.nodes_total() <= QUICK_NODES_MAX || !tree.is_directory(&read.path)
+        let is_quick = tree.nodes_total() <= QUICK_NODES_MAX || !tree.is_directory(&read.path);
+        is_quick.then(|| tree.get(&read.path, read.recursive, now()))
     });
-    if is_quick {
-        return listed(member, &read);
+    let is_short =
+        |listing: &Listing| json::listing_bytes_max(listing, false) < backlog::whole_bytes();
+    match quick.transpose()?.filter(is_short) {
+        Some(listing) => Ok(answer(&listing, json::listing(&listing).into())),
+        None => Box::pin(list_long(member, read)).await,
     }
-    let place = member.long_reads.clone().acquire_owned().await;
-    let member = member.clone();
-    let listing = tokio::task::spawn_blocking(move || {
-        let _place = place;
-        listed(&member, &read)
-    });
-    listing.await.unwrap_or_else(|_| Err(api::Error::Stopped.into()))
 }
 
-fn listed(member: &Member, read: &Read) -> Result<Answer, Error> {
-    let listing: Listing =
-        member.store.read(|store| store.v2().get(&read.path, read.recursive, now()))?;
-    Ok(Answer { is_creation: false, index: listing.index, json: json::listing(&listing) })
+/// Lists within the memory limit for responses.
+async fn list_long(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
+    let mut reserved = None;
+    for _ in 0..ATTEMPTS_MAX {
+        let place = member.long_reads.clone().acquire_owned().await;
+        let (member, read, permit) = (member.clone(), read.clone(), reserved.take());
+        let attempt = tokio::task::spawn_blocking(move || {
+            let _place = place;
+            try_list(&member, &read, permit)
+        });
+        match attempt.await.map_err(|_| api::Error::Stopped)?? {
+            Attempt::Listed(answer) => return Ok(answer),
+            Attempt::Needs(bytes) => reserved = Some((MemoryPermit::take(bytes).await?, bytes)),
+        }
+    }
+    Err(api::Error::TooManyRequests.into())
+}
+
+enum Attempt {
+    Listed(Answer),
+    /// This many bytes are not free now. The listing is dropped while the request waits for them.
+    Needs(usize),
+}
+
+fn try_list(
+    member: &Member,
+    read: &Read,
+    reserved: Option<(MemoryPermit, usize)>,
+) -> Result<Attempt, Error> {
+    let listing = member.store.read(|store| store.v2().get(&read.path, read.recursive, now()))?;
+    let bytes = json::listing_bytes_max(&listing, true);
+    let reserved = reserved.filter(|(_, reserved)| bytes <= *reserved).map(|(permit, _)| permit);
+    let Some(permit) = reserved.or_else(|| MemoryPermit::try_take(bytes)) else {
+        return Ok(Attempt::Needs(bytes));
+    };
+    let json = permit.hold(json::listing_with_capacity(&listing, bytes).into());
+    Ok(Attempt::Listed(answer(&listing, json)))
+}
+
+fn answer(listing: &Listing, json: Bytes) -> Answer {
+    Answer { is_creation: false, index: listing.index, json }
 }
 
 /// A member that is known to differ from the others shows nothing.

@@ -1,7 +1,9 @@
 //! Writing: one command in the log for each request.
 
-use store::v2::{Error, Event, Request, Write, json};
+use bytes::Bytes;
+use store::v2::{Error, ErrorCode, Event, Index, Request, Write, json};
 use store::{Op, Reply};
+use transport::backlog::MemoryPermit;
 
 use super::Answer;
 use super::access::refused;
@@ -9,6 +11,13 @@ use super::read::check_sound;
 use crate::member::auth::Access;
 use crate::member::v2::now;
 use crate::member::{Member, admission, fault, quota};
+
+/// Bytes of directory paths that one write may create. Each directory stores its whole path, so a
+/// long, deep key takes up to 128 times its length.
+const DIRECTORY_BYTES_MAX: usize = 512 << 10;
+
+/// Up to this size the tree is not consulted, which keeps the lock off the path of usual writes.
+const DIRECTORY_BYTES_UNCOUNTED: usize = 4 << 10;
 
 /// Answers a write; `tells_values` is false when the client wants none back.
 ///
@@ -22,21 +31,54 @@ pub async fn write(
 ) -> Result<Answer, Error> {
     admission::admit_voter(member).map_err(|error| member.unprocessed(error))?;
     check_sound(member)?;
-    let cost = write.cost();
+    let cost = write.cost() + directory_cost(member, &write)?;
     let command = member.command_of(access, Op::V2(Request { at: now(), write }))?;
     if cost > 0 {
         quota::admit(member, cost).await?;
     }
     match member.propose(access, command).await.map_err(refused)? {
-        Reply::V2(outcome) => outcome.map(|event| answer(&event, tells_values)),
+        Reply::V2(outcome) => Ok(answer(&*outcome?, tells_values).await),
         _ => Err(fault::mismatched_reply().into()),
     }
 }
 
-fn answer(event: &Event, tells_values: bool) -> Answer {
+/// Bytes of the directories that `write` would create.
+///
+/// # Errors
+/// `InvalidField` beyond [`DIRECTORY_BYTES_MAX`].
+fn directory_cost(member: &Member, write: &Write) -> Result<u64, Error> {
+    if write.directory_bytes_max() <= DIRECTORY_BYTES_UNCOUNTED {
+        return Ok(0);
+    }
+    let bytes = member.store.read(|store| store.v2().missing_directory_bytes(write));
+    if bytes > DIRECTORY_BYTES_MAX {
+        let cause = format!(
+            "the paths of the directories above this key would take {bytes} bytes, and one write \
+             may create {DIRECTORY_BYTES_MAX}; use a shorter or shallower key"
+        );
+        return Err(Error::new(ErrorCode::InvalidField, cause, Index(0)));
+    }
+    Ok(bytes as u64)
+}
+
+/// The response to an applied write. It lacks the values when there is no memory for them.
+async fn answer(event: &Event, tells_values: bool) -> Answer {
     let json = match tells_values || event.action.removes() {
-        true => json::event(event),
-        false => json::acknowledgement(event.action),
+        true => event_json(event).await,
+        false => None,
     };
+    let json = json.unwrap_or_else(|| json::acknowledgement(event.action).into());
     Answer { is_creation: event.is_creation(), index: event.index(), json }
+}
+
+/// An event as JSON, within the memory limit for responses; `None` when slow clients hold it all.
+pub async fn event_json(event: &Event) -> Option<Bytes> {
+    let json = json::event(event);
+    let bytes = json.len();
+    if let Some(permit) = MemoryPermit::try_take(bytes) {
+        return Some(permit.hold(json.into()));
+    }
+    drop(json);
+    let permit = Box::pin(MemoryPermit::take(bytes)).await.ok()?;
+    Some(permit.hold(json::event(event).into()))
 }

@@ -61,7 +61,10 @@ async fn a_token_voided_before_the_member_has_caught_up_opens_nothing_afterwards
     let transfer = MoveLeaderRequest { target_id: 1 };
     for (what, outcome) in [
         ("range", kv::range_whole(member, &alice, raw(&range("a", ""))).await),
-        ("transaction", kv::txn(member, &alice, raw(&reading)).await),
+        (
+            "transaction",
+            async { kv::txn(member, &alice, raw(&reading)).await?.whole().await }.await,
+        ),
         ("lock", lock::lock(member, &alice, raw(&lock_request())).await),
         ("lease", lease::grant(member, &alice, raw(&grant)).await),
         ("leadership", maintenance::move_leader(member, &second, raw(&transfer)).await),

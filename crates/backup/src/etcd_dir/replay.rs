@@ -8,7 +8,7 @@ use std::sync::mpsc::sync_channel;
 use api::etcdserverpb::AlarmRequest;
 use api::etcdserverpb::alarm_request::AlarmAction;
 use storage::{Backend, BackendError, BackendOptions, Batch};
-use store::{Command, CommandId, MemberId, Op, Options, Origin, SharedStore};
+use store::{Command, CommandId, Delivery, MemberId, Op, Options, Origin, SharedStore};
 
 use super::commands::command_of;
 use super::error::ImportError;
@@ -55,7 +55,8 @@ struct Replay {
 impl Replay {
     fn take(&mut self, command: Option<Command>) -> Result<(), ImportError> {
         let Some(command) = command else { return Ok(()) };
-        self.bytes += command.encoded().len();
+        self.bytes +=
+            if command.op().copies_values() { COMMAND_BYTES } else { command.memory_bytes() };
         self.waiting.push(command);
         let is_full = self.waiting.len() == COMMANDS_MAX || self.bytes >= COMMAND_BYTES;
         if is_full { self.apply() } else { Ok(()) }
@@ -64,7 +65,8 @@ impl Replay {
     /// What a command came to was told to its client long ago, or to nobody.
     fn apply(&mut self) -> Result<(), ImportError> {
         let (mut outcomes, mut changes) = (Vec::new(), Vec::new());
-        self.store.apply(&self.waiting, &mut outcomes, &mut changes)?;
+        let discard = |_: &Command| Delivery::Discard;
+        self.store.apply_each(&self.waiting, &mut outcomes, &mut changes, discard, || {})?;
         self.waiting.clear();
         self.bytes = 0;
         let position = raft::restored_position();

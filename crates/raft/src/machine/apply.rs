@@ -68,7 +68,12 @@ impl MachineState {
                     self.apply_commands(&mut pending, Some(Special::Record(command)))?;
                 }
                 EntryPayload::Normal(command) => {
-                    pending.bytes += command.encoded().len();
+                    pending.bytes += command.memory_bytes();
+                    // What it writes is not bounded by its size, and stays in memory until the
+                    // slice is handed to the database.
+                    if command.op().copies_values() {
+                        pending.bytes += COMMAND_BYTES_PER_LOCK;
+                    }
                     pending.commands.push(command);
                 }
                 EntryPayload::Membership(membership) => {
@@ -99,8 +104,9 @@ impl MachineState {
                 .unwrap_or_else(|| blocking(|| self.changing.lock()));
             first = Instant::now();
             let applied = || ends.push(Instant::now());
+            let delivery = |command: &Command| self.waiters.delivery(command.id());
             self.store
-                .apply_each(&pending.commands, &mut outcomes, &mut changes, applied)
+                .apply_each(&pending.commands, &mut outcomes, &mut changes, delivery, applied)
                 .map_err(io::Error::other)?;
             // After the commands, as in the log: one of them may be of a member that now leaves.
             let membership = match special {

@@ -61,6 +61,7 @@ pub(crate) struct NewVersion {
 }
 
 /// The version that was the newest before.
+#[derive(Clone)]
 pub(crate) struct Replaced {
     /// Its place in history.
     pub revision: Revision,

@@ -64,6 +64,11 @@ impl Candidate {
         Ok(())
     }
 
+    /// Bytes of the record if [`Self::complete`] read it from the history, else 0.
+    pub fn loaded_bytes(&self) -> usize {
+        if self.is_hot || self.record.is_none() { 0 } else { self.size as usize }
+    }
+
     /// Reduces it to what has to be held while its turn in the answer has not come: what the
     /// database has can be loaded again, and of a key alone the value is not needed.
     pub fn shrink<V: View>(&mut self, view: &V, keys_only: bool) -> Result<(), Stop> {

@@ -11,12 +11,12 @@ mod walk;
 
 use api::Error;
 use api::etcdserverpb::range_request::{SortOrder, SortTarget};
-use api::etcdserverpb::{RangeRequest, RangeResponse, ResponseHeader};
+use api::etcdserverpb::{RangeRequest, ResponseHeader};
 use bytes::Bytes;
 pub use chunks::RangeChunks;
 use output::Output;
+pub(crate) use output::row_len;
 pub use pieces::RangePieces;
-use prost::Message;
 use sorted::Sorted;
 pub use view::Quick;
 pub(crate) use view::{Direct, Shared, View};
@@ -25,6 +25,7 @@ use walk::Walk;
 use crate::apply::header;
 use crate::history::HistoryError;
 use crate::read_error::ReadError;
+use crate::response::RowList;
 use crate::store::Store;
 
 /// Most rows copied under one hold of the lock.
@@ -66,22 +67,43 @@ pub(crate) fn respond<V: View>(
     request: &RangeRequest,
     header: &ResponseHeader,
 ) -> Result<Bytes, Stop> {
-    encode(view, request, header, |store| {
+    encode(view, request, header, view.bounds(), |store| {
         let main = readable_revision(store, request)?;
         Ok((main, store.current))
     })
 }
 
-/// Answers a request inside a transaction: as of `main`, with `now` in the header.
-pub(crate) fn response_at<V: View>(
+/// Encodes the response to a range inside a transaction: as of `main`, with `now` in the header.
+pub(crate) fn encode_at<V: View>(
     view: &V,
     request: &RangeRequest,
     main: i64,
     now: i64,
-) -> Result<RangeResponse, ReadError> {
-    let header = header(now).expect("always made");
-    let encoded = encode(view, request, &header, |_| Ok((main, now))).map_err(Stop::into_error)?;
-    Ok(RangeResponse::decode(encoded).expect("encoded above"))
+    bounds: Quick,
+) -> Result<Bytes, Stop> {
+    encode(view, request, &header(now).expect("always made"), bounds, |_| Ok((main, now)))
+}
+
+/// Lists the rows of a range as of `main` without copying them. Returns `more` and `count`.
+pub(crate) fn select<V: View>(
+    view: &V,
+    request: &RangeRequest,
+    main: i64,
+    list: &mut RowList<'_>,
+) -> Result<(bool, u64), Stop> {
+    let mut walk = view.with(|store| Walk::start(store, request, main));
+    if is_custom(request) {
+        let sorted = Sorted::gather(view, request, main)?;
+        let more = sorted.more();
+        list.reserve(sorted.rows_left() as usize)?;
+        sorted.select(list);
+        return Ok((more, walk.count()));
+    }
+    list.reserve(walk.rows_left() as usize)?;
+    while walk.rows_left() > 0 {
+        view.with(|store| view.check().map(|()| walk.select(store, list)))?;
+    }
+    Ok((walk.more(), walk.count()))
 }
 
 /// The revision to read at; 0 and below mean now.
@@ -99,9 +121,9 @@ fn encode<V: View>(
     view: &V,
     request: &RangeRequest,
     header: &ResponseHeader,
+    bounds: Quick,
     when: impl FnOnce(&Store) -> Result<(i64, i64), Error>,
 ) -> Result<Bytes, Stop> {
-    let bounds = view.bounds();
     let mut output = Output::new(bounds.bytes_max);
     let mut walk = view.with(|store| {
         let (main, now) = when(store)?;

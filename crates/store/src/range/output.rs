@@ -41,7 +41,7 @@ struct Gap {
 }
 
 /// Length of a row in the answer, its record being that long.
-pub(super) fn row_len(record_bytes: usize) -> u64 {
+pub(crate) fn row_len(record_bytes: usize) -> u64 {
     (1 + encoded_len_varint(record_bytes as u64) + record_bytes) as u64
 }
 
@@ -157,7 +157,8 @@ impl Output {
     pub fn expect_rows(&mut self, rows: u64) {
         let Some(each) = (self.bytes.len() as u64).checked_div(self.rows) else { return };
         let more = rows.saturating_mul(each + each / 32 + 1);
-        self.bytes.reserve_exact(usize::try_from(more).unwrap_or(0) + TAIL_BYTES);
+        let more = usize::try_from(more).unwrap_or(0).min(self.bytes_max);
+        self.bytes.reserve_exact(more + TAIL_BYTES);
     }
 
     /// What follows the rows.

@@ -9,23 +9,36 @@ use super::output::{Output, row_len};
 use super::walk::CHUNK_KEYS_MAX;
 use super::{Stop, View};
 use crate::index::Bounds;
+use crate::response::{Reservation, RowList};
 
 /// The rows of an answer, sorted and cut, and how far they have been handed out.
 pub(super) struct Sorted {
     rows: std::vec::IntoIter<Candidate>,
     keys_only: bool,
     more: bool,
+    /// Covers `rows`, which a slow client keeps alive.
+    _reservation: Reservation,
 }
 
 impl Sorted {
     /// Gathers the rows as of `main`.
     pub fn gather<V: View>(view: &V, request: &RangeRequest, main: i64) -> Result<Self, Stop> {
-        let mut rows = gather(view, request, main)?;
+        let budget = view.with(|store| store.response_budget.clone());
+        let mut rows = gather(view, request, main, &mut budget.reserve())?;
         sort(&mut rows, request);
         let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0);
         let more = limit.is_some_and(|limit| rows.len() > limit);
         rows.truncate(limit.unwrap_or(usize::MAX));
-        Ok(Self { rows: rows.into_iter(), keys_only: request.keys_only, more })
+        rows.shrink_to_fit();
+        let mut reservation = budget.reserve();
+        reservation.grow(size_of_val(rows.as_slice()))?;
+        let keys_only = request.keys_only;
+        Ok(Self { rows: rows.into_iter(), keys_only, more, _reservation: reservation })
+    }
+
+    /// Appends references to all rows.
+    pub fn select(self, list: &mut RowList<'_>) {
+        self.rows.for_each(|row| list.push(row.revision, row.size, row.record));
     }
 
     /// For rows that are not handed out at once: gives back what was only loaded to sort them.
@@ -70,8 +83,13 @@ impl Sorted {
     }
 }
 
-/// The rows that pass the filters, in order of key.
-fn gather<V: View>(view: &V, request: &RangeRequest, main: i64) -> Result<Vec<Candidate>, Stop> {
+/// The rows that pass the filters, in order of key. `loaded` covers records read from the history.
+fn gather<V: View>(
+    view: &V,
+    request: &RangeRequest,
+    main: i64,
+    loaded: &mut Reservation,
+) -> Result<Vec<Candidate>, Stop> {
     let by_value = request.sort_target == SortTarget::Value as i32;
     let rows_max = rows_max(request);
     let mut rest = Some(Bounds::new(&request.key, &request.range_end));
@@ -86,9 +104,15 @@ fn gather<V: View>(view: &V, request: &RangeRequest, main: i64) -> Result<Vec<Ca
                 return Ok(gathered);
             }
             row.complete(view, by_value)?;
-            if passes(&row, request) {
-                gathered.push(row);
+            if !passes(&row, request) {
+                continue;
             }
+            if by_value {
+                loaded.grow(row.loaded_bytes())?;
+            } else if !loaded.grow_for_cache(row.loaded_bytes()) {
+                row.record = None;
+            }
+            gathered.push(row);
         }
         rest = next;
     }

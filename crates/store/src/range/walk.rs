@@ -2,11 +2,13 @@
 
 use api::etcdserverpb::RangeRequest;
 
+use super::candidate::Candidate;
 use super::output::{Output, row_len};
 use super::{CHUNK_ROWS_MAX, Stop, View};
 use crate::ids::Revision;
 use crate::index::{At, Bounds, Entry};
 use crate::record::{Record, RecordView};
+use crate::response::RowList;
 use crate::store::Store;
 
 /// Keys looked at under one hold of the lock, when most of them do not belong to the answer.
@@ -77,6 +79,16 @@ impl Walk {
     pub fn fill(&mut self, store: &Store, rows_max: usize, output: &mut Output) {
         let (main, keys_only) = (self.main, self.keys_only);
         self.advance(store, rows_max, |entry| append(store, entry, main, keys_only, output));
+    }
+
+    /// Appends references to the next rows, as many as one hold of the lock allows.
+    pub fn select(&mut self, store: &Store, list: &mut RowList<'_>) {
+        let main = self.main;
+        self.advance(store, CHUNK_ROWS_MAX, |entry| {
+            let row = Candidate::new(store, entry, main)?;
+            list.push(row.revision, row.size, row.record);
+            Some(Taken::Row)
+        });
     }
 
     /// Length of all rows still to come as they will stand in the answer. Looks at every key once

@@ -66,6 +66,15 @@ impl Error {
     pub fn new(code: ErrorCode, cause: impl Into<String>, index: Index) -> Self {
         Self { code, cause: cause.into(), index }
     }
+
+    /// Cuts the cause of a failed comparison, which quotes the stored value, to about `bytes_max`.
+    pub(crate) fn shortened(mut self, bytes_max: usize) -> Self {
+        if self.code == ErrorCode::CompareFailed && self.cause.len() > bytes_max {
+            let kept = (0..=bytes_max).rev().find_map(|end| self.cause.get(..end));
+            self.cause = format!("{}...]", kept.unwrap_or_default());
+        }
+        self
+    }
 }
 
 /// What etcd makes of everything its v2 API has no number for.

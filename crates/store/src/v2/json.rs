@@ -12,6 +12,15 @@ use super::listing::Listing;
 use super::node::{Content, Node};
 use super::path::Path;
 
+/// The longest escape of one byte, `\u0000`.
+const ESCAPE_BYTES_MAX: usize = 6;
+
+/// Field names, punctuation and indexes of one node.
+const NODE_BYTES_MAX: usize = 112;
+
+/// `expiration` and `ttl` of one node.
+const EXPIRY_BYTES_MAX: usize = 64;
+
 /// The answer to a write, and to whoever watches.
 pub fn event(event: &Event) -> String {
     let mut json = Json::with_room(event.bytes());
@@ -34,10 +43,36 @@ pub fn acknowledgement(action: Action) -> String {
     json.finish()
 }
 
+/// An upper bound for the length of [`listing`], bytes. With `scan` it reads every path and value
+/// and is tight; without, it assumes that every byte is escaped.
+pub fn listing_bytes_max(listing: &Listing, scan: bool) -> usize {
+    let quoted = |text: &str| {
+        let escaped = if scan {
+            text.bytes().filter(|byte| may_need_escape(*byte)).count()
+        } else {
+            text.len()
+        };
+        text.len() + escaped * (ESCAPE_BYTES_MAX - 1)
+    };
+    let node = |(path, node): &(Path, Node)| {
+        let expiry = node.expires.map_or(0, |_| EXPIRY_BYTES_MAX);
+        NODE_BYTES_MAX
+            + expiry
+            + quoted(path.as_str())
+            + node.value().map_or(0, |value| quoted(value))
+    };
+    listing.nodes.iter().map(node).sum()
+}
+
 /// The answer to a read.
 pub fn listing(listing: &Listing) -> String {
     let value = listing.nodes.first().and_then(|(_, node)| node.value());
-    let mut json = Json::with_room(value.map_or(0, |value| value.len()));
+    listing_with_capacity(listing, value.map_or(0, |value| value.len()))
+}
+
+/// As [`listing`], in a buffer allocated once for `bytes` from [`listing_bytes_max`].
+pub fn listing_with_capacity(listing: &Listing, bytes: usize) -> String {
+    let mut json = Json::with_room(bytes);
     json.begin("get");
     json.name("node");
     // The directories that are open, each with whether something has been written into it.

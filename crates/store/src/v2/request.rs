@@ -122,6 +122,23 @@ impl Write {
         }
     }
 
+    /// The directories that the write creates where they are missing, deepest first.
+    pub(super) fn created_directories(&self) -> impl Iterator<Item = &str> {
+        let (path, is_directory) = match self {
+            Self::Set(path, _) | Self::Create(path, _) => (path.as_str(), false),
+            Self::CreateInOrder(path, _) => (path.as_str(), true),
+            _ => ("", false),
+        };
+        let above = path.rmatch_indices('/').map(move |(end, _)| &path[..end]);
+        is_directory.then_some(path).into_iter().chain(above).filter(|path| !path.is_empty())
+    }
+
+    /// Bytes of the directories that the write creates if none of them exists. Each directory
+    /// stores its whole path, so this grows with the product of length and depth.
+    pub fn directory_bytes_max(&self) -> usize {
+        self.created_directories().map(str::len).sum()
+    }
+
     /// Whether it may need more room than before.
     pub(crate) fn takes_space(&self) -> bool {
         self.cost() > 0

@@ -11,6 +11,7 @@ use super::history::History;
 use super::ids::{Index, Moment};
 use super::node::Node;
 use super::path::Path;
+use super::request::Write;
 
 /// All v2 keys and their last events. The root is always there and stands in no map.
 #[derive(Debug, Default, PartialEq)]
@@ -106,6 +107,14 @@ impl Tree {
     /// Whether there is a node.
     pub fn contains(&self, path: &Path) -> bool {
         path.is_root() || self.nodes.contains_key(path)
+    }
+
+    /// Bytes of the paths of the directories that `write` would create now.
+    pub fn missing_directory_bytes(&self, write: &Write) -> usize {
+        let is_missing = |path: &&str| {
+            Path::from_stored((*path).into()).is_some_and(|path| !self.contains(&path))
+        };
+        write.created_directories().take_while(is_missing).map(str::len).sum()
     }
 
     /// Whether a directory is there: to read one may take long.

@@ -215,7 +215,7 @@ fn a_corrupt_cluster_is_neither_read_nor_written() {
     assert_eq!(member.apply(Op::Put(put("k", "v"))), Err(Error::Corrupt));
     assert_eq!(member.revoke(&[1]), Err(Error::Corrupt));
     assert_eq!(member.range(&get("k")), Err(Error::Corrupt));
-    let read = member.store.txn_read_only(&txn(vec![get_op("k")]), &HEADER);
+    let read = member.store.txn_read_only(&txn(vec![get_op("k")]), &HEADER, usize::MAX);
     assert!(matches!(read, Err(ReadError::Etcd(Error::Corrupt))));
     assert!(member.restarted().range(&get("k")).is_err(), "a restart keeps the alarm");
     member.apply(alarm(AlarmAction::Deactivate, WHOLE_CLUSTER, AlarmType::Corrupt)).unwrap();
@@ -353,13 +353,14 @@ fn a_read_only_transaction_answers_as_the_log_would() {
         };
         let request =
             TxnRequest { compare: vec![value], success: vec![get_op("k"), old], failure: vec![] };
-        let read = member.store.txn_read_only(&request, &HEADER).unwrap();
+        let read = member.store.txn_read_only(&request, &HEADER, usize::MAX).unwrap();
+        let read = txn_reply(Ok(read));
         assert_eq!(read.header.unwrap().cluster_id, HEADER.cluster_id);
         let logged = txn_reply(member.txn(request));
         assert_eq!(read.responses, logged.responses);
         assert_eq!((read.succeeded, logged.succeeded), (true, true));
         assert_eq!(read.header.unwrap().revision, 6);
-        let writing = member.store.txn_read_only(&txn(vec![put_op("k")]), &HEADER);
+        let writing = member.store.txn_read_only(&txn(vec![put_op("k")]), &HEADER, usize::MAX);
         assert!(matches!(writing, Err(ReadError::Etcd(Error::Internal(_)))));
     }
 }

@@ -11,4 +11,5 @@ mod hashes;
 mod large;
 mod model;
 mod permissions;
+mod responses;
 mod v2;

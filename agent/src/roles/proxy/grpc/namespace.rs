@@ -36,6 +36,9 @@ use super::messages::{ANSWER_BYTES_MAX, Messages, REQUEST_BYTES_MAX};
 /// Rewritten requests that wait for the member.
 const REQUESTS_MAX: usize = 2;
 
+/// Stands in for the members' `--max-txn-ops`, which the proxy does not know.
+const TXN_OPS_MAX: usize = 32_768;
+
 /// As the end of a range it stands for the end of all keys.
 const END_OF_KEYS: &[u8] = b"\0";
 
@@ -57,7 +60,7 @@ const CALLS: [(&str, Rewrite, Rewrite); 13] = [
     ("/etcdserverpb.KV/RangeStream", rewrite::<RangeRequest>, rewrite::<RangeStreamResponse>),
     ("/etcdserverpb.KV/Put", rewrite::<PutRequest>, rewrite::<PutResponse>),
     ("/etcdserverpb.KV/DeleteRange", rewrite::<DeleteRangeRequest>, rewrite::<DeleteRangeResponse>),
-    ("/etcdserverpb.KV/Txn", rewrite::<TxnRequest>, rewrite::<TxnResponse>),
+    ("/etcdserverpb.KV/Txn", rewrite_txn, rewrite::<TxnResponse>),
     ("/etcdserverpb.Watch/Watch", rewrite::<WatchRequest>, rewrite::<WatchResponse>),
     (
         "/etcdserverpb.Lease/LeaseTimeToLive",
@@ -82,6 +85,12 @@ fn rewrite<M: NamesKeys>(namespace: &Namespace, message: &[u8]) -> Result<Bytes,
         decoded.map_err(|error| Failure::new(Code::Internal, format!("grpc: {error}")))?;
     message.rewrite(namespace);
     Ok(message.encode_to_vec().into())
+}
+
+/// As [`rewrite`], but refuses a transaction that would take too much memory to decode.
+fn rewrite_txn(namespace: &Namespace, message: &[u8]) -> Result<Bytes, Failure> {
+    store::check_txn_size(message, TXN_OPS_MAX)?;
+    rewrite::<TxnRequest>(namespace, message)
 }
 
 impl Namespace {

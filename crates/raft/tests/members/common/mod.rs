@@ -105,7 +105,7 @@ pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -
         upkeep: quorate_raft::Upkeep::default(),
         strict_reconfig_check: true,
         disk: quorate_raft::DiskSettings::default(),
-        store: store::Options { value_bytes_max: u64::MAX, max_txn_ops: 128 },
+        store: store::Options { value_bytes_max: u64::MAX, ..store::Options::default() },
         observers: quorate_raft::Observers::default(),
         join: None,
     }

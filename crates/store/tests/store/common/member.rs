@@ -26,7 +26,10 @@ pub const HEADER: ResponseHeader =
 
 impl Member {
     pub fn new(value_bytes_max: u64) -> Self {
-        let options = Options { value_bytes_max, ..Options::default() };
+        Self::with_options(Options { value_bytes_max, ..Options::default() })
+    }
+
+    pub fn with_options(options: Options) -> Self {
         let history = Arc::new(MemoryHistory::default());
         let store = Arc::new(SharedStore::new(Store::new(options.clone()), history.clone()));
         Self { store, history, changes: Vec::new(), options }

@@ -1,0 +1,80 @@
+//! From the store's reply to a put, deletion or transaction to the client's response.
+
+use std::sync::Arc;
+
+use api::Error;
+use api::etcdserverpb::TxnResponse;
+use prost::Message;
+use store::{Deferred, Op, Outcome, SharedStore};
+
+use super::long_range::LongRange;
+use crate::member::{Member, fault};
+use crate::services::reply::Reply;
+use transport::rpc::frame::Frame;
+use transport::rpc::status::Failure;
+
+/// Bytes that the `ignore_value` puts of one request may copy. Every member holds them in memory
+/// while it applies the request.
+const COPIED_BYTES_MAX: u64 = 256 << 20;
+
+/// Bytes that `op` writes in addition to its own content, for the quota.
+///
+/// # Errors
+/// `RequestTooLarge` beyond [`COPIED_BYTES_MAX`].
+pub(super) fn copied_bytes(member: &Member, op: &Op) -> Result<u64, Error> {
+    if !op.copies_values() {
+        return Ok(0);
+    }
+    let bytes = member.store.read(|store| store.copied_bytes(op));
+    if bytes > COPIED_BYTES_MAX { Err(Error::RequestTooLarge) } else { Ok(bytes) }
+}
+
+/// The response to a request that was applied.
+///
+/// # Errors
+/// `ResourceExhausted` when it is too large; the message says that the request was applied.
+pub(super) async fn of_write(member: &Member, reply: store::Reply) -> Result<Reply, Failure> {
+    Ok(Reply::Whole(match reply {
+        store::Reply::Put(mut response) => {
+            member.complete(&mut response.header);
+            Frame::encode(&response)
+        }
+        store::Reply::DeleteRange(mut response) => {
+            member.complete(&mut response.header);
+            Frame::encode(&response)
+        }
+        store::Reply::Txn(mut response) => {
+            member.complete(&mut response.header);
+            Frame::encode(&response)
+        }
+        store::Reply::Deferred(mut deferred) => {
+            member.complete(deferred.header_mut());
+            let applied_at = deferred.header_mut().map(|header| header.revision);
+            return Box::pin(of_deferred(member, deferred, applied_at)).await;
+        }
+        _ => return Err(fault::mismatched_reply().into()),
+    }))
+}
+
+/// A response that is encoded while it is sent; `applied_at` is the revision of a write.
+pub(super) async fn of_deferred(
+    member: &Member,
+    deferred: Box<Deferred>,
+    applied_at: Option<i64>,
+) -> Result<Reply, Failure> {
+    Ok(Reply::Long(Box::new(LongRange::of_deferred(member, deferred, applied_at).await?)))
+}
+
+/// Turns a deferred reply into [`store::Reply::Txn`]. For the member's own transactions, which read
+/// one or two keys.
+///
+/// # Errors
+/// Those of `outcome`; `Unavailable` when the transaction was applied but its rows cannot be read.
+pub async fn whole_txn(store: Arc<SharedStore>, outcome: Outcome) -> Outcome {
+    let Ok(store::Reply::Deferred(deferred)) = outcome else { return outcome };
+    let read = tokio::task::spawn_blocking(move || deferred.into_pieces(&store)?.next(usize::MAX));
+    let encoded = read.await.map_err(|_| Error::Stopped)?;
+    let encoded = encoded.map_err(|error| Error::Unavailable(fault::read(error).to_string()))?;
+    let response = TxnResponse::decode(encoded.unwrap_or_default());
+    response.map(store::Reply::Txn).map_err(|_| fault::mismatched_reply())
+}
