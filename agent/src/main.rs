@@ -22,6 +22,7 @@ fn end_with_any_panic() {
 
 fn main() -> ExitCode {
     end_with_any_panic();
+    transport::open_files::raise_limit();
     let mut request = Request::from_process();
     if let Ok(Request::Start(config)) = &mut request {
         agent::process::user::give_up_root(config);

@@ -40,7 +40,9 @@ impl Peek for TcpStream {
     }
 
     fn ends(&self) -> Option<(SocketAddr, SocketAddr)> {
-        self.peer_addr().ok().zip(self.local_addr().ok())
+        // IPv4 clients of a dual-stack listener have IPv4-mapped addresses.
+        let canonical = |end: SocketAddr| SocketAddr::new(end.ip().to_canonical(), end.port());
+        self.peer_addr().ok().map(canonical).zip(self.local_addr().ok().map(canonical))
     }
 }
 

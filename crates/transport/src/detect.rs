@@ -21,6 +21,16 @@ pub struct Rewind<S> {
     seen_at: usize,
     seen_end: usize,
     stream: S,
+    /// The connection's share of the open files. Kept with the socket, because a WebSocket outlives
+    /// the task that accepted it.
+    slot: Option<tokio::sync::OwnedSemaphorePermit>,
+}
+
+impl<S> Rewind<S> {
+    /// Keeps `slot` until the stream is closed.
+    pub fn hold(&mut self, slot: tokio::sync::OwnedSemaphorePermit) {
+        self.slot = Some(slot);
+    }
 }
 
 /// Which protocol a client speaks.
@@ -55,7 +65,7 @@ where
         tls::TLS_FIRST_BYTE => Protocol::Tls,
         _ => Protocol::Http1,
     };
-    Ok((protocol, Rewind { seen, seen_at: 0, seen_end, stream }))
+    Ok((protocol, Rewind { seen, seen_at: 0, seen_end, stream, slot: None }))
 }
 
 fn may_be_http2(seen: &[u8]) -> bool {

@@ -20,7 +20,7 @@ use super::listener::HEADERS_TIMEOUT;
 /// How long a connection is kept for a client's next request. etcd keeps it for ever; most clients
 /// and balancers give up theirs after a minute or two, some after 10 or 20, and who closes first must
 /// be the client: a request that meets the end of its connection fails. A client that has vanished
-/// takes one of [`CONNECTIONS_MAX`](super::listener::CONNECTIONS_MAX) places as long; over HTTP/2 it
+/// takes one of [`CLIENTS_MAX`](super::open_files::CLIENTS_MAX) places as long; over HTTP/2 it
 /// does so for `--grpc-keepalive-interval`, two hours.
 pub const IDLE_MAX: Duration = Duration::from_secs(30 * 60);
 

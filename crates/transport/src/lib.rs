@@ -4,12 +4,14 @@
 
 mod activity;
 pub mod backlog;
+mod bind;
 pub mod cadence;
 mod detect;
 mod http1;
 mod http1_timeouts;
 pub mod http2;
 pub mod listener;
+pub mod open_files;
 pub mod rpc;
 pub mod scheduling;
 pub mod socket;

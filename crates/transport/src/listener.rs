@@ -1,7 +1,5 @@
 //! Listens on the client addresses and serves every connection that comes in.
 
-use std::io;
-use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,21 +7,19 @@ use std::time::{Duration, Instant};
 use http::{Request, Response};
 use hyper::body::Incoming;
 use tls::{Door, Entered, Opening, Openings};
-use tokio::net::TcpListener;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, watch};
 
 use super::activity::{Activity, Call, CallBody};
+pub use super::bind::{bind, bind_one_family};
 use super::cadence::IS_BACK_TO_BACK;
 use super::detect::{Protocol, Rewind, recognize};
 use super::http2;
+use super::open_files::{self, Slots};
 use super::socket::{Listening, Socket};
 use super::threads::ConnectionThreads;
 use crate::rpc::caller::Connection;
 use crate::rpc::response_body::Answer;
 use crate::rpc::status;
-
-/// Connections served at once on all addresses; the next ones wait in the kernel's queue.
-pub const CONNECTIONS_MAX: usize = 50_000;
 
 /// Connections at once that have not said yet which protocol they speak, TLS included.
 pub const OPENINGS_MAX: usize = 1024;
@@ -36,8 +32,8 @@ pub const HEADERS_TIMEOUT: Duration = Duration::from_secs(10);
 /// may live on without the member, so its end does not do that.
 pub const DRAIN_MAX: Duration = Duration::from_secs(2);
 
-/// Connections the kernel may hold for us.
-const BACKLOG: u32 = 1024;
+/// Shortest time between two warnings of a listener that the connection limit is reached.
+const FULL_WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 /// A pause after a failed accept, so that running out of descriptors does not become a busy loop.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
@@ -86,35 +82,6 @@ pub struct Listener {
     pub names_users: bool,
 }
 
-/// Takes an address.
-///
-/// # Errors
-/// One line that names the address and what to do.
-pub fn bind(address: SocketAddr, reuse_port: bool) -> io::Result<TcpListener> {
-    listen(address, reuse_port).map_err(|error| {
-        let hint = match error.kind() {
-            io::ErrorKind::AddrInUse => {
-                "another process or another flag of this one has it: choose another port"
-            }
-            io::ErrorKind::AddrNotAvailable => "this machine does not have that address",
-            io::ErrorKind::PermissionDenied => "a port below 1024 needs privileges",
-            _ => "check the address",
-        };
-        io::Error::new(error.kind(), format!("cannot listen on {address}: {error} ({hint})"))
-    })
-}
-
-fn listen(address: SocketAddr, reuse_port: bool) -> io::Result<TcpListener> {
-    let socket = match address {
-        SocketAddr::V4(_) => tokio::net::TcpSocket::new_v4(),
-        SocketAddr::V6(_) => tokio::net::TcpSocket::new_v6(),
-    }?;
-    socket.set_reuseaddr(true)?;
-    socket.set_reuseport(reuse_port)?;
-    socket.bind(address)?;
-    socket.listen(BACKLOG)
-}
-
 /// Answers the requests of all connections.
 pub trait Service: Clone + Send + Sync + 'static {
     /// Answers one. What goes wrong is an answer too.
@@ -131,7 +98,7 @@ pub trait Service: Clone + Send + Sync + 'static {
 pub struct Acceptor<S> {
     service: S,
     settings: http2::Settings,
-    connections: Arc<Semaphore>,
+    slots: Slots,
     openings: Arc<Openings>,
     threads: Arc<ConnectionThreads>,
     stop: watch::Receiver<bool>,
@@ -145,19 +112,21 @@ impl<S: Service> Acceptor<S> {
         stop: watch::Receiver<bool>,
         threads: Arc<ConnectionThreads>,
     ) -> Self {
-        let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-        let openings = Openings::new(OPENINGS_MAX);
-        Self { service, settings, connections, openings, threads, stop }
+        let slots = open_files::slots();
+        let openings = Openings::new(slots.clients.handshakes_max(OPENINGS_MAX));
+        Self { service, settings, slots, openings, threads, stop }
     }
 
     /// Accepts until told to stop.
     pub async fn run(mut self, listener: Listener, port: Port) {
         let Listener { socket, door, names_users } = listener;
         let handshake = Handshake { door, names_users, port };
+        let mut warned_at = None;
         loop {
-            let Ok(permit) = self.connections.clone().acquire_owned().await else { return };
-            let accepted = tokio::select! {
-                accepted = socket.accept() => accepted,
+            let accept =
+                async { (slot(&self.slots, port, &mut warned_at).await, socket.accept().await) };
+            let (permit, accepted) = tokio::select! {
+                accepted = accept => accepted,
                 _ = self.stop.wait_for(|stop| *stop) => return,
             };
             match accepted {
@@ -187,10 +156,10 @@ impl<S: Service> Acceptor<S> {
             // do only once, or not at all, has boxes of its own.
             let opening = opening.wait_for(Box::pin(handshake.open(stream)));
             // What is wrong with a client's connection is counted, and nothing to report.
-            if let Some(Some(opened)) = opening.await {
+            if let Some(Some(mut opened)) = opening.await {
+                opened.stream.hold(permit);
                 this.serve(opened, port).await;
             }
-            drop(permit);
         });
     }
 
@@ -211,6 +180,26 @@ impl<S: Service> Acceptor<S> {
             Protocol::Tls => {}
         }
     }
+}
+
+/// Waits until another connection may be opened. Meanwhile clients wait in the kernel's queue.
+async fn slot(slots: &Slots, port: Port, warned_at: &mut Option<Instant>) -> OwnedSemaphorePermit {
+    let Slots { clients, probes, .. } = slots;
+    let is_full = clients.permits.available_permits() == 0 && port != Port::Metrics;
+    if is_full && warned_at.is_none_or(|at| at.elapsed() >= FULL_WARNING_PAUSE) {
+        *warned_at = Some(Instant::now());
+        tracing::warn!(
+            connections_max = clients.size,
+            "client connection limit reached, new connections wait; \
+             to allow more (up to 50000), raise the hard limit of open files (LimitNOFILE)"
+        );
+    }
+    let permit = tokio::select! {
+        biased;
+        permit = probes.permits.clone().acquire_owned(), if port == Port::Metrics => permit,
+        permit = clients.permits.clone().acquire_owned() => permit,
+    };
+    permit.expect("the pools are never closed")
 }
 
 /// What a connection meets before its first request.

@@ -1,6 +1,6 @@
 //! From configured URLs to open sockets.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
 use anyhow::Context;
@@ -8,7 +8,7 @@ use tls::Door;
 
 use crate::config::{Url, Urls};
 use crate::member::certificates::Certificates;
-use transport::listener::bind;
+use transport::listener::{bind, bind_one_family};
 use transport::socket::Listening;
 use transport::unix_socket::{self, Purpose};
 
@@ -59,11 +59,27 @@ pub async fn open<'a>(
                 let (listener, file) = unix_socket::listen(path, purpose).await?;
                 Listening::Unix(listener, file)
             }
+            Endpoint::Address(address) if names_other_family(options, address) => {
+                Listening::Tcp(bind_one_family(address, options.reuse_port)?)
+            }
             Endpoint::Address(address) => Listening::Tcp(bind(address, options.reuse_port)?),
         };
         opened.push(Bound { socket, urls });
     }
     Ok(opened)
+}
+
+/// Whether a listen URL has the port of `address` with an address of the other IP family, as in
+/// `0.0.0.0:2379,[::1]:2379`. A dual-stack socket would conflict with that one.
+fn names_other_family(urls: &Urls, address: SocketAddr) -> bool {
+    let all =
+        [&urls.listen_client, &urls.listen_client_http, &urls.listen_metrics, &urls.listen_peer];
+    let is_ipv6 = |url: &Url| url.host().parse::<IpAddr>().is_ok_and(|ip| ip.is_ipv6());
+    address.port() != 0
+        && all
+            .into_iter()
+            .flatten()
+            .any(|url| url.port() == address.port() && is_ipv6(url) != address.is_ipv6())
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

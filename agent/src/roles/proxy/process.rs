@@ -4,7 +4,6 @@ use std::io;
 use std::process::ExitCode;
 
 use anyhow::Context;
-use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::runtime::Runtime;
 
 use crate::config::{LogConfig, LogFormat, LogLevel, LogOutput};
@@ -35,6 +34,7 @@ pub fn run_logged<P: Future<Output = ()>>(
     runtime: fn() -> io::Result<Runtime>,
     start: impl AsyncFnOnce() -> anyhow::Result<P>,
 ) -> anyhow::Result<()> {
+    transport::open_files::divide_for_proxy();
     let runtime = runtime().context("cannot start the threads of the proxy")?;
     let outcome = runtime.block_on(until_stopped(start));
     // Connections that are open end with the process: their clients go to another proxy.
@@ -53,18 +53,4 @@ async fn until_stopped<P: Future<Output = ()>>(
         () = serving => {}
     }
     Ok(())
-}
-
-/// Takes as many open files as the system gives without being asked, as Go's programs do, and says how
-/// many that are: each client is at least one.
-pub fn raise_open_files() -> usize {
-    let mut limit = getrlimit(Resource::Nofile);
-    if limit.current != limit.maximum {
-        let before = limit.current;
-        limit.current = limit.maximum;
-        if setrlimit(Resource::Nofile, limit).is_err() {
-            limit.current = before;
-        }
-    }
-    limit.current.and_then(|count| usize::try_from(count).ok()).unwrap_or(usize::MAX)
 }

@@ -1,7 +1,7 @@
 //! Sockets to clients and to members, each told when the other end is gone.
 
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -29,9 +29,7 @@ pub async fn listen(address: &str) -> anyhow::Result<TcpListener> {
     let (host, port) = address.rsplit_once(':').with_context(wrong)?;
     let port: u16 = port.parse().with_context(wrong)?;
     if host.is_empty() {
-        // Where there is IPv6 its socket takes both.
-        let both = bind((Ipv6Addr::UNSPECIFIED, port).into(), false);
-        return Ok(both.or_else(|_| bind((Ipv4Addr::UNSPECIFIED, port).into(), false))?);
+        return Ok(bind((Ipv4Addr::UNSPECIFIED, port).into(), false)?);
     }
     let found = tokio::net::lookup_host(address).await;
     let found: Vec<SocketAddr> =

@@ -93,7 +93,8 @@ impl Reception {
 
     async fn listen(&self, listener: &PeerListener) {
         let entrance = Entrance::new(listener.door.clone(), listener.checks_origin);
-        let openings = Openings::new(CONNECTIONS_MAX);
+        let pool = transport::open_files::slots().peers;
+        let openings = Openings::new(pool.handshakes_max(CONNECTIONS_MAX));
         let mut conversations = FuturesUnordered::new();
         let mut shown = self.shown.subscribe();
         loop {

@@ -36,9 +36,6 @@ use crate::machine::SnapshotData;
 use crate::node::Shared;
 use crate::types::{Snapshot, SnapshotMeta, TypeConfig, Vote};
 
-/// Connections at once. A member keeps about five to each peer; the rest is room for garbage.
-const CONNECTIONS_MAX: usize = 1024;
-
 /// Connections at once that have not said yet who they are, TLS included.
 const OPENINGS_MAX: usize = 1024;
 
@@ -68,13 +65,13 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 pub(crate) async fn serve(shared: Arc<Shared>, listener: PeerListener) {
     let PeerListener { socket, door, checks_origin } = listener;
     let entrance = Entrance::new(door, checks_origin);
-    let openings = Openings::new(OPENINGS_MAX);
-    let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let pool = transport::open_files::slots().peers;
+    let openings = Openings::new(pool.handshakes_max(OPENINGS_MAX));
     // Dropped with this task: no connection outlives the node.
     let mut connections = JoinSet::new();
     loop {
         while connections.try_join_next().is_some() {}
-        let Ok(permit) = room.clone().acquire_owned().await else { return };
+        let Ok(permit) = pool.permits.clone().acquire_owned().await else { return };
         match socket.accept().await {
             Ok((stream, from)) => {
                 let (shared, entrance) = (shared.clone(), entrance.clone());

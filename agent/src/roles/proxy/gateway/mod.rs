@@ -11,7 +11,6 @@ use anyhow::{Context, bail};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Builder;
-use tokio::sync::Semaphore;
 
 #[cfg(test)]
 pub(crate) use self::command::definition;
@@ -19,13 +18,6 @@ pub use self::command::{Options, parse};
 use super::members::{Endpoint, Members};
 use super::{addresses, process, socket};
 use crate::config::LogLevel;
-
-/// Clients served at once, if the system allows as many open files; the next ones wait in the kernel's
-/// queue.
-const CLIENTS_MAX: usize = 50_000;
-
-/// Open files that are no connections.
-const OTHER_FILES: usize = 64;
 
 /// A pause after a failed accept, so that running out of files does not become a busy loop.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
@@ -77,9 +69,7 @@ impl Endpoint for Address {
 }
 
 async fn serve(listener: TcpListener, members: Arc<Members<Address>>) {
-    // A client and its member.
-    let pairs = process::raise_open_files().saturating_sub(OTHER_FILES) / 2;
-    let room = Arc::new(Semaphore::new(pairs.clamp(1, CLIENTS_MAX)));
+    let room = transport::open_files::slots().clients.permits;
     loop {
         let Ok(place) = room.clone().acquire_owned().await else { return };
         match listener.accept().await {
