@@ -142,14 +142,20 @@ fn urls(get: &Getter<'_>) -> Result<Urls, ConfigError> {
             get.settings.place("listen-client-urls")
         )));
     }
+    let advertise_peer = get.advertise("initial-advertise-peer-urls", &ANY)?;
+    let sets_local_address = get.bool("experimental-set-member-localaddr")?;
     Ok(Urls {
+        peer_local_address: advertise_peer
+            .iter()
+            .find_map(Url::source_address)
+            .filter(|_| sets_local_address),
         listen_peer: get.listen("listen-peer-urls", &ANY)?,
         listen_client: get.listen("listen-client-urls", &ANY)?,
         listen_client_http: get.listen("listen-client-http-urls", &ANY)?,
         listen_metrics: get.listen("listen-metrics-urls", &TCP)?,
         // They need not be spoken to as this member listens: while TLS is turned on it listens both
         // ways and is published as before, and there may be a proxy.
-        advertise_peer: get.advertise("initial-advertise-peer-urls", &ANY)?,
+        advertise_peer,
         advertise_client: get.advertise("advertise-client-urls", &ANY)?,
         reuse_port: get.bool("socket-reuse-port")?,
         reuse_address: get.bool("socket-reuse-address")?,

@@ -108,6 +108,8 @@ pub struct Urls {
     pub advertise_peer: Vec<Url>,
     /// What clients are told; at least one.
     pub advertise_client: Vec<Url>,
+    /// The source address of connections to peers (`SetMemberLocalAddr`).
+    pub peer_local_address: Option<std::net::IpAddr>,
     /// Set `SO_REUSEPORT`.
     pub reuse_port: bool,
     /// Set `SO_REUSEADDR`.

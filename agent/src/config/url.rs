@@ -132,6 +132,13 @@ impl Url {
         self.host == "localhost" || self.host.parse::<IpAddr>().is_ok()
     }
 
+    /// The host, if it is an IP address other than a loopback or wildcard address: etcd's rule for
+    /// `SetMemberLocalAddr`.
+    pub(super) fn source_address(&self) -> Option<IpAddr> {
+        let address = self.host.parse::<IpAddr>().ok()?.to_canonical();
+        (!address.is_loopback() && !address.is_unspecified()).then_some(address)
+    }
+
     /// Whether who listens there is reached at every address of the machine.
     pub(super) fn is_for_all_addresses(&self) -> bool {
         self.host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified())

@@ -34,6 +34,8 @@ pub struct Config {
     /// What this member shows to peers with https URLs, and whom it trusts there; `None` cannot
     /// reach them.
     pub peer_tls: Option<tls::Client>,
+    /// The source address of connections to peers; `None` lets the kernel choose.
+    pub peer_local_address: Option<std::net::IpAddr>,
     /// What the other members reach this one by.
     pub advertise_peer_urls: Vec<String>,
     /// The members a new cluster starts with, or those to ask about an existing one: names with
@@ -97,7 +99,7 @@ impl Config {
 
     /// Opens connections to peers.
     pub(crate) fn dialer(&self) -> Dialer {
-        Dialer::new(self.peer_tls.clone())
+        Dialer::new(self.peer_tls.clone(), self.peer_local_address)
     }
 
     /// openraft's configuration.

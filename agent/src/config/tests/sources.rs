@@ -132,3 +132,11 @@ fn disk_flags_reach_the_configuration() {
     assert!(!config.strict_reconfig_check);
     assert_eq!(of_args(&["--wal-dir="]).wal_dir, None, "empty is not given");
 }
+
+#[test]
+fn the_local_address_is_the_first_advertised_peer_address_that_is_not_loopback() {
+    let urls = "--initial-advertise-peer-urls=http://127.0.0.1:1,http://192.0.2.7:1";
+    assert_eq!(of_args(&[urls]).urls.peer_local_address, None);
+    let config = of_args(&[urls, "--feature-gates=SetMemberLocalAddr=true"]);
+    assert_eq!(config.urls.peer_local_address, "192.0.2.7".parse().ok());
+}

@@ -76,6 +76,7 @@ pub fn raft(
         data_dir: config.data_dir.clone(),
         peer_listeners,
         peer_tls,
+        peer_local_address: config.urls.peer_local_address,
         advertise_peer_urls: texts(&config.urls.advertise_peer),
         initial_cluster: founders.map(|m| (m.name.clone(), texts(&m.peer_urls))).collect(),
         initial_cluster_token: config.cluster_token.clone(),

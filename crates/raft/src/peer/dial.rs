@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 use std::io;
+use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tls::Stream;
-use tokio::net::TcpStream;
 
 use super::resolver::Resolver;
 use super::socket;
@@ -19,6 +19,8 @@ const COMPLAINTS_MAX: usize = 64;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dialer {
     tls: Option<tls::Client>,
+    /// The source address of connections; `None` lets the kernel choose.
+    local: Option<IpAddr>,
     /// What was wrong with TLS at an address, so that a lasting failure is one line in the log.
     complaints: Arc<Mutex<HashMap<PeerAddress, String>>>,
     /// Without one, names are resolved anew each time.
@@ -27,8 +29,8 @@ pub(crate) struct Dialer {
 
 impl Dialer {
     /// One that speaks TLS with these certificates, if there are any.
-    pub(crate) fn new(tls: Option<tls::Client>) -> Self {
-        Self { tls, ..Self::default() }
+    pub(crate) fn new(tls: Option<tls::Client>, local: Option<IpAddr>) -> Self {
+        Self { tls, local, ..Self::default() }
     }
 
     /// Only for a member: one that has no cluster yet could claim a place in a stranger's at an old address.
@@ -43,9 +45,10 @@ impl Dialer {
     pub(crate) async fn connect(&self, address: &PeerAddress) -> io::Result<Stream> {
         let stream = match self.resolver.get().filter(|_| !address.is_file) {
             Some(resolver) => {
-                TcpStream::connect(&*resolver.resolve(&address.authority).await?).await?
+                socket::connect_from(self.local, resolver.resolve(&address.authority).await?)
+                    .await?
             }
-            None => socket::connect(address).await?,
+            None => socket::connect(address, self.local).await?,
         };
         socket::prepare(&stream)?;
         if !address.is_tls {

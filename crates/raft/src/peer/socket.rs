@@ -5,10 +5,11 @@
 
 use std::fmt::Debug;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
+use std::sync::Once;
 
-use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixListener, UnixStream};
 
 use crate::url::PeerAddress;
 
@@ -27,7 +28,7 @@ impl PeerSocket {
         match self {
             Self::Tcp(listener) => {
                 let (stream, from) = listener.accept().await?;
-                Ok((stream, from.to_string()))
+                Ok((stream, SocketAddr::new(from.ip().to_canonical(), from.port()).to_string()))
             }
             Self::Unix(listener, _) => {
                 let (stream, _) = listener.accept().await?;
@@ -43,12 +44,49 @@ impl From<TcpListener> for PeerSocket {
     }
 }
 
-/// Opens a connection.
-pub(super) async fn connect(address: &PeerAddress) -> io::Result<TcpStream> {
+/// Opens a connection; `local` as in [`connect_from`].
+pub(super) async fn connect(address: &PeerAddress, local: Option<IpAddr>) -> io::Result<TcpStream> {
     if address.is_file {
         return by_descriptor(UnixStream::connect(&address.authority).await?);
     }
-    TcpStream::connect(&address.authority).await
+    connect_from(local, tokio::net::lookup_host(&address.authority).await?.collect()).await
+}
+
+/// Connects to the first of `remotes` that accepts. With a `local` source address, those of its IP
+/// family are tried first; for the others the kernel chooses the source.
+pub(super) async fn connect_from(
+    local: Option<IpAddr>,
+    mut remotes: Vec<SocketAddr>,
+) -> io::Result<TcpStream> {
+    let source = |remote: &SocketAddr| local.filter(|local| local.is_ipv4() == remote.is_ipv4());
+    remotes.sort_by_key(|remote| source(remote).is_none());
+    let mut outcome = Err(io::Error::new(io::ErrorKind::InvalidInput, "the host has no address"));
+    for remote in remotes {
+        outcome = connect_one(source(&remote), remote).await;
+        if outcome.is_ok() {
+            break;
+        }
+    }
+    outcome
+}
+
+async fn connect_one(local: Option<IpAddr>, remote: SocketAddr) -> io::Result<TcpStream> {
+    static WARNING: Once = Once::new();
+    let socket = if remote.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    // Behind NAT the advertised address is not one of this host. The member must still connect.
+    if let Some(local) = local
+        && let Err(error) = socket.bind(SocketAddr::new(local, 0))
+    {
+        WARNING.call_once(|| {
+            tracing::warn!(
+                %local,
+                %error,
+                "SetMemberLocalAddr: cannot connect from the advertised peer address, so the kernel \
+                 chooses the source; advertise an address of this host or turn the gate off"
+            );
+        });
+    }
+    socket.connect(remote).await
 }
 
 /// Has small messages sent at once, and tells where the other side is; `None` is this machine.
@@ -56,7 +94,7 @@ pub(super) fn prepare(stream: &TcpStream) -> io::Result<Option<IpAddr>> {
     match stream.peer_addr() {
         Ok(address) => {
             stream.set_nodelay(true)?;
-            Ok(Some(address.ip()))
+            Ok(Some(address.ip().to_canonical()))
         }
         // Of a kind that has no IP address; a connection that has ended is another error.
         Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(None),
@@ -75,12 +113,23 @@ mod tests {
     use super::*;
 
     #[tokio::test]
+    async fn connections_come_from_the_local_address_where_it_is_usable() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let remote = listener.local_addr().expect("bound");
+        for (local, expected) in [("127.0.0.9", "127.0.0.9"), ("::1", "127.0.0.1")] {
+            let _stream = connect_from(local.parse().ok(), vec![remote]).await.expect("connected");
+            let (_, from) = listener.accept().await.expect("accepted");
+            assert_eq!(from.ip().to_string(), expected);
+        }
+    }
+
+    #[tokio::test]
     async fn a_connection_by_a_file_is_one_like_any_other_without_an_address() {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path().join("peer.sock");
         let socket = PeerSocket::Unix(UnixListener::bind(&path).expect("bound"), Box::new(()));
         let address = PeerAddress::parse(&format!("unix://{}", path.display())).expect("valid");
-        let (connected, accepted) = tokio::join!(connect(&address), socket.accept());
+        let (connected, accepted) = tokio::join!(connect(&address, None), socket.accept());
         let (mut connected, (mut accepted, _)) =
             (connected.expect("there"), accepted.expect("there"));
         assert_eq!(prepare(&connected).expect("open"), None);

@@ -87,6 +87,7 @@ pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -
         data_dir: directory.to_owned(),
         peer_listeners: vec![plain(listener)],
         peer_tls: None,
+        peer_local_address: None,
         advertise_peer_urls: vec![url.to_owned()],
         initial_cluster: plan.founders.clone(),
         initial_cluster_token: "test".to_owned(),
