@@ -114,3 +114,31 @@ async fn a_physical_compaction_waits_until_the_rows_are_gone() {
     assert_eq!(read.kvs[0].mod_revision, 8);
     member.running.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_physical_compaction_waits_for_a_reader_that_pins_its_rows() {
+    let member = TestMember::start(&[]).await;
+    for number in 0..30 {
+        member.put(&format!("k{number:02}"), &[b'v'; 100]).await.expect("accepted");
+    }
+    let inner = member.lifecycle.member().expect("it serves");
+    let store = &inner.store;
+    let all = RangeRequest { key: "k".into(), range_end: "l".into(), ..Default::default() };
+    let mut reader = store.range_stream(all, Default::default(), 200).expect("readable");
+    reader.next().expect("a chunk").expect("readable");
+    let pinned = store.current_revision();
+    member.put("k29", b"w").await.expect("accepted");
+    let compact = CompactionRequest { revision: pinned + 1, physical: true };
+    let trimmed = || store.read(|store| store.trimmed_revision());
+    let compacting = async {
+        let _: CompactionResponse = member.unary("KV/Compact", &compact).await.expect("accepted");
+        assert_eq!(trimmed(), pinned + 1);
+    };
+    let reading = async {
+        inner.applied.removed_up_to(pinned).await;
+        assert_eq!(trimmed(), pinned);
+        drop(reader);
+    };
+    tokio::join!(compacting, reading);
+    member.running.stop().await;
+}

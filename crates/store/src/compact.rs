@@ -49,7 +49,13 @@ impl Store {
         !finished || self.trim.done < allowed
     }
 
-    /// Whether rows remain that compaction does not leave.
+    /// The revision up to which compacted rows have left the index; -1 before the first pass. A
+    /// reader that pins an older revision keeps it below [`Self::compact_revision`].
+    pub fn trimmed_revision(&self) -> i64 {
+        self.trim.done
+    }
+
+    /// Whether all compacted rows have left the index.
     pub fn is_trimmed(&self) -> bool {
         self.trim.running.is_none() && self.trim.done >= self.compacted
     }

@@ -12,7 +12,10 @@ const PENDING_ROWS_MAX: usize = 10_000;
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 const LOOKS_MAX: usize = 100;
 
-/// How it is done.
+/// Pause between attempts while a reader pins rows of a compaction.
+const PINNED_RETRY: Duration = Duration::from_millis(100);
+
+/// Size and pace of the steps.
 #[derive(Clone, Copy, Debug)]
 pub struct Steps {
     /// Rows removed at once: `--compaction-batch-limit`.
@@ -28,8 +31,14 @@ pub async fn run(member: Arc<Member>, steps: Steps) {
         let revision = *compacted.borrow_and_update();
         if revision > 0 {
             hash(&member, steps).await;
-            remove(&member, revision, steps).await;
-            member.applied.rows_removed(revision);
+            let begin = Instant::now();
+            // A later compaction takes over. It also voids the pins of readers that have stalled.
+            while !remove(&member, revision, steps).await
+                && compacted.has_changed().is_ok_and(|has_changed| !has_changed)
+            {
+                tokio::time::sleep(PINNED_RETRY).await;
+            }
+            member.metrics.compaction.finished(begin.elapsed());
         }
         if compacted.changed().await.is_err() {
             return;
@@ -48,9 +57,9 @@ async fn hash(member: &Arc<Member>, steps: Steps) {
     let _ = hashing.await;
 }
 
-/// Rows of a later compaction stay: it has not been hashed.
-async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) {
-    let (metrics, begin) = (&member.metrics.compaction, Instant::now());
+/// Removes the rows compacted up to `revision` and reports how far it got. Returns `false` if a
+/// reader pins some of them. Rows of a later compaction stay: they have not been hashed.
+async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
     loop {
         wait_for_database(member).await;
         let node = member.node.clone();
@@ -60,9 +69,11 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) {
             (node.compact_step(revision, steps.rows_max), begin.elapsed())
         });
         let (more, took) = step.await.unwrap_or_default();
-        metrics.step_took(took);
+        member.metrics.compaction.step_took(took);
         if !more {
-            return metrics.finished(begin.elapsed());
+            let trimmed = member.store.read(|store| store.trimmed_revision());
+            member.applied.rows_removed(trimmed.min(revision));
+            return trimmed >= revision;
         }
         tokio::time::sleep(steps.pause).await;
     }

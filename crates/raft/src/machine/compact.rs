@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use parking_lot::MutexGuard;
-use storage::Batch;
+use storage::{Batch, LogPosition};
 use store::{Change, Revision};
 
 use super::state::MachineState;
@@ -23,10 +23,8 @@ const LOOKS_PER_STEP: usize = 8;
 #[derive(Default)]
 pub(super) struct Removals {
     rows: BinaryHeap<Reverse<Revision>>,
-    /// None is added until all are gone.
+    /// The rows are being deleted; none is added until all are gone.
     are_leaving: bool,
-    /// The index may have more.
-    are_partial: bool,
 }
 
 impl Removals {
@@ -36,8 +34,8 @@ impl Removals {
 }
 
 impl MachineState {
-    /// Removes at most `rows_max` rows that compactions up to `upto` gave up. Returns whether more
-    /// are left. The rows leave the database with the next batch; what a crash undoes is found
+    /// Removes at most `rows_max` rows that compactions up to `upto` gave up. Returns `false` only
+    /// if this call found none left, apart from rows that a reader pins. The rows leave the database with the next batch; what a crash undoes is found
     /// again at the next start. Blocks; may be called from any thread.
     ///
     /// Nothing is applied during a look or a removal. Otherwise rows could be removed that have not reached the
@@ -47,33 +45,41 @@ impl MachineState {
         let mut removals = self.changing.lock();
         for _ in 0..LOOKS_PER_STEP {
             if removals.are_leaving {
-                return self.remove_rows(&mut removals, rows_max);
+                let Some(applied) = self.applied() else { return false };
+                self.remove_rows(&mut removals, to_position(applied), rows_max);
+                // These rows may belong to an earlier compaction. Only another look at the index
+                // shows whether a later one was applied, or a reader ended, since they were found.
+                return true;
             }
-            self.find_rows(&mut removals, upto, rows_max);
+            let has_more = self.find_rows(&mut removals, upto, rows_max);
+            if !has_more && removals.is_empty() {
+                return false;
+            }
+            removals.are_leaving = !has_more || removals.rows.len() >= SORTED_ROWS_MAX;
             MutexGuard::bump(&mut removals);
         }
         true
     }
 
-    fn find_rows(&self, removals: &mut Removals, upto: i64, rows_max: usize) {
+    /// Moves rows from the index to `removals`. Returns whether the index may have more.
+    fn find_rows(&self, removals: &mut Removals, upto: i64, rows_max: usize) -> bool {
         let mut changes = Vec::new();
-        removals.are_partial = self.store.compact_step(upto, rows_max, &mut changes);
+        let has_more = self.store.compact_step(upto, rows_max, &mut changes);
         for change in changes {
             let Change::RowsRemoved(rows) = change else { unreachable!("compaction only removes") };
             removals.rows.extend(rows.into_iter().map(Reverse));
         }
-        removals.are_leaving = !removals.are_partial || removals.rows.len() >= SORTED_ROWS_MAX;
+        has_more
     }
 
-    fn remove_rows(&self, removals: &mut Removals, rows_max: usize) -> bool {
-        let Some(applied) = self.applied() else { return false };
+    fn remove_rows(&self, removals: &mut Removals, position: LogPosition, rows_max: usize) {
         let oldest = std::iter::from_fn(|| removals.rows.pop()).take(rows_max.max(1));
         let rows: Vec<Revision> = oldest.map(|Reverse(row)| row).collect();
-        if !rows.is_empty() {
-            self.hooks.rows_removed(rows.len());
-            let (position, changes) = (to_position(applied), vec![Change::RowsRemoved(rows)]);
-            self.backend.enqueue(Batch { position, membership: None, changes });
+        self.hooks.rows_removed(rows.len());
+        let changes = vec![Change::RowsRemoved(rows)];
+        self.backend.enqueue(Batch { position, membership: None, changes });
+        if removals.is_empty() {
+            *removals = Removals::default();
         }
-        !removals.is_empty() || std::mem::take(removals).are_partial
     }
 }

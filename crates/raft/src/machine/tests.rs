@@ -277,6 +277,21 @@ async fn rows_go_oldest_first_and_no_restart_or_backup_in_between_brings_a_key_b
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_compaction_applied_while_rows_are_removed_is_finished_too() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let machine = machine(directory.path());
+    let compact = |index, revision| {
+        entry(index, Op::Compact(CompactionRequest { revision, physical: false }))
+    };
+    apply(&machine, (1..10).map(put).chain([compact(10, 5)])).await;
+    assert!(machine.compact_step(i64::MAX, 1), "two of three rows are left");
+    apply(&machine, [compact(11, 9)]).await;
+    while machine.compact_step(i64::MAX, 1) {}
+    machine.flush().await.expect("on disk");
+    assert_eq!(stored_revisions(&machine), [9, 10]);
+}
+
 /// They went with those of the first, before they were hashed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rows_of_a_second_compaction_stay_until_it_has_its_turn() {
