@@ -58,6 +58,9 @@ struct State {
     needed: u64,
     /// The same for the last one that it asked for: shorter files may be of no use to it.
     useful: u64,
+    /// The writer has taken a spare and not yet said how long the next one must be. A spare begun now
+    /// would have the outdated size, and would hide that the disk is too small for the new size.
+    is_rolling: bool,
     next_number: u64,
     disk_full: bool,
     /// The last spare had to be shorter than wanted, or could not be made.
@@ -98,6 +101,7 @@ impl Spares {
             wanted: 0,
             needed: 0,
             useful: 0,
+            is_rolling: false,
             next_number: 1,
             disk_full: false,
             is_short: false,
@@ -136,12 +140,14 @@ impl Spares {
 
     /// Asks for a spare of at least `capacity` bytes to be ready some time later.
     pub fn want(&self, capacity: u64) {
-        self.state.lock().wanted = capacity;
+        let mut state = self.state.lock();
+        state.wanted = capacity;
+        state.is_rolling = false;
         self.work.notify_one();
     }
 
     /// Takes a spare of at least `capacity` bytes, waiting until there is one: while the disk is
-    /// full the log stands still rather than fails.
+    /// full the log stands still rather than fails. No spare is begun until the next [`Self::want`].
     ///
     /// # Errors
     /// When making one failed for another reason than a full disk, or the log is being closed.
@@ -151,6 +157,7 @@ impl Spares {
         loop {
             if let Some(at) = state.ready.iter().position(|spare| spare.capacity >= capacity) {
                 state.needed = 0;
+                state.is_rolling = true;
                 return Ok(state.ready.swap_remove(at));
             }
             if let Some((kind, text)) = &state.failed {
@@ -230,7 +237,8 @@ impl Spares {
             let least = state.needed.max(state.useful.min(wanted / 2));
             let ready = state.ready.iter().map(|spare| spare.capacity).filter(|it| *it >= least);
             // Only a spare that was made shows that a full disk has room again.
-            if state.disk_full || ready.sum::<u64>() < state.needed.max(wanted / 2) {
+            let is_due = state.disk_full || ready.sum::<u64>() < state.needed.max(wanted / 2);
+            if is_due && !state.is_rolling {
                 state.next_number += 1;
                 let number = state.next_number - 1;
                 // An entry that fits none of them waits for no more than it needs.
