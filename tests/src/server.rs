@@ -66,10 +66,16 @@ impl Server {
     }
 
     fn find_references() -> Vec<Self> {
-        let named = env::var_os("QUORATE_TEST_REFERENCE")
-            .map(|paths| env::split_paths(&paths).collect::<Vec<_>>());
-        let paths = named.unwrap_or_else(|| on_path("etcd").into_iter().collect());
-        paths.into_iter().filter_map(|path| Self::at(path, Kind::Etcd).ok()).collect()
+        let Some(named) = env::var_os("QUORATE_TEST_REFERENCE") else {
+            return Vec::from_iter(
+                on_path("etcd").and_then(|path| Self::at(path, Kind::Etcd).ok()),
+            );
+        };
+        // A mistyped path must not silently drop the cases for that etcd.
+        let open = |path| {
+            Self::at(path, Kind::Etcd).unwrap_or_else(|why| panic!("QUORATE_TEST_REFERENCE: {why}"))
+        };
+        env::split_paths(&named).filter(|path| !path.as_os_str().is_empty()).map(open).collect()
     }
 
     /// `ours` or `etcd-3.4`: how tests are named after it.

@@ -49,13 +49,23 @@ impl Suite {
         R: Future<Output = ()> + 'static,
     {
         self.on_ours(name, None, body.clone());
+        self.on_references(name, |_| None, body);
+    }
+
+    /// The case `name` for every real etcd found, except where `skip` gives a reason. Without any
+    /// etcd one case is listed as skipped.
+    pub fn on_references<F, R>(&mut self, name: &str, skip: fn(&Server) -> Option<String>, body: F)
+    where
+        F: FnOnce(Server) -> R + Send + Clone + 'static,
+        R: Future<Output = ()> + 'static,
+    {
         let references = Server::references();
         if references.is_empty() {
             self.case(format!("etcd::{name}"), Some("no real etcd installed".into()), || async {});
         }
         for reference in references {
-            let body = body.clone();
-            self.case(format!("{}::{name}", reference.label()), None, move || body(reference));
+            let (name, body) = (format!("{}::{name}", reference.label()), body.clone());
+            self.case(name, skip(&reference), move || body(reference));
         }
     }
 

@@ -22,9 +22,14 @@ const SECTORS_WRITTEN: usize = 6;
 /// When the path is gone, or the device's counters are not Linux's.
 pub fn written_bytes(path: &Path) -> Result<Option<u64>> {
     rustix::fs::sync();
+    counted_in(Path::new("/sys/dev/block"), path)
+}
+
+/// Reads the counter of the device below `path` from the kernel's directory of block devices.
+fn counted_in(devices: &Path, path: &Path) -> Result<Option<u64>> {
     let device = fs::metadata(path)?.dev();
     let (major, minor) = (rustix::fs::major(device), rustix::fs::minor(device));
-    let Ok(stat) = fs::read_to_string(format!("/sys/dev/block/{major}:{minor}/stat")) else {
+    let Ok(stat) = fs::read_to_string(devices.join(format!("{major}:{minor}/stat"))) else {
         return Ok(None);
     };
     let sectors = stat.split_ascii_whitespace().nth(SECTORS_WRITTEN);
@@ -37,11 +42,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_was_written_is_counted() {
+    fn the_sectors_written_to_the_device_of_a_path_are_counted() {
         let directory = tempfile::tempdir().unwrap();
-        let Some(before) = written_bytes(directory.path()).unwrap() else { return };
-        fs::write(directory.path().join("a"), vec![7; 1 << 20]).unwrap();
-        let after = written_bytes(directory.path()).unwrap().unwrap();
-        assert!(after >= before + (1 << 20), "{before} to {after}");
+        let path = directory.path();
+        assert_eq!(counted_in(path, path).unwrap(), None);
+        let device = fs::metadata(path).unwrap().dev();
+        let own = path.join(format!("{}:{}", rustix::fs::major(device), rustix::fs::minor(device)));
+        fs::create_dir(&own).unwrap();
+        fs::write(own.join("stat"), "  1 2 3 4 5 6   2048 8 9 10 11\n").unwrap();
+        assert_eq!(counted_in(path, path).unwrap(), Some(1 << 20));
+        fs::write(own.join("stat"), "1 2 3\n").unwrap();
+        assert!(counted_in(path, path).is_err());
     }
 }

@@ -20,9 +20,7 @@ fn main() -> ExitCode {
     let name = "a_busy_cluster_moves_to_ours_and_back";
     let references = Server::references();
     suite.on_ours(name, extended().filter(|_| !references.is_empty()), round_trip::there_and_back);
-    for etcd in references.iter().cloned() {
-        suite.case(format!("{}::{name}", etcd.label()), None, || round_trip::there_and_back(etcd));
-    }
+    suite.on_references(name, |_| None, round_trip::there_and_back);
     suite.on_each("a_target_with_tls_gets_users_and_passwords", secured::users);
     suite.on_ours("the_tool_and_either_side_are_killed", None, interruptions::killed);
     suite.on_ours(
@@ -41,8 +39,6 @@ fn main() -> ExitCode {
             storage_version::up_and_down(etcd.expect("else it is skipped"))
         });
     }
-    for etcd in references {
-        suite.case(format!("{}::speed", etcd.label()), extended(), || speed::measure(etcd));
-    }
+    suite.on_references("speed", |_| extended(), speed::measure);
     suite.main()
 }

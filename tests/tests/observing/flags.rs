@@ -6,10 +6,8 @@ use std::process::Command;
 use quorate_tests::{Server, Suite};
 
 pub fn add(suite: &mut Suite) {
-    for etcd in Server::references() {
-        let name = format!("{}::every_flag_of_its_help_is_in_ours", etcd.label());
-        suite.case(name, None, move || async move { every_flag_is_in_ours(&etcd) });
-    }
+    let name = "every_flag_of_its_help_is_in_ours";
+    suite.on_references(name, |_| None, |etcd| async move { every_flag_is_in_ours(&etcd) });
 }
 
 /// The flags that the help text of a server names at the beginning of lines.

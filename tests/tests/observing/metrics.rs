@@ -12,16 +12,9 @@ const GOS: [&str; 2] = ["go_", "promhttp_"];
 const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/metrics.md");
 
 pub fn add(suite: &mut Suite) {
-    let references = Server::references();
-    for etcd in references {
-        let name = format!("{}::kinds_labels_and_buckets_are_the_same", etcd.label());
-        let compared = etcd.clone();
-        suite.case(name, None, move || async move {
-            kinds_labels_and_buckets_are_the_same(compared).await;
-        });
-        let name = format!("{}::every_name_is_documented", etcd.label());
-        suite.case(name, None, move || async move { every_name_is_documented(etcd).await });
-    }
+    let name = "kinds_labels_and_buckets_are_the_same";
+    suite.on_references(name, |_| None, kinds_labels_and_buckets_are_the_same);
+    suite.on_references("every_name_is_documented", |_| None, every_name_is_documented);
     suite.on_ours("three_members_show_each_other", None, three_members_show_each_other);
 }
 

@@ -18,15 +18,7 @@ const PUTS_AT_ONCE: usize = 100;
 const TOMBSTONE_BYTES: usize = 18;
 
 pub fn cases(suite: &mut Suite) {
-    let references = Server::references();
-    if references.is_empty() {
-        let reason = "no real etcd installed".to_owned();
-        suite.case("etcd::its_database_is_read_pair_by_pair", Some(reason), || async {});
-    }
-    for reference in references {
-        let name = format!("{}::its_database_is_read_pair_by_pair", reference.label());
-        suite.case(name, None, move || read(reference));
-    }
+    suite.on_references("its_database_is_read_pair_by_pair", |_| None, read);
 }
 
 async fn put(client: &Client, keys: Range<usize>, value_bytes: usize, lease: i64) {

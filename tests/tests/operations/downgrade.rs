@@ -29,10 +29,6 @@ fn versions(server: &Server) -> (String, String) {
 }
 
 pub async fn answers(server: Server) {
-    if !server.at_least(3, 5) {
-        // The call came with 3.5.
-        return;
-    }
     let cluster = Cluster::start(&server, Shape::of(1)).await;
     let client = cluster.client();
     let (own, below) = versions(&server);

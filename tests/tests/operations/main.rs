@@ -43,8 +43,13 @@ fn main() -> ExitCode {
         corruption::initial_check,
     );
     suite.on_ours("members_that_hold_the_same_raise_no_alarm", None, corruption::no_false_alarm);
-    suite.on_ours("data_of_the_first_release_open_whole", stored::missing(), stored::open_whole);
-    suite.on_each("downgrade_answers_as_etcd_does", downgrade::answers);
+    stored::cases(&mut suite);
+    suite.on_ours("downgrade_answers_as_etcd_does", None, downgrade::answers);
+    suite.on_references(
+        "downgrade_answers_as_etcd_does",
+        |etcd| (!etcd.at_least(3, 5)).then(|| "the Downgrade call came with etcd 3.5".to_owned()),
+        downgrade::answers,
+    );
     suite.on_ours(
         "a_downgrade_lowers_the_cluster_version_and_back",
         None,

@@ -201,10 +201,7 @@ fn actions_say_what_they_take_and_take_nothing_else() {
 
 #[test]
 fn every_program_has_its_hook_or_action_and_every_action_its_program() {
-    let (Ok(hooks), Ok(actions)) = (program_names("hooks"), program_names("actions")) else {
-        eprintln!("skipped: hooks/src/bin or actions/src/bin does not exist");
-        return;
-    };
+    let (hooks, actions) = (program_names("hooks").unwrap(), program_names("actions").unwrap());
     check_programs(&root(), &hooks, &actions).unwrap();
 }
 

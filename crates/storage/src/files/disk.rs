@@ -146,9 +146,9 @@ mod tests {
         file.write_at(&vec![1; 3 * BLOCK_BYTES], 0).expect("written");
         file.sync().expect("synced");
         let (memory, range) = blocks(2, 1);
-        if !file.write_durably(&memory[range], BLOCK_BYTES as u64).expect("no error") {
-            println!("the file system here has no direct writes: only the fallback was seen");
-            return;
+        if !file.write_durably(&memory[range.clone()], BLOCK_BYTES as u64).expect("no error") {
+            // The file system has no direct writes: fall back as the log does.
+            file.write_at(&memory[range], BLOCK_BYTES as u64).expect("written");
         }
         file.write_at(&[3; 8], BLOCK_BYTES as u64 + 8).expect("written");
         file.sync().expect("synced");
@@ -169,10 +169,9 @@ mod tests {
         file.write_at(&vec![1; BLOCK_BYTES], 0).expect("written");
         let (memory, range) = blocks(2, 1);
         let shifted = &memory[range.start - 1..range.end - 1];
-        if !file.write_durably(shifted, 0).expect("no error") {
-            let mut read = [0; 4];
-            file.read_at(&mut read, 0).expect("readable");
-            assert_eq!(read, [1; 4]);
-        }
+        let is_written = file.write_durably(shifted, 0).expect("no error");
+        let mut read = [0; 4];
+        file.read_at(&mut read, 0).expect("readable");
+        assert_eq!(read, if is_written { &shifted[..4] } else { &[1; 4] });
     }
 }
