@@ -14,7 +14,7 @@ name: default
 # ReadWritePaths=/srv/quorate in the section [Service].
 data-dir: /var/lib/quorate
 
-# Where `quorate admin` finds it: `quorate admin --socket /var/lib/quorate/admin.sock status`.
+# The socket for `sudo quorate admin status`, which reads this line to find it.
 admin-socket: /var/lib/quorate/admin.sock
 
 # Where it takes clients, and what they are told to use. For other machines: http://0.0.0.0:2379 in the first
@@ -30,6 +30,10 @@ initial-advertise-peer-urls: http://127.0.0.1:2380
 # Read while the data directory is empty.
 initial-cluster: default=http://127.0.0.1:2380
 #initial-cluster: a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
+
+# Self-healing: a member whose data directory was lost or corrupted rejoins the cluster without an operator.
+# Recommended for every member of a cluster. Without it, such a member refuses to start, as etcd does.
+#self-healing: true
 
 # To join a running cluster instead: the address of any of its members, and no initial-cluster.
 #initial-cluster-state: existing

@@ -45,7 +45,7 @@ pub enum Parsed {
     term_width = 100
 )]
 struct Line {
-    /// The member's --admin-socket; the variable ETCD_ADMIN_SOCKET names it too.
+    /// The member's --admin-socket. Default: ETCD_ADMIN_SOCKET, else admin-socket in /etc/quorate/quorate.yaml.
     #[arg(long, global = true, value_name = "path", alias = "admin-socket")]
     socket: Option<PathBuf>,
     /// How long to wait for the answer, in seconds; what was started may go on after that.
@@ -142,7 +142,7 @@ stderr when the member says no (the JSON then says why); with 3 when no member l
   quorate admin lock take restart --ttl-s 60 && systemctl restart quorate
   quorate admin remove 8e9e05c52164694d";
 
-/// Reads the words after `admin`. `socket` is the variable's.
+/// Reads the words after `admin`. `socket` is the default for `--socket`.
 ///
 /// # Errors
 /// A line that says what is wrong with the words.

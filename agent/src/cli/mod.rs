@@ -93,7 +93,7 @@ pub fn parse(
             return entered(Entry::Discovery, flags, environment, read_file);
         }
         Invocation::Boot(flags) => return entered(Entry::Boot, flags, environment, read_file),
-        Invocation::Admin(args) => return admin_request(args, environment),
+        Invocation::Admin(args) => return admin_request(args, environment, read_file),
         Invocation::Recover(args) => return recover_request(args, environment, read_file),
         Invocation::Gateway(args) => return Ok(started(gateway::parse(args)?, Request::Gateway)),
         Invocation::GrpcProxy(args) => {
@@ -102,14 +102,16 @@ pub fn parse(
             }));
         }
         Invocation::Snapshot(args) => return snapshot::parse(args),
-        Invocation::AdminHelp => return admin_request(&["--help".to_owned()], environment),
+        Invocation::AdminHelp => {
+            return admin_request(&["--help".to_owned()], environment, read_file);
+        }
         Invocation::Help => return Ok(Request::Print(config::help())),
         Invocation::Version => return Ok(Request::Print(config::version())),
     };
     Ok(match config::load(flags, environment, read_file)? {
         Parsed::Print(text) => Request::Print(text),
         Parsed::Config(mut config) => {
-            config.without_boot()?;
+            config.select_mode()?;
             request(config)
         }
     })
@@ -162,8 +164,9 @@ fn started<T>(parsed: proxy::Parsed<T>, request: fn(T) -> Request) -> Request {
 fn admin_request(
     args: &[String],
     environment: &[(String, String)],
+    read_file: ReadFile<'_>,
 ) -> Result<Request, ConfigError> {
-    match admin::parse(args, config::admin_socket(environment))? {
+    match admin::parse(args, config::admin_socket(environment, read_file).as_deref())? {
         admin::Parsed::Help(text) => Ok(Request::Print(text)),
         admin::Parsed::Command(command) => Ok(Request::Admin(command)),
     }

@@ -26,7 +26,7 @@ const DEAD_AFTER_MIN: Duration = Duration::from_secs(60);
 /// How a member operates itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Boot {
-    /// The process is `quorate boot`.
+    /// The process runs in self-healing mode: as `quorate boot`, or with `--self-healing`.
     pub is_on: bool,
     /// Client URLs of other members, which tell their peer URLs.
     pub other_peers_client_urls: Vec<Url>,
@@ -54,6 +54,8 @@ pub struct Boot {
     pub scaled_second: Duration,
     /// A refusal ends the process.
     pub exits_on_refusal: bool,
+    /// The value of `--self-healing`.
+    is_requested: bool,
     has_policy: bool,
     given: Vec<&'static str>,
 }
@@ -70,6 +72,14 @@ pub enum WitnessPlace {
 }
 
 impl Config {
+    /// Completes the settings of a start or check without the word `boot`, as `--self-healing` says.
+    ///
+    /// # Errors
+    /// When a setting conflicts with the chosen mode.
+    pub fn select_mode(&mut self) -> Result<(), ConfigError> {
+        if self.boot.is_requested { self.for_boot() } else { self.without_boot() }
+    }
+
     /// Makes it that of `quorate boot`.
     ///
     /// # Errors
@@ -98,6 +108,9 @@ impl Config {
         if self.needs_witness() {
             let line = "--bootstrap-policy witness and force are for quorate boot: start that";
             return Err(ConfigError::Rule(line.to_owned()));
+        }
+        if self.boot.is_requested {
+            self.warnings.push("--self-healing is ignored by quorate discovery".to_owned());
         }
         let ignored = |flag| format!("--{flag} is ignored: only quorate boot uses it");
         self.warnings.extend(self.boot.given.iter().map(ignored));
@@ -131,6 +144,7 @@ pub(super) fn boot(get: &Getter<'_>) -> Result<Boot, ConfigError> {
         is_paused: get.bool("agent-pause")?,
         scaled_second: scaled_second(get)?,
         exits_on_refusal: get.bool("agent-exit-on-refuse")?,
+        is_requested: get.bool("self-healing")?,
         has_policy: given("bootstrap-policy").is_some(),
         given: OF_BOOT_ALONE.into_iter().filter(|flag| given(flag).is_some()).collect(),
     })

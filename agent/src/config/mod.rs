@@ -56,6 +56,9 @@ pub use self::url::{Scheme, Url};
 pub use self::usage::usage_error;
 pub use self::value::{boolean, read_duration};
 
+/// The configuration file of the packaged service.
+const PACKAGED_FILE: &str = "/etc/quorate/quorate.yaml";
+
 /// Reads a file as text; the only way the parser touches the machine.
 pub type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<String>;
 
@@ -97,12 +100,15 @@ pub fn load(
     Ok(Parsed::Config(Box::new(build::build(settings, read_file)?)))
 }
 
-/// The admin socket as the member's own variable names it, so that both are told by the same
-/// environment file.
-pub fn admin_socket(environment: &[(String, String)]) -> Option<&str> {
+/// The default socket of `quorate admin`: the one in `ETCD_ADMIN_SOCKET`, else the one in the
+/// configuration file of the packaged service, if that file can be read.
+pub fn admin_socket(environment: &[(String, String)], read_file: ReadFile<'_>) -> Option<String> {
     let variable = flags::find("admin-socket").map(flags::Flag::variable);
-    let socket = environment.iter().find(|(name, _)| Some(name) == variable.as_ref());
-    socket.map(|(_, value)| environment::text(value)).filter(|text| !text.is_empty())
+    match environment.iter().find(|(name, _)| Some(name) == variable.as_ref()) {
+        // An empty variable means that the member has no socket, not that another member is meant.
+        Some((_, value)) => Some(environment::text(value).to_owned()).filter(|it| !it.is_empty()),
+        None => file::parse(PACKAGED_FILE, read_file).ok()?.text("admin-socket").map(str::to_owned),
+    }
 }
 
 /// Where the file is named: etcd looks at the flag first, then at the variable.

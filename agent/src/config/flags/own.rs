@@ -45,6 +45,9 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("restore-from", Kind::Text, "", Works,
         "Store of this cluster's backups. While it has any, quorate boot founds no empty \
          cluster; the policy auto restores the newest."),
+    Flag::new("self-healing", Kind::Bool, "false", Works,
+        "Run as quorate boot does: rejoin the cluster without an operator after the data \
+         directory was lost or corrupted."),
     Flag::new("value-cache-bytes", COUNT, "0", Works,
         "Memory for values of live keys, the rest is read from disk; 0 means a quarter of \
          the memory this process may use."),

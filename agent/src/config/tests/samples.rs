@@ -16,6 +16,38 @@ fn our_own_sample_starts_one_member_on_loopback() {
     }
 }
 
+#[test]
+fn one_line_of_our_sample_turns_self_healing_on_for_a_start_and_a_check() {
+    assert!(!of_file(OURS).boot.is_on);
+    let text = OURS.replace("#self-healing: true", "self-healing: true");
+    let files = [("q.yaml", text.as_str())];
+    let booted = config(&["boot", "--config-file=q.yaml"], &[], &files);
+    let Ok(Request::Check(checked)) = run(&["check", "--config-file=q.yaml"], &[], &files) else {
+        panic!("the check is refused");
+    };
+    for config in [of_file(&text), *checked] {
+        assert!(config.boot.is_on && config.join.is_some() && config.warnings.is_empty());
+        assert_eq!(config.boot, booted.boot);
+    }
+}
+
+#[test]
+fn admin_commands_default_to_the_socket_of_the_packaged_service() {
+    let socket = |args: &[&str], variables: &[(&str, &str)]| match run(
+        args,
+        variables,
+        &[(PACKAGED_FILE, OURS)],
+    ) {
+        Ok(Request::Admin(command)) => command.socket.to_str().map(str::to_owned),
+        _ => None,
+    };
+    let status = ["admin", "status"];
+    assert_eq!(socket(&status, &[]).as_deref(), Some("/var/lib/quorate/admin.sock"));
+    assert_eq!(socket(&status, &[("ETCD_ADMIN_SOCKET", "/a")]).as_deref(), Some("/a"));
+    assert_eq!(socket(&status, &[("ETCD_ADMIN_SOCKET", "")]), None);
+    assert_eq!(socket(&["admin", "--socket=/b", "status"], &[]).as_deref(), Some("/b"));
+}
+
 /// Its settings begin right behind the `#`, or two spaces on in a section; sentences one space on.
 #[test]
 fn every_setting_that_our_sample_proposes_is_known() {
