@@ -39,11 +39,15 @@ async fn keeps_data() {
     // Over itself, as an upgrade does it.
     system.install();
     assert_eq!(fs::read_to_string(system.path(SETTINGS)).unwrap(), settings);
+    let self_healing = settings.replace("#self-healing: true", "self-healing: true");
+    fs::write(system.path(SETTINGS), self_healing).unwrap();
     let mut service = Service::start(&system).await;
     let client = Client::new(&ports[0].url());
     let range = pb::RangeRequest { key: "a".into(), ..Default::default() };
     assert_eq!(client.range(range).await.unwrap().kvs[0].value, "b");
     has_the_tool(&system, &ports[0]);
+    let status = system.command("root", "quorate admin status").output().unwrap();
+    assert!(status.stdout.starts_with(br#"{"name":"default","#), "{status:?}");
     assert!(service.stop().await.success());
 
     system.dpkg("--remove", "quorate");

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+mod beside_etcd;
 mod life;
 mod system;
 
@@ -11,6 +12,7 @@ use quorate_tests::Suite;
 
 fn main() -> ExitCode {
     let mut suite = Suite::new();
+    beside_etcd::add(&mut suite);
     life::add(&mut suite);
     suite.main()
 }

@@ -13,7 +13,8 @@ use tempfile::TempDir;
 const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
 
 /// What the package's scripts call, and `setpriv`, which starts the member as its user.
-const PROGRAMS: [&str; 7] = ["getent", "groupadd", "install", "rmdir", "setpriv", "sh", "useradd"];
+const PROGRAMS: [&str; 9] =
+    ["getent", "grep", "groupadd", "id", "install", "rmdir", "setpriv", "sh", "useradd"];
 
 /// What the package depends on: here as the machine has it.
 const DEPENDENCIES: [&str; 3] = ["libc6", "libgcc-s1", "passwd"];

@@ -1,0 +1,86 @@
+//! What the package asks of systemd on a machine that runs etcd. Scripts that record their arguments
+//! stand in for systemd's programs, and a file for the kernel's table of sockets.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+
+use quorate_tests::Suite;
+
+use crate::system::{System, missing};
+
+const STARTED: &str = "--quiet was-enabled, enable, start";
+const RESTARTED: &str = "--quiet was-enabled, enable, restart";
+const HELD_BACK: &str = "disable, update-state, stop";
+
+pub fn add(suite: &mut Suite) {
+    suite.case("beside_etcd_a_new_service_is_neither_enabled_nor_started", missing(), installs);
+    suite.case("an_upgrade_holds_back_only_a_service_that_waits_for_a_port", missing(), upgrades);
+}
+
+async fn installs() {
+    let listening = socket("0100007F:094B 00000000:0000 0A", 107);
+    let everywhere = socket(&format!("{0}:094C {0}:0000 0A", "0".repeat(32)), 0);
+    let client = socket("0100007F:D431 0100007F:094B 01", 0);
+    let closed = socket("0100007F:094B 0100007F:D431 06", 0);
+    for (table, sockets, etcd_unit, expected) in [
+        ("tcp", listening, "none", HELD_BACK),
+        ("tcp6", everywhere, "none", HELD_BACK),
+        ("tcp", String::new(), "is-enabled", HELD_BACK),
+        ("tcp", String::new(), "is-active", HELD_BACK),
+        ("tcp", client + &closed, "none", STARTED),
+    ] {
+        let system = with_systemd(etcd_unit);
+        fs::write(system.path("proc/net").join(table), &sockets).unwrap();
+        assert_eq!(install(&system), expected, "{sockets} {etcd_unit}");
+    }
+}
+
+async fn upgrades() {
+    let system = with_systemd("none");
+    assert_eq!(install(&system), STARTED);
+    let listens = |uid| {
+        let sockets = socket("0100007F:094B 00000000:0000 0A", uid);
+        fs::write(system.path("proc/net/tcp"), sockets).unwrap();
+    };
+    listens(fs::metadata(system.path("var/lib/quorate")).unwrap().uid());
+    assert_eq!(install(&system), RESTARTED);
+    listens(107);
+    assert_eq!(install(&system), HELD_BACK);
+    let settings = system.path("etc/quorate/quorate.yaml");
+    let other_ports = fs::read_to_string(&settings).unwrap().replace(":23", ":123");
+    fs::write(settings, other_ports).unwrap();
+    assert_eq!(install(&system), RESTARTED);
+}
+
+/// A line of /proc/net/tcp, from the local address, the remote address and the state.
+fn socket(connection: &str, uid: u32) -> String {
+    format!("   0: {connection} 00000000:00000000 00:00000000 00000000 {uid:5}        0 4711 1\n")
+}
+
+/// A system whose `systemctl` succeeds for this one query about etcd.service.
+fn with_systemd(etcd_unit: &str) -> System {
+    let system = System::new();
+    for folder in ["dev", "proc/net", "run/systemd/system"] {
+        fs::create_dir_all(system.path(folder)).unwrap();
+    }
+    let record = r#"echo "$*" >>/calls"#;
+    let answer = format!(r#"[ "$2 $3" = "{etcd_unit} etcd.service" ]"#);
+    for (name, line) in
+        [("deb-systemd-helper", record), ("deb-systemd-invoke", record), ("systemctl", &answer)]
+    {
+        let path = system.path("usr/bin").join(name);
+        fs::write(&path, format!("#!/bin/sh\n{line}\n")).unwrap();
+        fs::set_permissions(path, Permissions::from_mode(0o755)).unwrap();
+    }
+    system
+}
+
+/// Installs the package and returns what it did with its unit.
+fn install(system: &System) -> String {
+    fs::write(system.path("calls"), "").unwrap();
+    let said = system.install();
+    let calls = fs::read_to_string(system.path("calls")).unwrap().replace(" quorate.service", "");
+    let calls = calls.lines().collect::<Vec<_>>().join(", ");
+    assert_eq!(said.contains("systemctl enable --now quorate"), calls == HELD_BACK, "{said}");
+    calls
+}
