@@ -1,5 +1,6 @@
-//! A test that failed is run again by itself. One that passes then is flaky: it holds up nobody's
-//! work, and its name stands below the summary until its cause is mended.
+//! In CI, a failed test that depends on a third-party program is run again, alone. If it passes then,
+//! it is listed as flaky below the summary. No other test gets a second try: a failure that involves
+//! only our code may be a race in the product.
 
 use std::fs;
 use std::process::{Command, ExitCode};
@@ -11,6 +12,21 @@ use crate::step::{self, target_dir};
 
 /// With more than these the product is wrong, not the tests.
 const FAILED_MAX: usize = 8;
+
+/// Suites whose tests all drive a third-party program, by the start of their binary ID.
+const SUITES_WITH_PROGRAMS: [&str; 7] = [
+    "quorate-ctl::etcdctl",        // etcd, etcdctl
+    "quorate-model::charm_",       // etcdctl, MinIO
+    "quorate-tests::differential", // etcd
+    "quorate-tests::docker",       // Docker
+    "quorate-tests::installed",    // dpkg
+    "quorate-tests::manifests",    // kubectl
+    "quorate-tests::scripts",      // etcd, etcdctl
+];
+
+/// Single tests that do, by a part of their name. Cases with a real etcd carry its label, as `etcd-3.4`.
+const TESTS_WITH_PROGRAMS: [&str; 3] =
+    ["etcd-3.", "ours::a_browser_shows_", "ours::a_bucket_that_is_away_"];
 
 /// The runner's code for "tests failed"; others mean that it could not run them.
 const TESTS_FAILED: u8 = 100;
@@ -35,6 +51,10 @@ pub(super) fn run(suites: &Suites, everything: &mut Command) -> Result<ExitCode>
     if failed.is_empty() || failed.len() > FAILED_MAX {
         return Ok(first);
     }
+    if let Some(Failed { binary, test }) = failed.iter().find(|it| !it.starts_outside_program()) {
+        eprintln!("no second try: {binary} {test} depends on no third-party program");
+        return Ok(first);
+    }
     eprintln!("{} failed; each runs once more, alone", tests(failed.len()));
     for failed in &failed {
         let again =
@@ -51,6 +71,11 @@ pub(super) fn run(suites: &Suites, everything: &mut Command) -> Result<ExitCode>
 }
 
 impl Failed {
+    fn starts_outside_program(&self) -> bool {
+        SUITES_WITH_PROGRAMS.iter().any(|suite| self.binary.starts_with(suite))
+            || TESTS_WITH_PROGRAMS.iter().any(|part| self.test.contains(part))
+    }
+
     fn filter(&self) -> String {
         format!("binary_id(={}) & test(={})", self.binary, self.test)
     }
@@ -82,6 +107,24 @@ fn failed(report: &str) -> Result<Vec<Failed>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_tests_of_third_party_programs_get_a_second_try() {
+        for (binary, test, expected) in [
+            ("quorate-raft", "machine::tests::rows_do_not_come_back", false),
+            ("quorate-raft::members", "cuts::a_leader_is_cut_off", false),
+            ("quorate", "tests::kv::refusals_have_etcds_codes_and_texts", false),
+            ("quorate-tests::faults", "ours::a_crash_loop", false),
+            ("quorate-tests::wire", "ours::txn", false),
+            ("quorate-tests::wire", "etcd-3.4::txn", true),
+            ("quorate-tests::operations", "ours::restores_all_that_was_in_etcd-3.5", true),
+            ("quorate-tests::docker", "users", true),
+            ("quorate-model::charm_cluster", "deploys", true),
+        ] {
+            let failed = Failed { binary: binary.to_owned(), test: test.to_owned() };
+            assert_eq!(failed.starts_outside_program(), expected, "{failed:?}");
+        }
+    }
 
     #[test]
     fn failures_and_errors_are_found_and_passes_are_not() {
