@@ -5,7 +5,8 @@ RUN apt-get update && apt-get install --yes --no-install-recommends busybox ca-c
 WORKDIR /source
 COPY . .
 RUN cargo build --locked --profile dist --package quorate --package quorate-ctl
-RUN sh deploy/image/assemble.sh target/dist /image && chown 65532:65532 /image/var/lib/quorate
+RUN cargo xtask notices >target/notices
+RUN sh deploy/image/assemble.sh target/dist target/notices /image && chown 65532:65532 /image/var/lib/quorate
 
 FROM scratch
 COPY --from=build /image /

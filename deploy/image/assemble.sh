@@ -1,13 +1,14 @@
 #!/bin/sh
-# usage: assemble.sh PROGRAMS ROOT
+# usage: assemble.sh PROGRAMS NOTICES ROOT
 #
 # Lays out the image's file system in the new directory ROOT: quorate and quoratectl from the directory
-# PROGRAMS, with this machine's BusyBox and C library. Run by `cargo xtask image` and by the Dockerfile.
+# PROGRAMS, with this machine's BusyBox and C library, and the file NOTICES (`cargo xtask notices`).
+# Run by `cargo xtask image` and by the Dockerfile.
 set -eu
 umask 022
 export LC_ALL=C
 unset LD_LIBRARY_PATH LD_PRELOAD
-programs=$1 root=$2 here=$(dirname "$0")
+programs=$1 notices=$2 root=$3 here=$(dirname "$0")
 
 fail() { echo "$1" >&2; exit 1; }
 
@@ -63,6 +64,7 @@ else
 fi
 
 install -D -m 644 "$here/../../LICENSE" "$root/usr/share/doc/quorate/LICENSE"
+install -m 644 "$notices" "$root/usr/share/doc/quorate/THIRD-PARTY-NOTICES"
 for package in busybox busybox-static ca-certificates libc6 libgcc-s1; do
     notice=/usr/share/doc/$package/copyright
     if [ -f $notice ]; then install -D -m 644 $notice "$root$notice"; fi

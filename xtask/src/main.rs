@@ -3,17 +3,20 @@
 
 mod bench;
 mod charm;
+mod check;
 mod docs;
 mod image;
 mod layers;
 mod lint;
 mod model;
+mod notices;
 mod proto;
 mod reference;
 mod release;
 mod scenarios;
 mod step;
 mod test;
+mod workspace;
 
 use std::process::ExitCode;
 
@@ -36,13 +39,18 @@ enum Command {
     ///
     /// Installs Debian's etcd-client and etcd-server when run as root on a machine with apt-get:
     /// many suites run against real etcd too and compare the answers. Without them those cases
-    /// are skipped, by name. Uses cargo-nextest when it is installed, else cargo test. In CI a test
-    /// that failed runs once more, alone; if it passes then, it is listed as flaky.
+    /// are skipped, by name. Uses cargo-nextest when it is installed, else cargo test. In CI a failed
+    /// test of a third-party program runs once more, alone; if it passes then, it is listed as flaky.
     #[command(after_help = "Examples:\n  cargo xtask test\n  cargo xtask test watch\n  \
                             cargo xtask test -p quorate-store\n  \
                             QUORATE_EXTENDED=1 cargo xtask test faults\n  \
                             cargo xtask test --repeat 20 --since main~5")]
     Test(test::Options),
+    /// Check a change quickly: lint, and the in-process tests of the changed crates and their dependants.
+    ///
+    /// Builds no package, installs no tool and needs no root.
+    #[command(after_help = "Examples:\n  cargo xtask check\n  cargo xtask check --since HEAD~3")]
+    Check(check::Options),
     /// Run all failure scenarios, and write their results into docs/scenarios.md (needs root).
     Scenarios(scenarios::Options),
     /// Check the layers of the member, formatting, clippy's lints and, where cargo-deny is installed, the dependencies.
@@ -78,6 +86,8 @@ enum Command {
                             cargo xtask model\n  cargo xtask model up -n 1\n  \
                             cargo xtask model --profile dist")]
     Model(model::Options),
+    /// Print the licence notices of the linked crates, which every artefact includes.
+    Notices,
     /// Rewrite the pages that are made from data: flags, metrics, man page, completions.
     Docs,
     /// Rewrite the code that is made from the .proto files: crates/api/src/generated.
@@ -87,6 +97,7 @@ enum Command {
 fn main() -> ExitCode {
     let result = match Line::parse().command {
         Command::Test(options) => test::run(&options),
+        Command::Check(options) => check::run(&options),
         Command::Scenarios(options) => scenarios::run(&options),
         Command::Lint => lint::run(),
         Command::Bench { args } => bench::run(&args),
@@ -94,6 +105,7 @@ fn main() -> ExitCode {
         Command::Release(options) => release::run(&options),
         Command::Image(options) => image::run(&options),
         Command::Model(options) => model::run(&options),
+        Command::Notices => notices::run(),
         Command::Docs => docs::run(),
         Command::Proto => proto::run(),
     };

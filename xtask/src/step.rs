@@ -52,6 +52,18 @@ pub(crate) fn must(command: &mut Command) -> Result<()> {
     bail!("{} failed", shown(command))
 }
 
+/// Runs the command without showing it, and returns its standard output.
+///
+/// # Errors
+/// With its standard error when it fails.
+pub(crate) fn output(command: &mut Command) -> Result<String> {
+    let output = command.output().with_context(|| format!("cannot run {}", shown(command)))?;
+    if !output.status.success() {
+        bail!("{}: {}", shown(command), String::from_utf8_lossy(&output.stderr).trim());
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
 /// Whether a cargo subcommand is installed.
 pub(crate) fn has_cargo(subcommand: &str) -> bool {
     let mut command = cargo([subcommand, "--version"]);

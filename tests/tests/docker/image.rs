@@ -37,6 +37,7 @@ pub async fn names() {
     assert!(inside("wget -qO- http://127.0.0.1:2379/new?size=3").await.starts_with("http://"));
     assert!(inside("quorate --version").await.starts_with("etcd Version"));
     assert!(inside("etcdutl version").await.starts_with("etcdutl version"));
+    inside("grep -q ^tokio /usr/share/doc/quorate/THIRD-PARTY-NOTICES").await;
     inside("env ETCD_ADMIN_SOCKET= healthcheck").await;
 
     let founders = "default=http://localhost:2380,absent=http://localhost:2390";

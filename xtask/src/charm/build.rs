@@ -9,6 +9,7 @@ use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
 use super::quiet::quiet;
+use super::retarget::retarget;
 use crate::step::{cargo, must, on_path, root, target_dir};
 
 /// How to build.
@@ -40,7 +41,7 @@ const PLAYED: &[&str] =
 const LAUNCHER: &str = "install";
 
 /// The programs that are shipped, each after its package.
-const SHIPPED: [(&str, &str); 4] = [
+pub(crate) const SHIPPED: [(&str, &str); 4] = [
     ("quorate", "quorate"),
     ("quorate-ctl", "quoratectl"),
     ("quorate-actions", "quorate-charm"),
@@ -148,7 +149,8 @@ pub(crate) fn program_names(package: &str) -> Result<Vec<String>> {
     Ok(names)
 }
 
-/// A copy of a built program without symbols and debug information, which are most of its bytes.
+/// A copy of a built program without symbols and debug information, which are most of its bytes,
+/// and without needless dependencies on this machine's glibc.
 fn stripped(directory: &str, name: &str) -> Result<PathBuf> {
     let built = target_dir().join(directory).join(name);
     let place = target_dir().join("charm/stripped").join(directory);
@@ -163,6 +165,7 @@ fn stripped(directory: &str, name: &str) -> Result<PathBuf> {
     // Beside and renamed: another run may be reading the copy.
     let part = place.join(format!(".{name}.{}", std::process::id()));
     quiet(std::process::Command::new(strip).arg("-o").arg(&part).arg(&built))?;
+    retarget(&part)?;
     fs::rename(&part, &copy).with_context(|| format!("cannot write {}", copy.display()))?;
     Ok(copy)
 }

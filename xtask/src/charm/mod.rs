@@ -7,6 +7,7 @@ mod descriptors;
 mod plan;
 pub(crate) mod portable;
 mod quiet;
+mod retarget;
 #[cfg(test)]
 mod rules;
 mod tree;
@@ -19,7 +20,7 @@ use anyhow::Result;
 use clap::Args;
 
 use self::archive::Effort;
-pub(crate) use self::build::{Profile, architecture, build_workspace, member, tool};
+pub(crate) use self::build::{Profile, SHIPPED, architecture, build_workspace, member, tool};
 use crate::step::{root, target_dir};
 
 /// What `cargo xtask charm` takes.
@@ -75,8 +76,9 @@ pub(crate) fn write_tree(profile: Profile, directory: &Path) -> Result<()> {
     let (hooks, actions) = (build::program_names("hooks")?, build::program_names("actions")?);
     descriptors::check_programs(&root(), &hooks, &actions)?;
     let plan = plan::plan(&build::build(profile)?)?;
-    for file in &plan {
-        file.check()?;
+    // The other profiles run only on the machine that builds them.
+    if profile == Profile::Dist {
+        plan.iter().try_for_each(plan::File::check)?;
     }
     if let Some(parent) = directory.parent() {
         fs::create_dir_all(parent)?;

@@ -7,6 +7,7 @@ use anyhow::Result;
 
 use super::build::{Executables, architecture};
 use super::{descriptors, portable};
+use crate::notices;
 use crate::step::root;
 
 /// Mode of what Juju or the charm runs. Juju repairs modes below hooks/ only, so the archive has to
@@ -60,6 +61,7 @@ pub(crate) fn plan(built: &Executables) -> Result<Vec<File>> {
     let manifest = descriptors::manifest_for(&root(), architecture()?)?;
     let mut files = vec![
         text("manifest.yaml", manifest),
+        text(notices::FILE, notices::text()?),
         text("version", format!("{}\n", version())),
         program("bin", "quorate", &built.member),
         program("bin", "quoratectl", &built.tool),

@@ -62,7 +62,7 @@ fn judge(name: &str, needs: &Needs) -> Result<()> {
         bail!("{name} needs {library}, which a fresh Ubuntu does not have; link it statically");
     }
     for (version, symbols) in &needs.versions {
-        if version.starts_with("GLIBC_") && !has(GLIBC_MAX, version) {
+        if is_too_new(version) {
             let shown = symbols.iter().take(SYMBOLS_SHOWN_MAX).map(String::as_str);
             bail!(
                 "{name} needs {version} ({}), but Ubuntu 22.04 has glibc {}.{}; build on an \
@@ -76,10 +76,10 @@ fn judge(name: &str, needs: &Needs) -> Result<()> {
     Ok(())
 }
 
-/// Whether that C library has what the version name stands for. Names without a number (such as
-/// `GLIBC_ABI_DT_RELR`, of 2.36) came after the oldest base, all of them.
-fn has(glibc: Glibc, version: &str) -> bool {
-    Glibc::parse(version).is_some_and(|needed| needed <= glibc)
+/// Whether the oldest base lacks this version of glibc. All names without a number (such as
+/// `GLIBC_ABI_DT_RELR`, of 2.36) are newer than that base.
+pub(super) fn is_too_new(version: &str) -> bool {
+    version.starts_with("GLIBC_") && Glibc::parse(version).is_none_or(|needed| needed > GLIBC_MAX)
 }
 
 impl Glibc {

@@ -13,6 +13,7 @@ use clap::Args;
 use flate2::Compression;
 
 use crate::charm::{Profile, architecture, member, tool};
+use crate::notices;
 use crate::reference;
 use crate::release::replace;
 use crate::step::{must, root, target_dir};
@@ -71,6 +72,8 @@ fn assemble(programs: &Path, place: &Path) -> Result<Vec<u8>> {
     fs::create_dir_all(place).with_context(|| format!("cannot make {}", place.display()))?;
     let scratch = tempfile::tempdir_in(place)?;
     let tree = scratch.path().join("root");
-    must(Command::new("sh").arg(root().join("deploy/image/assemble.sh")).arg(programs).arg(&tree))?;
+    let notices = replace(&scratch.path().join(notices::FILE), notices::text()?.as_bytes())?;
+    let script = root().join("deploy/image/assemble.sh");
+    must(Command::new("sh").args([&script, programs, &notices, &tree]))?;
     layer::pack(&tree).with_context(|| format!("cannot pack {}", tree.display()))
 }

@@ -6,6 +6,7 @@ use anyhow::{Context, Result};
 
 use super::Programs;
 use super::tree::File;
+use crate::notices;
 use crate::step::root;
 
 /// Files of the workspace, and their names in the archive.
@@ -48,7 +49,8 @@ const COMPLETIONS_IN_PACKAGE: [&str; 3] = [
 
 /// The archive's files. The member is at the top of its one folder: there the charm looks for it.
 pub(super) fn of_archive(programs: &Programs) -> Result<Vec<File>> {
-    let built = built(programs, "", COMPLETIONS_IN_ARCHIVE);
+    let mut built = built(programs, "", COMPLETIONS_IN_ARCHIVE);
+    built.push(File::plain(notices::FILE, programs.notices.clone().into()));
     let rest = IN_ARCHIVE.iter().map(|(from, to)| Ok(File::plain(to, read(from)?)));
     built.into_iter().map(Ok).chain(rest).collect()
 }
@@ -56,6 +58,8 @@ pub(super) fn of_archive(programs: &Programs) -> Result<Vec<File>> {
 /// The package's files.
 pub(super) fn of_package(programs: &Programs) -> Result<Vec<File>> {
     let mut files = built(programs, "usr/bin/", COMPLETIONS_IN_PACKAGE);
+    let notices = format!("usr/share/doc/quorate/{}", notices::FILE);
+    files.push(File::plain(&notices, programs.notices.clone().into()));
     for (from, to) in IN_PACKAGE {
         files.push(File::plain(to, read(from)?));
     }

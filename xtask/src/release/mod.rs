@@ -39,8 +39,10 @@ pub(crate) struct Options {
 
 pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     let (member, tool) = (member(options.profile)?, tool(options.profile)?);
-    portable::check("quorate", &member)?;
-    portable::check("quoratectl", &tool)?;
+    if options.profile == Profile::Dist {
+        portable::check("quorate", &member)?;
+        portable::check("quoratectl", &tool)?;
+    }
     let programs = Programs::read(&member, &tool)?;
     let place = target_dir().join("release-archive");
     let archive = write_archive(&programs, &place)?;

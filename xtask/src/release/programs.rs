@@ -7,6 +7,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use crate::charm::portable;
+use crate::notices;
 
 /// Member and tool, as they are packed.
 pub(crate) struct Programs {
@@ -16,6 +17,8 @@ pub(crate) struct Programs {
     pub(super) completions: [Vec<u8>; 3],
     /// The oldest glibc that both start with.
     pub(super) glibc: String,
+    /// The licence notices of the crates linked into them.
+    pub(super) notices: String,
 }
 
 impl Programs {
@@ -29,6 +32,7 @@ impl Programs {
             tool: read(tool)?,
             completions: [bash?, zsh?, fish?],
             glibc,
+            notices: notices::text()?,
         })
     }
 
@@ -39,6 +43,7 @@ impl Programs {
             tool: b"a tool".to_vec(),
             completions: ["bash", "zsh", "fish"].map(Vec::from),
             glibc: "2.34".to_owned(),
+            notices: "notices".to_owned(),
         }
     }
 }

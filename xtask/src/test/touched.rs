@@ -1,53 +1,20 @@
 //! From changed files to the tests that stand in them, or beside them.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 
-use anyhow::{Context, Result, bail};
-use serde::Deserialize;
+use anyhow::Result;
 
-use crate::step::{cargo, root};
-
-/// What cargo says of the workspace, as far as it matters here.
-#[derive(Deserialize)]
-struct Workspace {
-    packages: Vec<Package>,
-}
-
-#[derive(Deserialize)]
-struct Package {
-    name: String,
-    targets: Vec<Target>,
-}
-
-#[derive(Deserialize)]
-struct Target {
-    name: String,
-    kind: Vec<String>,
-    src_path: PathBuf,
-}
+use crate::workspace::{Target, Workspace, changed_since};
 
 /// An expression of the runner's for the tests of all files that differ from `commit`, new ones
 /// included; none when they have no tests.
 pub(super) fn since(commit: &str) -> Result<Option<String>> {
-    let changed = lines(&["diff", "--name-only", "--diff-filter=d", commit])?;
-    let new = lines(&["ls-files", "--others", "--exclude-standard"])?;
-    let output = cargo(["metadata", "--locked", "--no-deps", "--format-version", "1"]).output()?;
-    let workspace: Workspace =
-        serde_json::from_slice(&output.stdout).context("what cargo metadata says")?;
-    let files = changed.iter().chain(&new).map(|file| root().join(file));
+    let workspace = Workspace::members()?;
+    let files = changed_since(commit)?.into_iter().filter(|file| file.exists());
     let tests: BTreeSet<String> = files.filter_map(|file| workspace.tests_of(&file)).collect();
     let all = tests.into_iter().map(|one| format!("({one})")).collect::<Vec<_>>();
     Ok((!all.is_empty()).then(|| all.join(" + ")))
-}
-
-fn lines(arguments: &[&str]) -> Result<Vec<String>> {
-    let output = Command::new("git").args(arguments).current_dir(root()).output()?;
-    if !output.status.success() {
-        bail!("git {}: {}", arguments.join(" "), String::from_utf8_lossy(&output.stderr).trim());
-    }
-    Ok(String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect())
 }
 
 impl Workspace {
@@ -112,6 +79,7 @@ impl Target {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workspace::Package;
 
     fn workspace() -> Workspace {
         let target = |name: &str, kind: &str, path: &str| Target {
@@ -125,7 +93,13 @@ mod tests {
             target("watch", "test", "/w/crates/store/tests/watch/main.rs"),
             target("load", "bench", "/w/crates/store/benches/load.rs"),
         ];
-        Workspace { packages: vec![Package { name: "store".to_owned(), targets: store }] }
+        Workspace {
+            packages: vec![Package {
+                name: "store".to_owned(),
+                targets: store,
+                ..Package::default()
+            }],
+        }
     }
 
     #[test]

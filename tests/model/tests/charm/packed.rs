@@ -37,6 +37,8 @@ pub fn deploys() {
     for file in ["metadata.yaml", "config.yaml", "actions.yaml", "manifest.yaml", "version"] {
         assert!(dir.path().join(file).is_file(), "{file} is missing");
     }
+    let notices = std::fs::read_to_string(dir.path().join("THIRD-PARTY-NOTICES")).unwrap();
+    assert!(notices.contains("\ntokio "), "the linked crates are not listed");
     let model = Model::new(Options { seed: 71, is_parallel: true, ..Options::default() }).unwrap();
     model.deploy(dir.path(), APP, 3, &[], &[]).unwrap();
     let etcd = Etcd::of(model);

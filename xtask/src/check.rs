@@ -1,0 +1,158 @@
+//! The quick check of a change: lint, then the in-process tests of the changed crates and their
+//! dependants. It builds no package, installs no tool and needs no root.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::lint;
+use crate::step::{self, cargo, has_cargo, must, root};
+use crate::workspace::{self, Package, Workspace};
+
+/// The harness that starts member processes. Its suites, and the integration tests of packages that
+/// depend on it, are not in-process.
+const PROCESS_HARNESS: &str = "quorate-tests";
+
+/// A change of one of these affects every crate.
+const BUILD_SETTINGS: [&str; 4] = ["Cargo.toml", "Cargo.lock", ".cargo", ".config"];
+
+/// Packages that embed, or compare with, files outside all crates: docs, deploy, charm descriptors.
+const READ_OTHER_FILES: [&str; 5] =
+    ["quorate", "quorate-actions", "quorate-ctl", "quorate-hooks", "xtask"];
+
+/// What `cargo xtask check` takes.
+#[derive(Args)]
+pub(crate) struct Options {
+    /// The commit to compare with. Default: where this branch left main.
+    #[arg(long, value_name = "COMMIT")]
+    since: Option<String>,
+    /// Test every crate, changed or not.
+    #[arg(long, conflicts_with = "since")]
+    all: bool,
+}
+
+pub(crate) fn run(options: &Options) -> Result<ExitCode> {
+    let packages = Workspace::members()?.packages;
+    let selected = if options.all {
+        packages.iter().collect()
+    } else {
+        let since = options.since.clone().unwrap_or_else(branch_point);
+        affected(&packages, &root(), &workspace::changed_since(&since)?)
+    };
+    lint::sources()?;
+    if selected.is_empty() {
+        eprintln!("no tests run: no file has changed; use --since COMMIT or --all");
+        return Ok(ExitCode::SUCCESS);
+    }
+    if has_cargo("nextest") {
+        // With one selection of packages for every run, cargo resolves the same features as for
+        // `cargo xtask test` and compiles only what changed. The filter picks the tests to run.
+        let mut command = cargo(["nextest", "run", "--locked", "--workspace", "--lib", "--bins"]);
+        let suites: BTreeSet<_> = selected.iter().flat_map(|it| in_process_suites(it)).collect();
+        command.args(suites.into_iter().flat_map(|suite| ["--test", suite]));
+        return step::run(command.args(["--no-tests=warn", "-E", &filter(&selected)]));
+    }
+    for package in selected {
+        let mut command = cargo(["test", "--locked", "--package", &package.name]);
+        for (kind, flag) in [("lib", "--lib"), ("bin", "--bins")] {
+            command.args(targets(package, kind).next().map(|_| flag));
+        }
+        must(command.args(in_process_suites(package).flat_map(|suite| ["--test", suite])))?;
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Without a branch named main, only uncommitted changes count.
+fn branch_point() -> String {
+    workspace::git(&["merge-base", "HEAD", "main"])
+        .map_or_else(|_| "HEAD".to_owned(), |commit| commit.trim().to_owned())
+}
+
+/// The packages that contain the changed files, and all that depend on them.
+fn affected<'a>(packages: &'a [Package], root: &Path, changed: &[PathBuf]) -> Vec<&'a Package> {
+    let mut names = BTreeSet::new();
+    for file in changed {
+        let owners =
+            packages.iter().filter(|it| file.starts_with(it.manifest_path.with_file_name("")));
+        match owners.max_by_key(|it| it.manifest_path.components().count()) {
+            Some(owner) => names.extend([owner.name.as_str()]),
+            None if BUILD_SETTINGS.iter().any(|name| file.starts_with(root.join(name))) => {
+                return packages.iter().collect();
+            }
+            None => names.extend(READ_OTHER_FILES),
+        }
+    }
+    let mut unvisited = Vec::from_iter(names.iter().copied());
+    while let Some(name) = unvisited.pop() {
+        let dependants = packages.iter().filter(|it| depends_on(it, name));
+        unvisited.extend(dependants.map(|it| it.name.as_str()).filter(|name| names.insert(name)));
+    }
+    packages.iter().filter(|it| names.contains(it.name.as_str())).collect()
+}
+
+/// A nextest filterset for the unit tests and in-process suites of these packages.
+fn filter(packages: &[&Package]) -> String {
+    let of_package = |package: &&Package| {
+        let kinds = match in_process_suites(package).next() {
+            Some(_) => "",
+            None => " & !kind(test)",
+        };
+        format!("(package(={}){kinds})", package.name)
+    };
+    packages.iter().map(of_package).collect::<Vec<_>>().join(" | ")
+}
+
+fn in_process_suites(package: &Package) -> impl Iterator<Item = &str> {
+    let starts_members = package.name == PROCESS_HARNESS || depends_on(package, PROCESS_HARNESS);
+    targets(package, "test").filter(move |_| !starts_members)
+}
+
+fn targets<'a>(package: &'a Package, kind: &'a str) -> impl Iterator<Item = &'a str> {
+    let of_kind = package.targets.iter().filter(move |it| it.kind.iter().any(|own| own == kind));
+    of_kind.map(|target| target.name.as_str())
+}
+
+fn depends_on(package: &Package, name: &str) -> bool {
+    package.dependencies.iter().any(|dependency| dependency.name == name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn selected<'a>(packages: &'a [Package], files: &[&str]) -> Vec<&'a Package> {
+        let files: Vec<_> = files.iter().map(|file| root().join(file)).collect();
+        affected(packages, &root(), &files)
+    }
+
+    #[test]
+    fn a_change_selects_its_crate_and_the_dependants() {
+        let packages = Workspace::members().unwrap().packages;
+        let names = |files: &[&str]| -> BTreeSet<&str> {
+            selected(&packages, files).iter().map(|it| it.name.as_str()).collect()
+        };
+        let of_store = names(&["crates/store/src/deleted.rs"]);
+        for name in ["quorate-store", "quorate-storage", "quorate-raft", "quorate", "quorate-ctl"] {
+            assert!(of_store.contains(name), "{name} is not in {of_store:?}");
+        }
+        assert!(!of_store.contains("quorate-api") && !of_store.contains("quorate-juju"));
+        assert_eq!(names(&["tests/model/src/lib.rs"]), ["quorate-model"].into());
+        assert!(names(&["docs/flags.md"]).is_superset(&READ_OTHER_FILES.into()));
+        assert_eq!(names(&["Cargo.lock"]).len(), packages.len());
+        assert!(names(&[]).is_empty());
+    }
+
+    #[test]
+    fn suites_that_start_members_are_left_out() {
+        let packages = Workspace::members().unwrap().packages;
+        let named = |name: &str| packages.iter().find(|it| it.name == name).unwrap();
+        assert_eq!(
+            filter(&["quorate-store", "quorate-ctl", PROCESS_HARNESS].map(named)),
+            "(package(=quorate-store)) | (package(=quorate-ctl) & !kind(test)) \
+             | (package(=quorate-tests) & !kind(test))"
+        );
+    }
+}
