@@ -1,7 +1,9 @@
 //! Files that cannot be used: one line each, with the file and what to do.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
 
 use tls::{Client, ClientFiles, Policy, Server, ServerFiles};
 
@@ -119,14 +121,22 @@ fn what_is_not_a_revocation_list_is_said() {
 }
 
 #[test]
-fn a_file_that_must_not_be_read_is_said() {
+fn an_unreadable_file_is_named() {
+    const NOBODY: u32 = 65_534;
     let site = Site::new();
     let key = site.path("server.key");
     fs::set_permissions(&key, fs::Permissions::from_mode(0o000)).unwrap();
-    if fs::read(&key).is_ok() {
-        return; // Run by root, who may read everything.
+    if fs::metadata(&key).unwrap().uid() != 0 {
+        assert!(why(&site, site.server_files()).starts_with("server.key: permission denied"));
+        return;
     }
-    assert!(why(&site, site.server_files()).starts_with("server.key: permission denied"));
+    // Root can read any file, so the test runs itself again as another user. That user may have no
+    // access to the build directory or to root's TMPDIR.
+    let mut again = Command::new("/proc/self/exe");
+    again.args(["--exact", "files::an_unreadable_file_is_named"]).env_remove("TMPDIR");
+    let output = again.uid(NOBODY).gid(NOBODY).output().unwrap();
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && report.contains(" 1 passed"), "{output:?}");
 }
 
 #[test]
