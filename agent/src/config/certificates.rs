@@ -123,11 +123,24 @@ pub(super) fn certificates(
         ("listen-metrics-urls", &urls.listen_metrics),
     ];
     let peers = [("listen-peer-urls", &urls.listen_peer)];
-    let mut reading = Reading { get, warnings, years: years(get)? };
+    let cipher_suites = cipher_suites(get, warnings)?;
+    let mut reading = Reading { get, warnings, years: years(get)?, cipher_suites };
     let alpn = vec![Alpn::H2, Alpn::Http11];
     let client = reading.side(&CLIENT, &clients, data_dir.join(MADE_FOR_CLIENTS), alpn)?;
     let peer = reading.side(&PEER, &peers, data_dir.join(MADE_FOR_PEERS), Vec::new())?;
     Ok(Certificates { client, peer })
+}
+
+fn cipher_suites(
+    get: &Getter<'_>,
+    warnings: &mut Vec<String>,
+) -> Result<Vec<CipherSuite>, ConfigError> {
+    let flag = "cipher-suites";
+    let parsed = CipherSuite::parse_list(&get.list(flag)?);
+    let (suites, skipped) =
+        parsed.map_err(|error| get.settings.invalid(flag, error.to_string()))?;
+    warnings.extend(skipped.map(|warning| format!("{}: {warning}", get.settings.place(flag))));
+    Ok(suites)
 }
 
 fn years(get: &Getter<'_>) -> Result<u32, ConfigError> {
@@ -141,6 +154,7 @@ struct Reading<'a, 'b> {
     get: &'a Getter<'b>,
     warnings: &'a mut Vec<String>,
     years: u32,
+    cipher_suites: Vec<CipherSuite>,
 }
 
 impl Reading<'_, '_> {
@@ -225,7 +239,7 @@ impl Reading<'_, '_> {
         let policy = Policy {
             min: self.version("tls-min-version")?.unwrap_or(Version::Tls12),
             max: self.version("tls-max-version")?,
-            cipher_suites: self.cipher_suites()?,
+            cipher_suites: self.cipher_suites.clone(),
             allowed_cn: list(names.allowed_cn)?,
             allowed_hostnames: list(Some(names.allowed_hostname))?,
             alpn,
@@ -243,17 +257,6 @@ impl Reading<'_, '_> {
     fn version(&self, flag: &str) -> Result<Option<Version>, ConfigError> {
         let text = self.get.text(flag)?;
         let parsed = (!text.is_empty()).then(|| text.parse::<Version>()).transpose();
-        parsed.map_err(|error| self.get.settings.invalid(flag, error.to_string()))
-    }
-
-    fn cipher_suites(&self) -> Result<Vec<CipherSuite>, ConfigError> {
-        let flag = "cipher-suites";
-        let parsed: Result<_, _> = self
-            .get
-            .list(flag)?
-            .iter()
-            .map(|name| name.to_ascii_uppercase().parse::<CipherSuite>())
-            .collect();
         parsed.map_err(|error| self.get.settings.invalid(flag, error.to_string()))
     }
 

@@ -65,6 +65,34 @@ impl CipherSuite {
         SPOKEN.iter().map(|(name, _)| *name)
     }
 
+    /// Parses a list of names in any case. Suites that etcd accepts and rustls lacks are skipped;
+    /// the second value is then a warning that names them.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Options`] for an unknown name, and when every suite was skipped: an empty list
+    /// would enable all suites, which the operator did not ask for.
+    pub fn parse_list(names: &[String]) -> Result<(Vec<Self>, Option<String>), Error> {
+        let names = names.iter().map(|name| name.trim().to_ascii_uppercase());
+        let (skipped, kept): (Vec<_>, Vec<_>) = names.partition(|name| OUTDATED.contains(&&**name));
+        let suites = kept.iter().map(|name| name.parse()).collect::<Result<Vec<Self>, _>>()?;
+        if skipped.is_empty() {
+            return Ok((suites, None));
+        }
+        let skipped = skipped.join(", ");
+        if suites.is_empty() {
+            let supported = Self::names().collect::<Vec<_>>().join(", ");
+            return Err(Error::Options(format!(
+                "none of the cipher suites is supported ({skipped}): add one of {supported}"
+            )));
+        }
+        let warning = format!(
+            "skipping unsupported cipher suites {skipped}; clients that offer only CBC, RC4 or RSA \
+             key exchange cannot connect"
+        );
+        Ok((suites, Some(warning)))
+    }
+
     pub(crate) fn is(self, suite: Suite) -> bool {
         self.0 == suite
     }
@@ -85,7 +113,7 @@ impl FromStr for CipherSuite {
             return Ok(Self(*suite));
         }
         let what =
-            if OUTDATED.contains(&text) { "is outdated and not spoken" } else { "is unknown" };
+            if OUTDATED.contains(&text) { "is outdated and not supported" } else { "is unknown" };
         let names: Vec<_> = Self::names().collect();
         let why = format!("cipher suite {text:?} {what}: use some of {}", names.join(", "));
         Err(Error::Options(why))
@@ -119,6 +147,21 @@ mod tests {
     fn an_earlier_name_of_go_is_the_same_suite() {
         let earlier: CipherSuite = "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305".parse().unwrap();
         assert_eq!(earlier, "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256".parse().unwrap());
+    }
+
+    #[test]
+    fn a_list_skips_outdated_suites_as_long_as_one_suite_remains() {
+        let parse = |names: &[&str]| {
+            CipherSuite::parse_list(&names.iter().map(|&name| name.to_owned()).collect::<Vec<_>>())
+        };
+        let (good, old) = ("TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_RSA_WITH_AES_128_CBC_SHA");
+        let (suites, warning) = parse(&[old, &good.to_lowercase()]).unwrap();
+        assert_eq!(suites, [good.parse().unwrap()]);
+        assert!(warning.unwrap().contains(old));
+        assert_eq!(parse(&[good]).unwrap().1, None);
+        assert_eq!(parse(&[]).unwrap(), (Vec::new(), None));
+        assert!(parse(&[old]).unwrap_err().to_string().starts_with("none of the cipher suites"));
+        assert!(parse(&[good, "TLS_NULL"]).unwrap_err().to_string().contains("is unknown"));
     }
 
     #[test]

@@ -101,6 +101,18 @@ fn versions_and_suites_are_checked() {
 }
 
 #[test]
+fn unsupported_suites_are_skipped_with_one_warning() {
+    let old = "TLS_RSA_WITH_AES_128_GCM_SHA256";
+    let flag = format!("--cipher-suites={old},TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
+    let config = of_args(&[&flag, "--peer-auto-tls", "--listen-peer-urls=https://127.0.0.1:2"]);
+    let [warning] = &config.warnings[..] else { panic!("{:?}", config.warnings) };
+    assert!(warning.contains("--cipher-suites") && warning.contains(old), "{warning}");
+    assert_eq!(config.certificates.peer.expect("given").policy.cipher_suites.len(), 1);
+    let (line, _) = refused(&[&format!("--cipher-suites={old}")], &[], &[]);
+    assert!(line.contains("none of the cipher suites is supported"), "{line}");
+}
+
+#[test]
 fn clients_may_come_in_by_a_file() {
     let config = of_args(&[
         "--listen-client-urls=unix:///run/q.sock,http://127.0.0.1:1",
