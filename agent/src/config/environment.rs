@@ -52,6 +52,21 @@ pub(super) fn merge(
     Ok(settings)
 }
 
+/// Returns a warning for each variable that would set a flag if there were no configuration file.
+pub(super) fn ignored(environment: &[(String, String)], file: &str) -> Vec<String> {
+    let is_setting = |name: &String| {
+        name.starts_with("ETCD_")
+            && !WITHOUT_FLAG.contains(&name.as_str())
+            && flags::all().any(|flag| flag.variable() == *name)
+    };
+    let set =
+        environment.iter().filter(|(name, value)| is_setting(name) && !text(value).is_empty());
+    set.map(|(name, _)| {
+        format!("environment variable {name} is ignored: all settings come from {file}")
+    })
+    .collect()
+}
+
 fn hint(name: &str) -> String {
     let word = name.strip_prefix("ETCD_").unwrap_or(name);
     let meant = closest(word, flags::all().map(|flag| flag.name)).and_then(flags::find);

@@ -93,6 +93,7 @@ pub fn load(
                 settings.warnings.extend(ignored.map(|name| {
                     format!("flag --{name} is ignored: all settings come from {path}")
                 }));
+                settings.warnings.extend(environment::ignored(environment, &path));
                 settings
             }
             None => environment::merge(line, environment)?,

@@ -65,8 +65,13 @@ fn a_file_makes_flags_and_variables_ignored() {
     assert_eq!(of_file.name, "of-file");
     let ignored = ["election-timeout", "name"]
         .map(|name| format!("flag --{name} is ignored: all settings come from f"));
-    assert_eq!(of_file.warnings, ignored);
-    assert_eq!(config(&[], &[("ETCD_CONFIG_FILE", "f")], &files).name, "of-file");
+    let ignored_variables = variables.map(|(name, _)| {
+        format!("environment variable {name} is ignored: all settings come from f")
+    });
+    assert_eq!(of_file.warnings, [ignored, ignored_variables].concat());
+    let harmless = [("ETCD_CONFIG_FILE", "f"), ("ETCD_NAME", ""), ("ETCD_SERVICE_HOST", "x")];
+    let by_variable = config(&[], &harmless, &files);
+    assert_eq!((by_variable.name.as_str(), by_variable.warnings), ("of-file", Vec::new()));
 }
 
 #[test]
