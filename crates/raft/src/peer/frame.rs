@@ -24,6 +24,10 @@ const CHECKED_FROM: usize = 8;
 /// or about 1 MiB of small ones.
 pub(super) const FRAME_BYTES_MAX: usize = 20 << 20;
 
+const ANSWERED_IN_HTTP: &str = "the peer URL answers in HTTP, but the peer protocol is not HTTP: \
+    a proxy in front of the peer port must be a TCP proxy, and the URL must not be a client URL or \
+    an etcd member's";
+
 /// What a frame is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
@@ -159,7 +163,10 @@ pub(super) async fn read_at_most(
     stream.read_exact(&mut header[1..]).await?;
     let length = u32::from_le_bytes(header[..4].try_into().expect("four bytes")) as usize;
     if length > bytes_max {
-        return Err(invalid(format!("a frame of {length} bytes is over the limit")));
+        return Err(invalid(match is_http(&header) {
+            true => ANSWERED_IN_HTTP.to_owned(),
+            false => format!("a frame of {length} bytes is over the limit"),
+        }));
     }
     let mut payload = BytesMut::zeroed(length);
     stream.read_exact(&mut payload).await?;
@@ -172,6 +179,14 @@ pub(super) async fn read_at_most(
         return Err(invalid("a frame's checksum does not match".to_owned()));
     }
     Ok(Some(frame))
+}
+
+/// Whether an oversized header is the start of an HTTP/1 response, of a bare HTML error page, or of
+/// an HTTP/2 SETTINGS frame (type 4 on stream 0).
+fn is_http(header: &[u8; HEADER_BYTES]) -> bool {
+    let starts_with = |text: &[u8]| header[..text.len()].eq_ignore_ascii_case(text);
+    [&b"HTTP/"[..], b"<html", b"<!doctype"].into_iter().any(starts_with)
+        || matches!(header, [0, 0, _, 4, 0, 0, 0, 0, 0, ..])
 }
 
 fn invalid(text: String) -> io::Error {
@@ -195,6 +210,17 @@ mod tests {
         assert!(read_at_most(&mut &buffer[..], 7).await.is_ok());
         let error = read_at_most(&mut &buffer[..HEADER_BYTES], 6).await.unwrap_err();
         assert_eq!(error.to_string(), "a frame of 7 bytes is over the limit");
+    }
+
+    #[tokio::test]
+    async fn an_http_response_is_reported_as_the_wrong_kind_of_proxy() {
+        let settings = b"\0\0\x0c\x04\0\0\0\0\0\0\x03\0\0\0\x80\0\x04\0\x01\0\0";
+        for mut response in
+            [&b"HTTP/1.1 400 Bad Request\r\n"[..], b"<!DOCTYPE HTML>\n<html>", settings]
+        {
+            let error = read(&mut response).await.unwrap_err().to_string();
+            assert!(error.contains("must be a TCP proxy"), "{error}");
+        }
     }
 
     #[tokio::test]
