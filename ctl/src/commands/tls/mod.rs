@@ -1,18 +1,19 @@
 //! `tls`
 
-mod shelf;
+mod ca_directory;
+mod pki;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use tls::make::Usage;
 
 use super::{Nothing, wrong};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::usage;
 use crate::quote::quoted;
-use shelf::Shelf;
+use ca_directory::CaDirectory;
+use pki::Pki;
 
 /// Names that each member has for itself.
 const LOCAL: [&str; 2] = ["localhost", "127.0.0.1"];
@@ -22,7 +23,7 @@ const LOCAL: [&str; 2] = ["localhost", "127.0.0.1"];
 pub enum Tls {
     /// Make one for a member, and print the settings for its start
     #[command(override_usage = usage("tls member [flags] <name> <host>..."))]
-    Member(New),
+    Member(NewMember),
     /// Make one for a client, and print the variables for this tool
     #[command(override_usage = usage("tls client [flags] <name>"))]
     Client(New),
@@ -50,6 +51,16 @@ pub struct New {
     days: u32,
     #[command(flatten)]
     place: Place,
+}
+
+/// A new member's certificates.
+#[derive(Args, Debug)]
+pub struct NewMember {
+    #[command(flatten)]
+    new: New,
+    /// Add a peer CA to a directory that has only one CA; running members must be told to trust it
+    #[arg(long)]
+    separate_peer_ca: bool,
 }
 
 /// Renewing.
@@ -84,8 +95,8 @@ impl Tls {
             Self::Client(new) => client(context, &new),
             Self::Renew(command) => {
                 command.nothing.checked("tls renew command accepts no arguments")?;
-                let shelf = Shelf::open(&command.place.dir)?;
-                let renewed = shelf.renew(command.days, command.all)?;
+                let pki = Pki::open(&command.place.dir)?;
+                let renewed = pki.for_each_ca(|ca| ca.renew(command.days, command.all))?;
                 let lines = match renewed.is_empty() {
                     true => vec!["nothing ends within 30 days".to_owned()],
                     false => renewed.iter().map(|name| format!("renewed {name}")).collect(),
@@ -94,7 +105,7 @@ impl Tls {
             }
             Self::List(command) => {
                 command.nothing.checked("tls list command accepts no arguments")?;
-                for line in Shelf::open(&command.place.dir)?.list()? {
+                for line in Pki::open(&command.place.dir)?.for_each_ca(CaDirectory::list)? {
                     context.printer.line(&line)?;
                 }
                 Ok(())
@@ -103,20 +114,30 @@ impl Tls {
     }
 }
 
-fn member(context: &mut Context, new: &New) -> Result<(), Failure> {
+fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
+    let new = &command.new;
     let Some((name, hosts)) = new.words.split_first().filter(|(_, hosts)| !hosts.is_empty()) else {
         return Err(wrong("tls member takes a name, and the hosts or addresses of the member"));
     };
     let local = LOCAL.iter().map(|name| (*name).to_owned());
     let hosts: Vec<String> = hosts.iter().cloned().chain(local).collect();
-    let shelf = Shelf::open_or_make(&new.place.dir)?;
-    let files = shelf.issue(name, &hosts, Usage::Both, new.days)?;
-    for (prefix, auth) in [("ETCD_", "CLIENT_CERT_AUTH"), ("ETCD_PEER_", "CLIENT_CERT_AUTH")] {
+    let pki = Pki::open_or_make(&new.place.dir, command.separate_peer_ca)?;
+    let member = pki.issue_member(name, &hosts, new.days)?;
+    if member.peer.is_none() {
+        crate::output::complain(&format!(
+            "Warning: {} has one CA for clients and peers, so a client certificate can join the \
+             cluster and read every key. List the members' names in ETCD_PEER_CERT_ALLOWED_CN, or \
+             move to two CAs with --separate-peer-ca.",
+            new.place.dir.display()
+        ))?;
+    }
+    let peer = member.peer.as_ref().unwrap_or(&member.server);
+    for (prefix, files) in [("ETCD_", &member.server), ("ETCD_PEER_", peer)] {
         let settings = [
             ("CERT_FILE", quoted(&files.cert)),
             ("KEY_FILE", quoted(&files.key)),
             ("TRUSTED_CA_FILE", quoted(&files.ca)),
-            (auth, quoted("true")),
+            ("CLIENT_CERT_AUTH", quoted("true")),
         ];
         for (setting, value) in settings {
             context.printer.line(&format!("{prefix}{setting}={value}"))?;
@@ -129,7 +150,7 @@ fn client(context: &mut Context, new: &New) -> Result<(), Failure> {
     let [name] = &new.words[..] else {
         return Err(wrong("tls client takes a name: that of the user, where authentication is on"));
     };
-    let files = Shelf::open_or_make(&new.place.dir)?.issue(name, &[], Usage::Client, new.days)?;
+    let files = Pki::open_or_make(&new.place.dir, false)?.issue_client(name, new.days)?;
     for (setting, file) in [("CACERT", files.ca), ("CERT", files.cert), ("KEY", files.key)] {
         context.printer.line(&format!("export ETCDCTL_{setting}={}", quoted(file)))?;
     }

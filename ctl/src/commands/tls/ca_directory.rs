@@ -1,4 +1,4 @@
-//! A directory with an authority and what it issued: `ca.pem`, `ca.key`, and such a pair for each name.
+//! A directory with one CA and its certificates: `ca.pem`, `ca.key`, and such a pair for each name.
 
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt;
@@ -18,8 +18,8 @@ const DAY_S: i64 = 24 * 3600;
 /// What ends sooner is renewed.
 const RENEW_DAYS: i64 = 30;
 
-/// An authority, and where it keeps things.
-pub struct Shelf {
+/// A CA and the directory that holds its files.
+pub struct CaDirectory {
     directory: PathBuf,
     authority: Authority,
 }
@@ -34,8 +34,14 @@ pub struct Files {
     pub ca: String,
 }
 
-impl Shelf {
-    /// One that is there.
+impl CaDirectory {
+    /// Whether the directory holds a CA, or half of one.
+    pub fn exists(directory: &Path) -> bool {
+        let (cert, key) = paths(directory, AUTHORITY);
+        cert.exists() || key.exists()
+    }
+
+    /// Opens an existing CA.
     ///
     /// # Errors
     /// When there is none.
@@ -45,19 +51,19 @@ impl Shelf {
         Ok(Self { directory: directory.to_owned(), authority: authority.map_err(other)? })
     }
 
-    /// One that is there, or a new one where nothing is.
+    /// Opens the CA, or creates it with this common name.
     ///
     /// # Errors
     /// When it cannot be written, or half of one is there.
-    pub fn open_or_make(directory: &Path) -> Result<Self, Failure> {
-        let (cert, key) = paths(directory, AUTHORITY);
-        if cert.exists() || key.exists() {
+    pub fn open_or_make(directory: &Path, common_name: &str) -> Result<Self, Failure> {
+        if Self::exists(directory) {
             return Self::open(directory);
         }
+        let (cert, key) = paths(directory, AUTHORITY);
         let made = DirBuilder::new().recursive(true).mode(0o700).create(directory);
         made.map_err(|error| at(directory, &error))?;
         let validity = Validity::years(now_s(), AUTHORITY_YEARS);
-        let authority = Authority::new("quoratectl", validity).map_err(other)?;
+        let authority = Authority::new(common_name, validity).map_err(other)?;
         let pair = Pair {
             cert_pem: authority.cert_pem().to_owned(),
             key_pem: authority.key_pem().to_owned(),
@@ -169,17 +175,17 @@ mod tests {
     fn certificates_keep_their_names_when_they_are_renewed() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("tls");
-        assert!(Shelf::open(&path).is_err());
-        let shelf = Shelf::open_or_make(&path).unwrap();
+        assert!(CaDirectory::open(&path).is_err());
+        let ca = CaDirectory::open_or_make(&path, "test").unwrap();
         let hosts = ["localhost".to_owned(), "10.0.0.1".to_owned()];
-        let files = shelf.issue("m1", &hosts, Usage::Both, 10).unwrap();
-        shelf.issue("root", &[], Usage::Client, 100).unwrap();
-        assert!(shelf.issue("ca", &[], Usage::Client, 100).is_err());
+        let files = ca.issue("m1", &hosts, Usage::Both, 10).unwrap();
+        ca.issue("root", &[], Usage::Client, 100).unwrap();
+        assert!(ca.issue("ca", &[], Usage::Client, 100).is_err());
         let before = fs::read_to_string(&files.cert).unwrap();
-        let shelf = Shelf::open_or_make(&path).unwrap();
-        assert_eq!(shelf.renew(365, false).unwrap(), ["m1"]);
+        let ca = CaDirectory::open_or_make(&path, "test").unwrap();
+        assert_eq!(ca.renew(365, false).unwrap(), ["m1"]);
         assert_ne!(fs::read_to_string(&files.cert).unwrap(), before);
-        let list = shelf.list().unwrap();
+        let list = ca.list().unwrap();
         assert_eq!(list[1], "m1: 365 days left, for localhost, 10.0.0.1");
         assert_eq!(list[2], "root: 100 days left");
     }
