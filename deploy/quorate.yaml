@@ -40,7 +40,8 @@ initial-cluster: default=http://127.0.0.1:2380
 #join-seeds: http://10.0.0.1:2380
 
 # Certificates; the addresses above begin with https then. The user quorate must be able to read the files,
-# which may be replaced while the member runs.
+# which may be replaced while the member runs. Use a separate CA for peers: any certificate that the peer
+# port accepts can join the cluster and read every key.
 #client-transport-security:
 #  cert-file: /etc/quorate/server.crt
 #  key-file: /etc/quorate/server.key
@@ -49,7 +50,7 @@ initial-cluster: default=http://127.0.0.1:2380
 #peer-transport-security:
 #  cert-file: /etc/quorate/peer.crt
 #  key-file: /etc/quorate/peer.key
-#  trusted-ca-file: /etc/quorate/ca.crt
+#  trusted-ca-file: /etc/quorate/peer-ca.crt
 #  client-cert-auth: true
 
 # Room for keys and their history (2 GiB), and how much history to keep (all).

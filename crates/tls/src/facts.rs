@@ -20,6 +20,8 @@ pub(crate) struct Facts {
     /// Big-endian, without leading zeros.
     pub(crate) serial: Vec<u8>,
     pub(crate) issuer: String,
+    #[cfg(feature = "connections")]
+    pub(crate) subject: String,
     pub(crate) is_ca: bool,
     /// Whether it may vouch for others: an authority's that is not for something else alone. Before
     /// version 3 certificates could not say so.
@@ -52,6 +54,8 @@ impl Facts {
             not_after: certificate.validity().not_after.timestamp(),
             serial: number(certificate.raw_serial()),
             issuer: certificate.issuer().to_string(),
+            #[cfg(feature = "connections")]
+            subject: certificate.subject().to_string(),
             is_ca: certificate.is_ca(),
             may_issue,
             between_max,

@@ -15,6 +15,7 @@
 //! - [`Door`], [`Openings`]: what a listener lets in, and how many may be at the door.
 //! - [`Reloader`]: notices that files were replaced.
 //! - [`Expiry`]: until when what is loaded is valid.
+//! - [`shared_ca()`]: whether one CA bundle accepts the certificates of another.
 //! - [`pem`]: PEM text, taken apart; the one reader of it.
 //! - [`make`]: keys, requests, certificates and authorities; reading and comparing them.
 
@@ -57,6 +58,8 @@ mod refusals;
 mod reload;
 #[cfg(feature = "connections")]
 mod server;
+#[cfg(feature = "connections")]
+mod shared_ca;
 #[cfg(feature = "curves")]
 mod signatures;
 #[cfg(feature = "connections")]
@@ -92,5 +95,7 @@ pub use provider::{install_provider, is_certificate_error};
 pub use reload::{RELOAD_INTERVAL, Reloaded, Reloader, Side};
 #[cfg(feature = "connections")]
 pub use server::{Accepted, ClientAuth, Server, ServerFiles};
+#[cfg(feature = "connections")]
+pub use shared_ca::shared_ca;
 #[cfg(feature = "connections")]
 pub use stream::{ClientStream, ServerStream, Stream};

@@ -6,6 +6,7 @@ pub(super) mod discovery;
 mod importing;
 pub(super) mod joining;
 mod listeners;
+mod peer_trust;
 mod probes;
 mod publish;
 mod readiness;
@@ -56,7 +57,8 @@ const LEAVE_MAX: Duration = Duration::from_secs(20);
 /// The line that a start would end with.
 pub fn check(config: &Config) -> anyhow::Result<Vec<String>> {
     Certificates::check(&config.certificates)?;
-    check::all_but_certificates(config)
+    let notes = check::all_but_certificates(config)?;
+    Ok(peer_trust::warning(config).into_iter().chain(notes).collect())
 }
 
 /// Runs a member until it is told to stop. Its exit status is a failure when it did not start or could not
@@ -109,7 +111,7 @@ pub(super) fn run_logged(
 
 /// The admin socket is there from the first moment to the last.
 async fn live(config: Config, supervisor: Option<Arc<dyn Supervisor>>) -> anyhow::Result<()> {
-    for warning in &config.warnings {
+    for warning in config.warnings.iter().chain(&peer_trust::warning(&config)) {
         tracing::warn!("{warning}");
     }
     listeners::make_their_directory(&config)?;

@@ -1,0 +1,102 @@
+//! Warns when clients can connect to the peer port. A process that the peer port accepts can join
+//! the cluster and receives every key, whatever users and roles say.
+
+use std::net::IpAddr;
+
+use crate::config::{Config, ProxyMode, Side, Url};
+
+const CONSEQUENCE: &str = "can join the cluster and read every key";
+
+/// Returns the warning for `quorate check` and the start-up log. Reads the CA files; one that
+/// cannot be read is reported where the certificates are opened.
+pub(super) fn warning(config: &Config) -> Option<String> {
+    let clients = config.certificates.client.as_ref().filter(|side| demands_certificates(side))?;
+    if config.proxy.mode != ProxyMode::Off {
+        return None;
+    }
+    let peers = config.certificates.peer.as_ref().filter(|side| demands_certificates(side));
+    let is_open = |url: &&Url| !is_local(url) && (peers.is_none() || !url.speaks_tls());
+    if let Some(url) = config.urls.listen_peer.iter().find(is_open) {
+        return Some(format!(
+            "clients need a certificate but peers at {url} do not, so anyone who reaches that \
+             address {CONSEQUENCE}; use https with --peer-trusted-ca-file, or firewall the peer port"
+        ));
+    }
+    shared_ca(clients, peers?)
+}
+
+fn shared_ca(clients: &Side, peers: &Side) -> Option<String> {
+    if !peers.policy.allowed_cn.is_empty() || !peers.policy.allowed_hostnames.is_empty() {
+        return None;
+    }
+    let ca = match (&peers.trusted_ca, &clients.trusted_ca) {
+        (Some(peer_ca), Some(client_ca)) => {
+            format!("the client CA {}", tls::shared_ca(peer_ca, client_ca).ok()??)
+        }
+        (None, _) => "every CA of the system".to_owned(),
+        (Some(_), None) => return None,
+    };
+    Some(format!(
+        "the peer port trusts {ca}, so a client certificate {CONSEQUENCE}; give \
+         --peer-trusted-ca-file a separate CA, or list the members' common names in \
+         --peer-cert-allowed-cn"
+    ))
+}
+
+fn demands_certificates(side: &Side) -> bool {
+    side.shown.is_some() && (side.names_users || side.trusted_ca.is_some())
+}
+
+/// Whether only this machine can connect. The default peer URL of a single member is such a URL.
+fn is_local(url: &Url) -> bool {
+    let address = url.host().trim_matches(['[', ']']).parse::<IpAddr>();
+    url.socket_path().is_some()
+        || url.host() == "localhost"
+        || address.is_ok_and(|address| address.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use tls::make::{Authority, Validity};
+
+    use crate::tests::client::config;
+
+    const CLIENTS: &str = "--cert-file=c --key-file=k --trusted-ca-file=@/clients";
+    const PEERS: &str =
+        "--peer-cert-file=c --peer-key-file=k --listen-peer-urls=https://10.0.0.1:2380";
+
+    fn warning(flags: &str) -> Option<String> {
+        let directory = tempfile::tempdir().expect("a directory");
+        for (file, name) in [("clients", "a"), ("peers", "b")] {
+            let ca = Authority::new(name, Validity::days(0, 1)).expect("a CA");
+            std::fs::write(directory.path().join(file), ca.cert_pem()).expect("writable");
+        }
+        let flags = flags.replace('@', &directory.path().display().to_string());
+        super::warning(&config(directory.path(), &flags.split(' ').collect::<Vec<_>>()))
+    }
+
+    #[test]
+    fn one_ca_for_both_ports_is_a_warning_unless_peer_names_are_restricted() {
+        let shared = format!("{CLIENTS} {PEERS} --peer-trusted-ca-file=@/clients");
+        let line = warning(&shared).expect("a warning");
+        assert!(
+            line.contains("client CA CN=a") && line.contains("--peer-cert-allowed-cn"),
+            "{line}"
+        );
+        assert_eq!(warning(&format!("{shared} --peer-cert-allowed-cn=m1")), None);
+        assert_eq!(warning(&format!("{shared} --peer-cert-allowed-hostname=m1")), None);
+        assert_eq!(warning(&format!("{CLIENTS} {PEERS} --peer-trusted-ca-file=@/peers")), None);
+        let system = warning(&format!("{CLIENTS} {PEERS} --peer-client-cert-auth"));
+        assert!(system.expect("a warning").contains("every CA of the system"));
+    }
+
+    #[test]
+    fn a_reachable_peer_port_without_authentication_is_a_warning_if_clients_need_certificates() {
+        for peers in [PEERS, "--listen-peer-urls=http://0.0.0.0:2380"] {
+            let line = warning(&format!("{CLIENTS} {peers}")).expect("a warning");
+            assert!(line.starts_with("clients need a certificate but peers at"), "{line}");
+            assert_eq!(warning(peers), None);
+        }
+        assert_eq!(warning(CLIENTS), None);
+    }
+}
