@@ -276,6 +276,15 @@ impl Member {
         self.of_size(Command::of_client(id, proposer.as_ref(), op))
     }
 
+    /// Makes a command that the state machine applies without checking v3 permissions. Only for
+    /// v2 writes that v2 roles or the admin socket have authorized.
+    ///
+    /// # Errors
+    /// `RequestTooLarge`.
+    pub fn authorized_command(&self, op: Op) -> Result<Command, Error> {
+        self.of_size(Command::new(self.node.next_command_id(), op))
+    }
+
     fn of_size(&self, command: Command) -> Result<Command, Error> {
         if command.encoded().len() > self.limits.request_bytes_max {
             return Err(Error::RequestTooLarge);

@@ -22,7 +22,7 @@ async fn get(member: &TestMember, path: &str) -> (u16, String) {
 }
 
 /// Opens a watch; what it is told is in the body.
-async fn watch(member: &TestMember, path: &str) -> (HeaderMap, Incoming) {
+pub(super) async fn watch(member: &TestMember, path: &str) -> (HeaderMap, Incoming) {
     let stream = TcpStream::connect(member.address).await.expect("connected");
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.expect("HTTP/1");
@@ -35,7 +35,7 @@ async fn watch(member: &TestMember, path: &str) -> (HeaderMap, Incoming) {
     (head.headers, body)
 }
 
-async fn line(body: &mut Incoming) -> Option<String> {
+pub(super) async fn line(body: &mut Incoming) -> Option<String> {
     let frame = tokio::time::timeout(DEADLINE, body.frame()).await.expect("in time")?;
     let data = frame.expect("it goes on").into_data().expect("data");
     Some(String::from_utf8(data.to_vec()).expect("text"))

@@ -7,12 +7,14 @@ use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use store::v2::{Error, ErrorCode};
 
 use super::{answer, login, percent};
 use crate::member::Member;
 use crate::member::auth::Credentials;
 use crate::routes::http::drain_body;
 use crate::services::v2::auth::{self, Refusal, Role, User};
+use crate::services::v2::{Permission, Principal};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
 
@@ -96,18 +98,25 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return answer::method_not_allowed(allowed);
     }
-    let is_open = page == Page::Enable && request.method() == Method::GET;
-    if !is_open && !is_root(member, connection, request.headers()).await {
+    let method = request.method().clone();
+    if method != Method::PUT {
         drain_body::arrive(&mut request).await;
-        return unauthorized();
     }
-    let outcome = match (page, request.method().clone()) {
-        (page, Method::PUT) => change(member, page, request).await,
-        (page, method) => {
-            drain_body::arrive(&mut request).await;
-            match method {
-                Method::DELETE => remove(member, page).await,
-                _ => show(member, page).await,
+    let outcome = if page == Page::Enable && method == Method::GET {
+        show(member, page).await
+    } else {
+        match admit_root(member, connection, request.headers()).await {
+            Ok(root) if method == Method::PUT => change(member, &root, page, request).await,
+            Ok(root) if method == Method::DELETE => remove(member, &root, page).await,
+            Ok(_) => show(member, page).await,
+            Err(error) => {
+                if method == Method::PUT {
+                    drain_body::arrive(&mut request).await;
+                }
+                if error.code == ErrorCode::Unauthorized {
+                    return unauthorized();
+                }
+                Err(error.into())
             }
         }
     };
@@ -124,10 +133,19 @@ pub async fn serve(
     }
 }
 
-/// Whether a request comes from somebody who may change users, roles and members.
-pub async fn is_root(member: &Member, connection: &Connection, headers: &HeaderMap) -> bool {
-    let caller = Caller { connection, headers, entry: Entry::Gateway };
-    auth::is_root(member, &Credentials::of(&caller), &login::of(connection, headers)).await
+/// Checks for the root role, and again after catching up: a lagging member may not know yet that
+/// authentication was enabled.
+async fn admit_root(
+    member: &Member,
+    connection: &Connection,
+    headers: &HeaderMap,
+) -> Result<Principal, Error> {
+    let credentials = Credentials::of(&Caller { connection, headers, entry: Entry::Gateway });
+    let login = login::of(connection, headers);
+    let root = Principal::admit(member, &credentials, &login, Permission::Root).await?;
+    member.read_index().await?;
+    root.check(member, Permission::Root)?;
+    Ok(root)
 }
 
 /// The answer to who may not do that.
@@ -160,54 +178,63 @@ async fn show(member: &Arc<Member>, page: Page) -> Outcome {
     Ok((StatusCode::OK, body))
 }
 
-async fn change(member: &Arc<Member>, page: Page, mut request: Request<Incoming>) -> Outcome {
+async fn change(
+    member: &Arc<Member>,
+    root: &Principal,
+    page: Page,
+    mut request: Request<Incoming>,
+) -> Outcome {
     match page {
         Page::User(name) => {
             let user: User = read(&mut request).await?;
             check_name("User", &name, &user.user)?;
-            let (user, is_new) = put_user(member, user).await?;
+            let (user, is_new) = put_user(member, root, user).await?;
             Ok((status(is_new), json(&user.shown())))
         }
         Page::Role(name) => {
             let role: Role = read(&mut request).await?;
             check_name("Role", &name, &role.role)?;
             match role.is_change() {
-                true => Ok((StatusCode::OK, json(&role.change(member).await?))),
-                false => Ok((StatusCode::CREATED, json(&role.create(member).await?))),
+                true => Ok((StatusCode::OK, json(&role.change(member, root).await?))),
+                false => Ok((StatusCode::CREATED, json(&role.create(member, root).await?))),
             }
         }
         Page::Enable | Page::Users | Page::Roles => {
             drain_body::arrive(&mut request).await;
-            auth::enable(member).await?;
+            auth::enable(member, root).await?;
             Ok((StatusCode::OK, Answer::Empty))
         }
     }
 }
 
 /// With roles it is a new user, with a password alone one or the other; etcd says 201 only then.
-async fn put_user(member: &Arc<Member>, user: User) -> Result<(User, bool), Refusal> {
+async fn put_user(
+    member: &Arc<Member>,
+    root: &Principal,
+    user: User,
+) -> Result<(User, bool), Refusal> {
     let is_change = !user.grant.is_empty() || !user.revoke.is_empty();
     if is_change && user.names().next().is_some() {
         return Err(bad("User JSON contains both roles and grant/revoke"));
     }
     if is_change {
-        return Ok((user.change(member).await?, false));
+        return Ok((user.change(member, root).await?, false));
     }
     if user.names().next().is_some() {
-        return Ok((user.create(member).await?, false));
+        return Ok((user.create(member, root).await?, false));
     }
     member.read_index().await?;
     match User::find(member, &user.user) {
-        Some(_) => Ok((user.change(member).await?, false)),
-        None => Ok((user.create(member).await?, true)),
+        Some(_) => Ok((user.change(member, root).await?, false)),
+        None => Ok((user.create(member, root).await?, true)),
     }
 }
 
-async fn remove(member: &Arc<Member>, page: Page) -> Outcome {
+async fn remove(member: &Arc<Member>, root: &Principal, page: Page) -> Outcome {
     match page {
-        Page::User(name) => User::delete(member, &name).await?,
-        Page::Role(name) => Role::delete(member, &name).await?,
-        Page::Enable | Page::Users | Page::Roles => auth::disable(member).await?,
+        Page::User(name) => User::delete(member, root, &name).await?,
+        Page::Role(name) => Role::delete(member, root, &name).await?,
+        Page::Enable | Page::Users | Page::Roles => auth::disable(member, root).await?,
     }
     Ok((StatusCode::OK, Answer::Empty))
 }

@@ -11,10 +11,10 @@ use super::parameters::{Parameters, wrong};
 use super::percent::{self, Plus};
 use super::{KEYS, answer, below, events, login};
 use crate::member::Member;
-use crate::member::auth::{Access, Credentials};
+use crate::member::auth::Credentials;
 use crate::member::v2::now;
 use crate::routes::http::drain_body;
-use crate::services::v2::{self, Watching, auth};
+use crate::services::v2::{self, Permission, Principal, Watching, auth};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
 
@@ -64,23 +64,29 @@ async fn respond(
     let key = below(KEYS, request.uri().path()).unwrap_or_default();
     let path = Path::parse(&percent::decode(key.as_bytes(), Plus::Plus).map_err(invalid)?)?;
     let caller = Caller { connection, headers: request.headers(), entry: Entry::Gateway };
-    let access = v2::admit(member, &Credentials::of(&caller)).await?;
+    let login = login::of(connection, request.headers());
+    let writes = !matches!(*method, Method::GET | Method::HEAD);
+    let permission = Permission::Key { path: &path, writes, recursive: parameters.is_recursive() };
+    let principal = Principal::admit(member, &Credentials::of(&caller), &login, permission).await?;
     if auth::is_hidden(&path) {
         return Err(wrong(ErrorCode::KeyNotFound, path.as_str()));
     }
-    let writes = !matches!(*method, Method::GET | Method::HEAD);
-    let login = login::of(connection, request.headers());
-    let recursive = parameters.is_recursive();
-    if !auth::may_touch(member, &login, path.as_str(), writes, recursive).await {
-        return Err(wrong(ErrorCode::Unauthorized, "Insufficient credentials"));
-    }
     let outcome = match *method {
-        Method::GET if parameters.waits() => return wait(member, access, path, &parameters),
-        Method::GET | Method::HEAD => v2::get(member, parameters.to_read(method, path)).await?,
+        Method::GET if parameters.waits() => return wait(member, principal, path, &parameters),
+        Method::GET | Method::HEAD => {
+            let read = parameters.to_read(method, path.clone());
+            let is_quorum_read = read.quorum;
+            let outcome = v2::get(member, read).await;
+            if is_quorum_read {
+                // The member may have applied a revocation while it caught up.
+                principal.check(member, permission)?;
+            }
+            outcome?
+        }
         _ => {
             let tells_values = !parameters.no_value_on_success;
             let write = parameters.into_write(method, path, now());
-            v2::write(member, &access, write, tells_values).await?
+            v2::write(member, &principal, write, tells_values).await?
         }
     };
     let status = if outcome.is_creation { StatusCode::CREATED } else { StatusCode::OK };
@@ -90,12 +96,12 @@ async fn respond(
 /// The headers go at once; the event follows when there is one.
 fn wait(
     member: &Arc<Member>,
-    access: Access,
+    principal: Principal,
     path: Path,
     parameters: &Parameters,
 ) -> Result<Response<Answer>, Error> {
     let recursive = parameters.is_recursive();
-    let watching = Watching::begin(member, access, path, recursive, parameters.wait_index)?;
+    let watching = Watching::begin(member, principal, path, recursive, parameters.wait_index)?;
     let index = watching.index();
     Ok(answer::of_keys(member, StatusCode::OK, index, events::body(watching, parameters.stream)))
 }

@@ -5,19 +5,19 @@ use std::sync::Arc;
 use api::Error;
 use bytes::Bytes;
 use http::header::CONTENT_TYPE;
-use http::{Method, Request, Response, StatusCode};
+use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use raft::MemberInfo;
 use serde::{Deserialize, Serialize};
 use store::MemberId;
 
-use super::answer;
+use super::{answer, login};
 use crate::config::Url;
 use crate::member::auth::{self, Access, Credentials};
 use crate::member::{Member, admission};
 use crate::routes::http::{drain_body, reply};
-use crate::services::cluster;
+use crate::services::{cluster, v2};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
 
@@ -78,7 +78,7 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return reply::error(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed");
     }
-    if method != Method::GET && !super::auth::is_root(member, connection, request.headers()).await {
+    if method != Method::GET && !may_change(member, connection, request.headers()).await {
         drain_body::arrive(&mut request).await;
         return super::auth::unauthorized();
     }
@@ -93,6 +93,11 @@ pub async fn serve(
         Ok((status, body)) => answer::with_json(member, status, body),
         Err((status, text)) => answer::with_json(member, status, answer::message(&text)),
     }
+}
+
+async fn may_change(member: &Member, connection: &Connection, headers: &HeaderMap) -> bool {
+    let caller = Caller { connection, headers, entry: Entry::Gateway };
+    v2::may_change_members(member, &Credentials::of(&caller), &login::of(connection, headers)).await
 }
 
 fn show(member: &Member, name: &str) -> Result<(StatusCode, Answer), Refusal> {

@@ -15,13 +15,12 @@ use store::v2::{Error, ErrorCode, New, Path, Write};
 
 use super::form::Form;
 use super::keys::{self, Puts};
-use super::parameters::wrong;
 use super::{KEYS, answer, login};
 use crate::member::Member;
 use crate::member::auth::Credentials;
 use crate::member::v2::now;
 use crate::routes::http::{drain_body, reply};
-use crate::services::v2::{self, auth};
+use crate::services::v2::{self, Permission, Principal};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
 
@@ -130,19 +129,17 @@ fn base<B>(connection: &Connection, request: &Request<B>) -> String {
 }
 
 async fn register(member: &Arc<Member>, caller: &Caller<'_>, size: u32) -> Result<String, Error> {
-    let access = v2::admit(member, &Credentials::of(caller)).await?;
     let token = format!("{:032x}", rand::rng().random::<u128>());
     let directory = Path::parse(&format!("{REGISTRY}/{token}"))?;
     let login = login::of(caller.connection, caller.headers);
-    if !auth::may_touch(member, &login, directory.as_str(), true, true).await {
-        return Err(wrong(ErrorCode::Unauthorized, "Insufficient credentials"));
-    }
+    let permission = Permission::Key { path: &directory, writes: true, recursive: true };
+    let principal = Principal::admit(member, &Credentials::of(caller), &login, permission).await?;
     let place = directory.child("_config").child("size");
     let expires = now().after_s(LIFETIME_S);
     let lasting = New { directory: true, expires, ..New::default() };
-    v2::write(member, &access, Write::Create(directory, lasting), false).await?;
+    v2::write(member, &principal, Write::Create(directory, lasting), false).await?;
     let value = New { value: size.to_string().into(), ..New::default() };
-    v2::write(member, &access, Write::Create(place, value), false).await?;
+    v2::write(member, &principal, Write::Create(place, value), false).await?;
     Ok(token)
 }
 

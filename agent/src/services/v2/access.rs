@@ -1,41 +1,158 @@
-//! Who may use v2 keys.
+//! Authorization of v2 requests.
+//!
+//! | v2 authentication | v3 authentication | v2 keys, users and roles | membership changes |
+//! |---|---|---|---|
+//! | off | off | anyone | anyone |
+//! | on | off | v2 users and roles | v2 root |
+//! | off | on | v3 root | v3 root |
+//! | on | on | v2 users and roles | v3 root |
+//!
+//! A member holds the keys of both APIs, so no v2 user may add one while v3 authentication is on.
 
-use store::v2::{Error, ErrorCode, Index};
-use store::{AuthInfo, Store};
+use store::v2::{Error, ErrorCode, Index, Path};
 
+use super::auth::{self, BasicLogin, GUEST, ROOT, Role, User};
 use crate::member::Member;
-use crate::member::auth::{self, Access, Credentials};
+use crate::member::auth::{Access, Credentials, identify};
 
 /// etcd's cause.
 const INSUFFICIENT: &str = "Insufficient credentials";
 
-/// Finds out who asks. While authentication is on only the root role will do: what other roles may touch are
-/// v3 keys.
-///
-/// # Errors
-/// `Unauthorized`, and those of catching up.
-pub async fn admit(member: &Member, credentials: &Credentials) -> Result<Access, Error> {
+/// The authenticated sender of a v2 request.
+#[derive(Clone, Debug)]
+pub enum Principal {
+    /// Identified while v2 authentication was off; anonymous if v3 authentication was off too.
+    V3(Access),
+    /// Sent no credentials while v2 authentication was on.
+    Guest,
+    /// A v2 user.
+    User {
+        /// Looked up at every check, so that changes of roles apply.
+        name: String,
+        /// The stored hash at login. A password change replaces it, which ends the user's watches.
+        password_hash: String,
+    },
+    /// The operator on the admin socket, who may do everything.
+    Operator,
+}
+
+/// What a request needs permission for.
+#[derive(Clone, Copy, Debug)]
+pub enum Permission<'a> {
+    /// Reading or writing a key.
+    Key {
+        /// Normalized, so `..` cannot leave a role's pattern.
+        path: &'a Path,
+        /// Needs a write pattern instead of a read pattern.
+        writes: bool,
+        /// Covers every key below `path` too.
+        recursive: bool,
+    },
+    /// Reading or changing users and roles.
+    Root,
+}
+
+impl Principal {
+    /// Authenticates a request with the credentials that apply, and checks the permission.
+    ///
+    /// # Errors
+    /// `Unauthorized`, and those of a linearizable read.
+    pub async fn admit(
+        member: &Member,
+        credentials: &Credentials,
+        login: &BasicLogin,
+        permission: Permission<'_>,
+    ) -> Result<Self, Error> {
+        if !auth::is_enabled(member) {
+            return Ok(Self::V3(v3_root(member, credentials).await?));
+        }
+        let principal = match login {
+            BasicLogin::Nobody => Self::Guest,
+            _ => {
+                let user = login.user(member).await.ok_or_else(unauthorized)?;
+                Self::User { name: user.user, password_hash: user.password }
+            }
+        };
+        principal.check(member, permission)?;
+        Ok(principal)
+    }
+
+    /// Checks the permission against this member's current users and roles. Called again after a
+    /// wait, during which either kind of authentication may have been enabled or disabled.
+    ///
+    /// # Errors
+    /// `Unauthorized`.
+    pub fn check(&self, member: &Member, permission: Permission<'_>) -> Result<(), Error> {
+        let is_permitted = match (self, auth::is_enabled(member)) {
+            (Self::Operator, _) => true,
+            (Self::V3(access), false) => {
+                access.ask(member, |store, who| store.auth().check_admin(who)).is_ok()
+            }
+            (Self::Guest | Self::User { .. }, false) => !member.store.auth_is_enabled(),
+            (Self::V3(_) | Self::Guest, true) => guest_has(member, permission),
+            (Self::User { name, password_hash }, true) => User::find(member, name)
+                .filter(|user| user.password == *password_hash)
+                .is_some_and(|user| user_has(member, &user, permission)),
+        };
+        if is_permitted { Ok(()) } else { Err(unauthorized()) }
+    }
+}
+
+/// Whether a request may add, update or remove members.
+pub async fn may_change_members(
+    member: &Member,
+    credentials: &Credentials,
+    login: &BasicLogin,
+) -> bool {
+    match member.store.auth_is_enabled() {
+        true => v3_root(member, credentials).await.is_ok(),
+        false => Principal::admit(member, credentials, login, Permission::Root).await.is_ok(),
+    }
+}
+
+async fn v3_root(member: &Member, credentials: &Credentials) -> Result<Access, Error> {
     if !member.store.auth_is_enabled() {
         return Ok(Access::open());
     }
-    let access = Box::pin(auth::identify(member, credentials)).await.map_err(refused)?;
-    access.check(member, is_root).await.map_err(refused)?;
+    let access = Box::pin(identify(member, credentials)).await.map_err(refused)?;
+    access.check(member, |store, who| store.auth().check_admin(who)).await.map_err(refused)?;
     Ok(access)
 }
 
-/// What has to hold for as long as somebody watches.
-pub(super) fn is_root(store: &Store, who: Option<&AuthInfo>) -> Result<(), api::Error> {
-    store.auth().check_admin(who)
+/// As in etcd, a guest's permission on a directory also covers recursive requests for it.
+fn guest_has(member: &Member, permission: Permission<'_>) -> bool {
+    let Permission::Key { path, writes, .. } = permission else { return false };
+    auth::admits_guests(member)
+        && Role::find(member, GUEST).is_some_and(|role| role.may_touch(key(path), writes, false))
 }
 
-/// What the client is told.
+fn user_has(member: &Member, user: &User, permission: Permission<'_>) -> bool {
+    match permission {
+        Permission::Root => user.names().any(|role| role == ROOT),
+        Permission::Key { path, writes, recursive } => user
+            .names()
+            .filter_map(|name| Role::find(member, name))
+            .any(|role| role.may_touch(key(path), writes, recursive)),
+    }
+}
+
+/// The path as role patterns spell it.
+fn key(path: &Path) -> &str {
+    if path.as_str().is_empty() { "/" } else { path.as_str() }
+}
+
+fn unauthorized() -> Error {
+    Error::new(ErrorCode::Unauthorized, INSUFFICIENT, Index(0))
+}
+
+/// Converts a v3 error to the v2 error that the client receives.
 pub(super) fn refused(error: api::Error) -> Error {
     use api::Error::{
         AuthFailed, AuthOldRevision, InvalidAuthToken, PermissionDenied, UserEmpty, UserNotFound,
     };
     match error {
         AuthFailed | AuthOldRevision | InvalidAuthToken | PermissionDenied | UserEmpty
-        | UserNotFound => Error::new(ErrorCode::Unauthorized, INSUFFICIENT, Index(0)),
+        | UserNotFound => unauthorized(),
         other => other.into(),
     }
 }

@@ -9,7 +9,7 @@ mod read;
 mod watch;
 mod write;
 
-pub use access::admit;
+pub use access::{Permission, Principal, may_change_members};
 pub use read::{Read, get};
 pub use watch::Watching;
 pub use write::{event_json, write};

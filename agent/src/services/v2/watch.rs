@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use store::v2::{Error, Event, Index, Path, Wait};
 
-use super::access::is_root;
+use super::access::{Permission, Principal};
 use super::read::check_sound;
 use crate::member::Member;
-use crate::member::auth::Access;
 
 /// Clients of a member that wait at the same time. Each takes a few hundred bytes here, and as much as an
 /// idle one with its connection.
@@ -16,7 +15,7 @@ const WATCHES_MAX: usize = 16_384;
 /// A client that waits. What happens between two events is in the tree's history, so nothing is kept for it.
 pub struct Watching {
     member: Arc<Member>,
-    access: Access,
+    principal: Principal,
     path: Path,
     recursive: bool,
     wait: Wait,
@@ -30,7 +29,7 @@ impl Watching {
     /// `TooManyRequests` beyond 16384 waiting clients, and when the member is corrupt.
     pub fn begin(
         member: &Arc<Member>,
-        access: Access,
+        principal: Principal,
         path: Path,
         recursive: bool,
         since: Option<Index>,
@@ -41,7 +40,7 @@ impl Watching {
             return Err(api::Error::TooManyRequests.into());
         }
         let wait = waiters.wait(&member.store, &path, recursive, since)?;
-        Ok(Self { member: member.clone(), access, path, recursive, wait })
+        Ok(Self { member: member.clone(), principal, path, recursive, wait })
     }
 
     /// The tree's index when the waiting began.
@@ -56,7 +55,8 @@ impl Watching {
             event = &mut self.wait => event.ok()?,
             () = self.member.stopped() => return None,
         };
-        self.access.ask(&self.member, is_root).ok()?;
+        let read = Permission::Key { path: &self.path, writes: false, recursive: self.recursive };
+        self.principal.check(&self.member, read).ok()?;
         Some(event)
     }
 

@@ -6,7 +6,7 @@ use store::{Op, Reply};
 use transport::backlog::MemoryPermit;
 
 use super::Answer;
-use super::access::refused;
+use super::access::{Principal, refused};
 use super::read::check_sound;
 use crate::member::auth::Access;
 use crate::member::v2::now;
@@ -25,14 +25,21 @@ const DIRECTORY_BYTES_UNCOUNTED: usize = 4 << 10;
 /// Those of the tree; `RaftInternal` with `RequestTooLarge`, `NoSpace` and those of a proposal.
 pub async fn write(
     member: &Member,
-    access: &Access,
+    principal: &Principal,
     write: Write,
     tells_values: bool,
 ) -> Result<Answer, Error> {
     admission::admit_voter(member).map_err(|error| member.unprocessed(error))?;
     check_sound(member)?;
     let cost = write.cost() + directory_cost(member, &write)?;
-    let command = member.command_of(access, Op::V2(Request { at: now(), write }))?;
+    let op = Op::V2(Request { at: now(), write });
+    let (access, command) = match principal {
+        Principal::V3(access) => (access, member.command_of(access, op)?),
+        // The state machine knows only v3 users. It would reject a v2 user's write as anonymous.
+        Principal::Guest | Principal::User { .. } | Principal::Operator => {
+            (&Access::open(), member.authorized_command(op)?)
+        }
+    };
     if cost > 0 {
         quota::admit(member, cost).await?;
     }

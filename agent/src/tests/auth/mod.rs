@@ -7,6 +7,7 @@ mod lagging;
 mod login;
 mod methods;
 mod signed;
+mod v2;
 mod voided;
 mod watches;
 mod world;

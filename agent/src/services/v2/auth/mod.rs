@@ -3,15 +3,15 @@
 //! - [`mod@roles`]: what a role may touch
 //! - [`mod@users`]: who has which roles
 //! - [`mod@records`]: where both are kept
-//! - [`mod@guard`]: who is let in
+//! - [`mod@login`]: the credentials of a request
 
-mod guard;
+mod login;
 mod records;
 mod roles;
 mod users;
 
-pub use self::guard::{BasicLogin, is_root, may_touch};
-pub use self::records::{disable, enable, is_enabled, is_hidden};
+pub use self::login::BasicLogin;
+pub use self::records::{admits_guests, disable, enable, is_enabled, is_hidden};
 pub use self::roles::{Role, Rules, Sides};
 pub use self::users::User;
 

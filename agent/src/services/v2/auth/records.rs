@@ -8,16 +8,18 @@ use store::v2::{Error, ErrorCode, Expected, Index, New, Path, Reach, Write};
 
 use super::{GUEST, ROOT, Refusal, Role, User};
 use crate::member::Member;
-use crate::member::auth::Access;
 use crate::member::auth::passwords::Password;
 use crate::member::v2::now;
-use crate::services::v2::write;
+use crate::services::v2::{Principal, write};
 
 /// It begins with `_`, so that lists and watches leave it out; requests for it are refused.
 const PLACE: &str = "_\u{1}auth";
 const ENABLED: &str = "enabled";
 const USERS: &str = "users";
 const ROLES: &str = "roles";
+
+/// The value of [`SWITCH`]. Earlier releases wrote `true` and look only at whether the node exists.
+const SWITCH_VERSION: u32 = 2;
 
 /// Times that a change is made anew because another one came first.
 const ATTEMPTS_MAX: usize = 8;
@@ -40,6 +42,13 @@ pub fn is_enabled(member: &Member) -> bool {
     member.store.read(|store| store.v2().contains(&SWITCH))
 }
 
+/// Whether the guest role applies. Earlier releases ignored it while v3 authentication was on, and
+/// its default permits everything. So if one of them enabled v2 authentication, that stays so:
+/// an upgrade must not open keys to anonymous clients.
+pub fn admits_guests(member: &Member) -> bool {
+    !member.store.auth_is_enabled() || read::<u32>(member, &SWITCH).is_some()
+}
+
 fn read<T: DeserializeOwned>(member: &Member, path: &Path) -> Option<(T, Index)> {
     member.store.read(|store| {
         let listing = store.v2().get(path, false, now()).ok()?;
@@ -58,6 +67,7 @@ fn all<T: DeserializeOwned>(member: &Member, kind: &str) -> Vec<T> {
 /// Puts a record in its place, if it is as it was read; `before` is `None` where there was none.
 async fn put<T: Serialize>(
     member: &Arc<Member>,
+    by: &Principal,
     path: Path,
     record: &T,
     before: Option<Index>,
@@ -68,11 +78,11 @@ async fn put<T: Serialize>(
         None => Write::Create(path, new),
         Some(_) => Write::CompareAndSwap(path, Expected { value: None, modified: before }, new),
     };
-    write(member, &Access::open(), change, false).await.map(drop)
+    write(member, by, change, false).await.map(drop)
 }
 
-async fn remove(member: &Arc<Member>, path: Path) -> Result<(), Error> {
-    write(member, &Access::open(), Write::Delete(path, Reach::File), false).await.map(drop)
+async fn remove(member: &Arc<Member>, by: &Principal, path: Path) -> Result<(), Error> {
+    write(member, by, Write::Delete(path, Reach::File), false).await.map(drop)
 }
 
 /// Whether a write came second.
@@ -80,11 +90,11 @@ fn is_late(error: &Error) -> bool {
     matches!(error.code, ErrorCode::CompareFailed | ErrorCode::KeyExists | ErrorCode::KeyNotFound)
 }
 
-/// Demands that users say who they are.
+/// Enables v2 authentication.
 ///
 /// # Errors
-/// When that is so already, or there would be nobody who could undo it.
-pub async fn enable(member: &Arc<Member>) -> Result<(), Refusal> {
+/// When it is already enabled, or there is no root user.
+pub async fn enable(member: &Arc<Member>, by: &Principal) -> Result<(), Refusal> {
     member.read_index().await?;
     if is_enabled(member) {
         return Err(Refusal::new(409, "already enabled".to_owned()));
@@ -93,23 +103,35 @@ pub async fn enable(member: &Arc<Member>) -> Result<(), Refusal> {
         let text = "No root user available, please create one";
         return Err(Refusal::new(409, text.to_owned()));
     }
-    if Role::find(member, GUEST).is_none() {
-        let guest = Role::with_everything(GUEST);
-        put(member, place(&[ROLES, GUEST]), &guest, None).await?;
-    }
-    Ok(put(member, SWITCH.clone(), &true, None).await?)
+    prepare_guest(member, by).await?;
+    Ok(put(member, by, SWITCH.clone(), &SWITCH_VERSION, None).await?)
 }
 
-/// Takes that back.
+/// Creates the guest role with access to all keys, as etcd does. While v3 authentication protects
+/// the keys, that default would open them to everyone: then guests start with no access.
+async fn prepare_guest(member: &Arc<Member>, by: &Principal) -> Result<(), Error> {
+    let path = place(&[ROLES, GUEST]);
+    let (open, closed) = (Role::with_everything(GUEST), Role::with_nothing(GUEST));
+    match (read::<Role>(member, &path), member.store.auth_is_enabled()) {
+        (None, false) => put(member, by, path, &open, None).await,
+        (None, true) => put(member, by, path, &closed, None).await,
+        (Some((guest, index)), true) if guest == open => {
+            put(member, by, path, &closed, Some(index)).await
+        }
+        (Some(_), _) => Ok(()),
+    }
+}
+
+/// Disables v2 authentication.
 ///
 /// # Errors
-/// When nobody had to.
-pub async fn disable(member: &Arc<Member>) -> Result<(), Refusal> {
+/// When it is already disabled.
+pub async fn disable(member: &Arc<Member>, by: &Principal) -> Result<(), Refusal> {
     member.read_index().await?;
     if !is_enabled(member) {
         return Err(Refusal::new(409, "already disabled".to_owned()));
     }
-    Ok(remove(member, SWITCH.clone()).await?)
+    Ok(remove(member, by, SWITCH.clone()).await?)
 }
 
 impl Role {
@@ -142,14 +164,14 @@ impl Role {
     ///
     /// # Errors
     /// When there is one of that name.
-    pub async fn create(&self, member: &Arc<Member>) -> Result<Self, Refusal> {
+    pub async fn create(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
         self.check_may_change()?;
         let role = Self {
             role: self.role.clone(),
             permissions: self.permissions.clone(),
             ..Self::default()
         };
-        let made = put(member, place(&[ROLES, &self.role]), &role, None).await;
+        let made = put(member, by, place(&[ROLES, &self.role]), &role, None).await;
         made.map_err(|error| match is_late(&error) {
             true => Refusal::new(409, format!("Role {} already exists.", self.role)),
             false => error.into(),
@@ -161,7 +183,7 @@ impl Role {
     ///
     /// # Errors
     /// When there is none, or it does not change.
-    pub async fn change(&self, member: &Arc<Member>) -> Result<Self, Refusal> {
+    pub async fn change(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
         self.check_may_change()?;
         let path = place(&[ROLES, &self.role]);
         let mut attempts = 0;
@@ -171,7 +193,7 @@ impl Role {
                 return Self::named(member, &self.role);
             };
             let changed = role.changed(self)?;
-            match put(member, path.clone(), &changed, Some(index)).await {
+            match put(member, by, path.clone(), &changed, Some(index)).await {
                 Ok(()) => return Ok(changed),
                 Err(error) if is_late(&error) && attempts < ATTEMPTS_MAX => attempts += 1,
                 Err(error) => return Err(error.into()),
@@ -183,9 +205,9 @@ impl Role {
     ///
     /// # Errors
     /// When there is none.
-    pub async fn delete(member: &Arc<Member>, name: &str) -> Result<(), Refusal> {
+    pub async fn delete(member: &Arc<Member>, by: &Principal, name: &str) -> Result<(), Refusal> {
         Self { role: name.to_owned(), ..Self::default() }.check_may_change()?;
-        let removed = remove(member, place(&[ROLES, name])).await;
+        let removed = remove(member, by, place(&[ROLES, name])).await;
         removed.map_err(|error| match is_late(&error) {
             true => Refusal::new(404, format!("Role {name} doesn't exist.")),
             false => error.into(),
@@ -203,7 +225,7 @@ impl Role {
 impl User {
     /// The user of that name.
     pub fn find(member: &Member, name: &str) -> Option<Self> {
-        read(member, &place(&[USERS, name])).map(|(user, _)| user)
+        read(member, &place(&[USERS, name])).map(|(user, _)| Self::with_root_role(user))
     }
 
     /// As [`Self::find`], for whoever asks for it.
@@ -217,7 +239,7 @@ impl User {
 
     /// All of them, in the order of the alphabet.
     pub fn all(member: &Member) -> Vec<Self> {
-        all(member, USERS)
+        all(member, USERS).into_iter().map(Self::with_root_role).collect()
     }
 
     async fn hash(&self, member: &Member) -> Result<String, Refusal> {
@@ -229,13 +251,13 @@ impl User {
     ///
     /// # Errors
     /// When there is one of that name, or no password.
-    pub async fn create(&self, member: &Arc<Member>) -> Result<Self, Refusal> {
+    pub async fn create(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
         if self.password.is_empty() {
             let text = format!("Cannot create user {} with an empty password", self.user);
             return Err(Refusal::new(400, text));
         }
         let user = self.created(self.hash(member).await?);
-        let made = put(member, place(&[USERS, &self.user]), &user, None).await;
+        let made = put(member, by, place(&[USERS, &self.user]), &user, None).await;
         made.map_err(|error| match is_late(&error) {
             true => Refusal::new(409, format!("User {} already exists.", self.user)),
             false => error.into(),
@@ -247,7 +269,7 @@ impl User {
     ///
     /// # Errors
     /// When there is none, or it does not change.
-    pub async fn change(&self, member: &Arc<Member>) -> Result<Self, Refusal> {
+    pub async fn change(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
         let hash = match self.password.is_empty() {
             true => None,
             false => Some(self.hash(member).await?),
@@ -259,8 +281,8 @@ impl User {
             let Some((user, index)) = read::<Self>(member, &path) else {
                 return Self::named(member, &self.user);
             };
-            let changed = user.changed(self, hash.clone())?;
-            match put(member, path.clone(), &changed, Some(index)).await {
+            let changed = user.with_root_role().changed(self, hash.clone())?;
+            match put(member, by, path.clone(), &changed, Some(index)).await {
                 Ok(()) => return Ok(changed),
                 Err(error) if is_late(&error) && attempts < ATTEMPTS_MAX => attempts += 1,
                 Err(error) => return Err(error.into()),
@@ -272,12 +294,12 @@ impl User {
     ///
     /// # Errors
     /// When there is none, or nobody could undo anything any more.
-    pub async fn delete(member: &Arc<Member>, name: &str) -> Result<(), Refusal> {
+    pub async fn delete(member: &Arc<Member>, by: &Principal, name: &str) -> Result<(), Refusal> {
         if name == ROOT && is_enabled(member) {
             let text = "Cannot delete root user while auth is enabled.";
             return Err(Refusal::new(403, text.to_owned()));
         }
-        let removed = remove(member, place(&[USERS, name])).await;
+        let removed = remove(member, by, place(&[USERS, name])).await;
         removed.map_err(|error| match is_late(&error) {
             true => Refusal::new(404, format!("User {name} does not exist")),
             false => error.into(),

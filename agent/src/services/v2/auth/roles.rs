@@ -54,6 +54,12 @@ impl Role {
         Self { role: name.to_owned(), permissions, ..Self::default() }
     }
 
+    /// A role without access to any key.
+    pub fn with_nothing(name: &str) -> Self {
+        let permissions = Rules { kv: Sides { read: Some(Vec::new()), write: Some(Vec::new()) } };
+        Self { role: name.to_owned(), permissions, ..Self::default() }
+    }
+
     /// Whether it changes one that is there.
     pub fn is_change(&self) -> bool {
         [&self.grant, &self.revoke].into_iter().flatten().any(|rules| !rules.kv.is_empty())

@@ -28,12 +28,20 @@ pub struct User {
 impl User {
     /// A new one, with its password hashed. The user root has the role of that name.
     pub fn created(&self, hash: String) -> Self {
-        let mut roles: BTreeSet<String> = self.names().map(str::to_owned).collect();
-        if self.user == ROOT {
-            roles.insert(ROOT.to_owned());
-        }
+        let roles: BTreeSet<String> = self.names().map(str::to_owned).collect();
         let roles = Some(roles.into_iter().collect()).filter(|roles: &Vec<_>| !roles.is_empty());
-        Self { user: self.user.clone(), password: hash, roles, ..Self::default() }
+        Self { user: self.user.clone(), password: hash, roles, ..Self::default() }.with_root_role()
+    }
+
+    /// Adds the root role if this is the root user, who cannot lose it (etcd's rule). Also applied
+    /// to stored users: earlier releases allowed the role to be revoked.
+    pub fn with_root_role(mut self) -> Self {
+        if self.user == ROOT && !self.names().any(|role| role == ROOT) {
+            let roles = self.roles.get_or_insert_default();
+            roles.push(ROOT.to_owned());
+            roles.sort();
+        }
+        self
     }
 
     /// As it is after a change; `hash` is that of a new password.
@@ -60,7 +68,7 @@ impl User {
             let text = "User not updated. Use grant/revoke/password to update the user.";
             return Err(Refusal::new(400, text.to_owned()));
         }
-        Ok(changed)
+        Ok(changed.with_root_role())
     }
 
     /// The names of its roles.
@@ -81,6 +89,16 @@ mod tests {
 
     fn user(json: &str) -> User {
         serde_json::from_str(json).expect("a user")
+    }
+
+    #[test]
+    fn root_keeps_the_root_role() {
+        let stored = user(r#"{"user":"root","password":"hash","roles":["w"]}"#).with_root_role();
+        assert_eq!(stored.names().collect::<Vec<_>>(), ["root", "w"]);
+        let revoke = user(r#"{"user":"root","revoke":["root","w"]}"#);
+        let changed = stored.changed(&revoke, None).expect("it is accepted");
+        assert_eq!(changed.names().collect::<Vec<_>>(), ["root"]);
+        assert_eq!(user(r#"{"user":"a"}"#).with_root_role().roles, None);
     }
 
     /// As etcd 3.4 answers the same.

@@ -1,0 +1,39 @@
+//! The credentials of a v2 request: a name and password, or a client certificate.
+
+use std::sync::Arc;
+
+use super::User;
+use crate::member::Member;
+use crate::member::auth::passwords::Password;
+
+/// The unverified credentials of a v2 request.
+#[derive(Clone, Debug)]
+pub enum BasicLogin {
+    /// Nothing.
+    Nobody,
+    /// Something that is no name and password.
+    Malformed,
+    /// A name and a password.
+    User(String, Password),
+    /// A certificate with this common name, which counts as both.
+    Certificate(Arc<str>),
+}
+
+impl BasicLogin {
+    /// Returns the v2 user if the credentials are valid.
+    pub async fn user(&self, member: &Member) -> Option<User> {
+        match self {
+            Self::Nobody | Self::Malformed => None,
+            Self::Certificate(name) => User::find(member, name),
+            Self::User(name, password) => {
+                let user = User::find(member, name);
+                let hash = user.as_ref().map(|user| user.password.as_str());
+                // v3 may have a user of the same name, with another password.
+                let known_as = format!("v2 {name}");
+                let passwords = &member.authenticator.passwords;
+                let is_right = passwords.is_right(&known_as, hash, password.clone()).await;
+                user.filter(|_| is_right == Ok(true))
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! v2 and v3 authentication side by side: neither opens the other's keys or locks out their owner.
+
+use api::etcdserverpb::{AuthEnableRequest, AuthEnableResponse};
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use http::Method;
+use store::v2::{New, Path, Write};
+
+use super::world::World;
+use crate::services::v2::{self, Principal};
+use crate::tests::v2::{line, watch};
+
+const ANONYMOUS: &str = "";
+const ROOT_USER: &str = r#"{"user":"root","password":"v2"}"#;
+const NO_GUESTS: &str = r#"{"role":"guest","revoke":{"kv":{"read":["/*"],"write":["/*"]}}}"#;
+
+fn basic(login: &str) -> String {
+    format!("Basic {}", BASE64_STANDARD.encode(login))
+}
+
+/// Sends `METHOD PATH` below `/v2` with this `Authorization` header and returns the status.
+async fn status(world: &World, authorization: &str, request: &str, body: &str) -> u16 {
+    let (method, path) = request.split_once(' ').expect("a method and a path");
+    let method: Method = method.parse().expect("a method");
+    let mut headers = vec![("content-type", "application/json")];
+    headers.extend((!authorization.is_empty()).then_some(("authorization", authorization)));
+    world.test.http_with(method, &format!("/v2{path}"), &headers, body).await.0
+}
+
+async fn enable_v2(world: &World, authorization: &str) {
+    assert_eq!(status(world, authorization, "PUT /auth/users/root", ROOT_USER).await, 201);
+    assert_eq!(status(world, authorization, "PUT /auth/enable", "").await, 200);
+}
+
+/// Returns the token of v3's root.
+async fn enable_v3(world: &World) -> String {
+    let anyone = world.nobody();
+    anyone.add_user("root", "v3").await;
+    anyone.grant_role("root", "root").await;
+    let enable = transport::rpc::method::Method::AuthEnable;
+    let _: AuthEnableResponse = anyone.call(enable, &AuthEnableRequest {}).await.expect("enabled");
+    world.login("root", "v3").await.expect("the right password")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn enabling_v3_authentication_leaves_v2_keys_and_users_to_v2_users() {
+    let world = World::start(&[]).await;
+    let owner = basic("root:v2");
+    enable_v2(&world, ANONYMOUS).await;
+    assert_eq!(status(&world, &owner, "PUT /auth/roles/guest", NO_GUESTS).await, 200);
+    let token = enable_v3(&world).await;
+    for (request, body, expected) in [
+        ("PUT /keys/a?value=1", "", 201),
+        ("GET /keys/a?quorum=true", "", 200),
+        ("PUT /auth/users/ann", r#"{"user":"ann","password":"x"}"#, 201),
+        ("DELETE /auth/users/ann", "", 200),
+    ] {
+        for stranger in [ANONYMOUS, &token, &basic("root:v3")] {
+            assert_eq!(status(&world, stranger, request, body).await, 401, "{request}");
+        }
+        assert_eq!(status(&world, &owner, request, body).await, expected, "{request}");
+    }
+    // A new member would receive the v3 keys.
+    assert_eq!(status(&world, &owner, "POST /members", "{}").await, 401);
+    assert_eq!(status(&world, &token, "POST /members", "{}").await, 400);
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn enabling_v2_authentication_does_not_open_keys_that_v3_authentication_protected() {
+    for was_enabled_before in [false, true] {
+        let world = World::start(&[]).await;
+        let owner = basic("root:v2");
+        if was_enabled_before {
+            enable_v2(&world, ANONYMOUS).await;
+            assert_eq!(status(&world, &owner, "DELETE /auth/enable", "").await, 200);
+            assert_eq!(status(&world, ANONYMOUS, "DELETE /auth/users/root", "").await, 200);
+        }
+        let token = enable_v3(&world).await;
+        assert_eq!(status(&world, &token, "PUT /keys/a?value=1", "").await, 201);
+        assert_eq!(status(&world, ANONYMOUS, "GET /keys/a", "").await, 401);
+        assert_eq!(status(&world, ANONYMOUS, "PUT /auth/users/root", ROOT_USER).await, 401);
+        enable_v2(&world, &token).await;
+        assert_eq!(status(&world, ANONYMOUS, "GET /keys/a", "").await, 401);
+        assert_eq!(status(&world, &owner, "GET /keys/a", "").await, 200);
+        assert_eq!(status(&world, &owner, "DELETE /auth/enable", "").await, 200);
+        assert_eq!(status(&world, ANONYMOUS, "GET /keys/a", "").await, 401);
+        world.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_v2_watch_ends_when_its_permission_is_revoked() {
+    let world = World::start(&[]).await;
+    let owner = basic("root:v2");
+    let (_, mut events) = watch(&world.test, "/a?wait=true&stream=true").await;
+    enable_v2(&world, ANONYMOUS).await;
+    enable_v3(&world).await;
+    assert_eq!(status(&world, ANONYMOUS, "PUT /keys/a?value=public", "").await, 201);
+    assert!(line(&mut events).await.expect("guests may still read").contains("public"));
+    assert_eq!(status(&world, &owner, "PUT /auth/roles/guest", NO_GUESTS).await, 200);
+    assert_eq!(status(&world, &owner, "PUT /keys/a?value=secret", "").await, 200);
+    assert_eq!(line(&mut events).await, None);
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgrade_does_not_open_keys_to_guests() {
+    let world = World::start(&[]).await;
+    enable_v2(&world, ANONYMOUS).await;
+    // What earlier releases stored.
+    let switch = Path::root().child("_\u{1}auth").child("enabled");
+    let old = Write::Set(switch, New { value: "true".into(), ..New::default() });
+    assert!(v2::write(&world.member, &Principal::Operator, old, false).await.is_ok());
+    assert_eq!(status(&world, ANONYMOUS, "PUT /keys/a?value=1", "").await, 201);
+    enable_v3(&world).await;
+    assert_eq!(status(&world, ANONYMOUS, "GET /keys/a", "").await, 401);
+    assert_eq!(status(&world, &basic("root:v2"), "GET /keys/a", "").await, 200);
+    world.stop().await;
+}
