@@ -58,6 +58,9 @@ _quorate() {
             quorate__subcmd__admin,remove)
                 cmd="quorate__subcmd__admin__subcmd__remove"
                 ;;
+            quorate__subcmd__admin,reset-password)
+                cmd="quorate__subcmd__admin__subcmd__reset__subcmd__password"
+                ;;
             quorate__subcmd__admin,status)
                 cmd="quorate__subcmd__admin__subcmd__status"
                 ;;
@@ -836,7 +839,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__admin)
-            opts="-h --socket --timeout-s --help status leave remove compact defragment disarm lock"
+            opts="-h --socket --timeout-s --help status leave remove compact defragment disarm reset-password lock"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1030,6 +1033,28 @@ _quorate() {
                     COMPREPLY=($(compgen -W "scale-in operator" -- "${cur}"))
                     return 0
                     ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__reset__subcmd__password)
+            opts="-h --v2 --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
                 --socket)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0

@@ -90,6 +90,14 @@ enum Verb {
     Defragment,
     /// Take all alarms back.
     Disarm,
+    /// Give a user a new random password and print it; for a lost root password.
+    ResetPassword {
+        /// The user's name, such as root.
+        user: String,
+        /// The user is one of the v2 API.
+        #[arg(long)]
+        v2: bool,
+    },
     /// One member at a time: take and give back locks that all members agree on.
     #[command(subcommand, alias = "turn", disable_help_subcommand = true)]
     Lock(Lock),
@@ -180,6 +188,9 @@ fn request(verb: Verb) -> (Method, String, Option<Value>) {
         }
         Verb::Defragment => post("/v1/defragment", json!({})),
         Verb::Disarm => post("/v1/alarms/disarm", json!({})),
+        Verb::ResetPassword { user, v2 } => {
+            post("/v1/reset-password", json!({ "user": user, "v2": v2 }))
+        }
         // The path has the first name of locks: a member of any release knows it.
         Verb::Lock(Lock::Take { name, ttl_s }) => {
             post("/v1/turn", json!({ "name": name, "ttl_s": ttl_s }))
@@ -242,6 +253,12 @@ mod tests {
             ("defragment", "POST", "/v1/defragment", Some(json!({}))),
             ("defrag", "POST", "/v1/defragment", Some(json!({}))),
             ("disarm", "POST", "/v1/alarms/disarm", Some(json!({}))),
+            (
+                "reset-password root --v2",
+                "POST",
+                "/v1/reset-password",
+                Some(json!({ "user": "root", "v2": true })),
+            ),
             (
                 "lock take restart --ttl-s 5",
                 "POST",

@@ -38,7 +38,8 @@ impl AdminError {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "no-quorum", error)
     }
 
-    fn failed(error: impl Into<String>) -> Self {
+    /// An internal error of the member.
+    pub fn failed(error: impl Into<String>) -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "failed", error)
     }
 

@@ -23,6 +23,7 @@ enum Call {
     Compact,
     Defragment,
     Disarm,
+    ResetPassword,
     TakeLock,
     ReleaseLock,
 }
@@ -35,6 +36,7 @@ const ROUTES: &[(&str, &[(Method, Call)])] = &[
     ("/v1/compact", &[(Method::POST, Call::Compact)]),
     ("/v1/defragment", &[(Method::POST, Call::Defragment)]),
     ("/v1/alarms/disarm", &[(Method::POST, Call::Disarm)]),
+    ("/v1/reset-password", &[(Method::POST, Call::ResetPassword)]),
     ("/v1/turn", &[(Method::POST, Call::TakeLock), (Method::DELETE, Call::ReleaseLock)]),
 ];
 
@@ -71,6 +73,7 @@ async fn dispatch(call: Call, lifecycle: &Arc<Lifecycle>, request: Request<Incom
         Call::Compact => response::of(calls::compact(lifecycle, request).await),
         Call::Defragment => response::of(calls::defragment(lifecycle, request).await),
         Call::Disarm => response::of(calls::disarm(lifecycle, request).await),
+        Call::ResetPassword => response::of(calls::reset_password(lifecycle, request).await),
         Call::TakeLock => response::of(calls::take_lock(lifecycle, request).await),
         Call::ReleaseLock => response::of(calls::release_lock(lifecycle, &request).await),
     }

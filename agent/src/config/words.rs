@@ -49,8 +49,8 @@ const HELP: &str = "help";
 const START: [&str; 6] = ["start", "server", "serve", "run", "etcd", "quorate"];
 
 /// Commands of `quorate admin`; `lock` is one of etcdctl's too, and found here by its first name.
-const OF_ADMIN: [&str; 7] =
-    ["status", "leave", "remove", "compact", "defragment", "disarm", "turn"];
+const OF_ADMIN: [&str; 8] =
+    ["status", "leave", "remove", "compact", "defragment", "disarm", "reset-password", "turn"];
 
 /// Commands of etcdctl.
 const OF_ETCDCTL: [&str; 22] = [

@@ -64,6 +64,53 @@ async fn ask(socket: &Path, method: Method, path: &str, body: &str) -> (u16, Hea
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lost_root_password_of_either_api_is_reset() {
+    use base64::prelude::{BASE64_STANDARD, Engine};
+    let member = TestMember::start(&["--bcrypt-cost=4"]).await;
+    let socket = Socket::open(&member.lifecycle).await;
+    let send = async |method, path, body: Value| {
+        member.http_with(method, path, &[], &body.to_string()).await.0
+    };
+    for (method, path, body) in [
+        (Method::PUT, "/v2/auth/users/root", json!({ "user": "root", "password": "lost" })),
+        (Method::PUT, "/v2/auth/enable", json!({})),
+        (Method::POST, "/v3/auth/user/add", json!({ "name": "root", "password": "lost" })),
+        (
+            Method::POST,
+            "/v3/auth/user/add",
+            json!({ "name": "a", "options": { "no_password": true } }),
+        ),
+        (Method::POST, "/v3/auth/user/grant", json!({ "user": "root", "role": "root" })),
+        (Method::POST, "/v3/auth/enable", json!({})),
+    ] {
+        assert!(send(method, path, body).await < 300, "{path}");
+    }
+    let logs_in = async |v2: bool, password: &str| {
+        if !v2 {
+            let login = json!({ "name": "root", "password": password });
+            return send(Method::POST, "/v3/auth/authenticate", login).await == 200;
+        }
+        let basic = format!("Basic {}", BASE64_STANDARD.encode(format!("root:{password}")));
+        member.http_with(Method::GET, "/v2/auth/users", &[("authorization", &basic)], "").await.0
+            == 200
+    };
+    for v2 in [false, true] {
+        assert!(logs_in(v2, "lost").await);
+        let (status, reset) =
+            socket.post("/v1/reset-password", json!({ "user": "root", "v2": v2 })).await;
+        assert_eq!(status, 200, "{reset}");
+        assert!(logs_in(v2, reset["password"].as_str().expect("a password")).await);
+        assert!(!logs_in(v2, "lost").await);
+        assert_eq!(
+            socket.post("/v1/reset-password", json!({ "user": "x", "v2": v2 })).await.0,
+            404
+        );
+    }
+    assert_eq!(socket.post("/v1/reset-password", json!({ "user": "a" })).await.0, 409);
+    member.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lone_member_tells_all_it_knows() {
     let member = TestMember::start(&["--name=one"]).await;
     let socket = Socket::open(&member.lifecycle).await;

@@ -6,6 +6,7 @@ mod disarm;
 mod leave;
 mod operator_lock;
 mod remove;
+mod reset_password;
 
 use std::sync::Arc;
 
@@ -16,6 +17,7 @@ use http::StatusCode;
 pub use leave::leave;
 pub use operator_lock::{release_lock, take_lock};
 pub use remove::remove;
+pub use reset_password::reset_password;
 use serde::Deserialize;
 
 use super::error::AdminError;

@@ -1,0 +1,84 @@
+//! `POST /v1/reset-password`: gives a user a new random password. The way back in after root's
+//! password is lost.
+
+use std::sync::Arc;
+
+use http::{Request, StatusCode};
+use hyper::body::Incoming;
+use rand::RngExt;
+use serde::{Deserialize, Serialize};
+use store::{AuthOp, Op, PasswordHash};
+
+use super::member;
+use crate::admin::error::AdminError;
+use crate::admin::request;
+use crate::member::Member;
+use crate::member::auth::passwords::Password;
+use crate::member::lifecycle::Lifecycle;
+use crate::services::v2::Principal;
+use crate::services::v2::auth::User;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ResetRequest {
+    user: String,
+    /// The user is one of the v2 API.
+    #[serde(default)]
+    v2: bool,
+}
+
+/// The only place where the new password appears in clear text.
+#[derive(Serialize)]
+pub struct ResetResponse {
+    user: String,
+    password: String,
+}
+
+/// Replaces the password, which also invalidates the user's tokens.
+///
+/// # Errors
+/// `not-found`, `failed-precondition` for a user without a password, `no-quorum`, `no-member`,
+/// `bad-request`.
+pub async fn reset_password(
+    lifecycle: &Arc<Lifecycle>,
+    request: Request<Incoming>,
+) -> Result<ResetResponse, AdminError> {
+    let ResetRequest { user, v2 } = request::json(request).await?;
+    let member = member(lifecycle)?;
+    member.node.read_index().await?;
+    let password = format!("{:032x}", rand::rng().random::<u128>());
+    match v2 {
+        true => reset_v2(&member, &user, &password).await?,
+        false => reset_v3(&member, &user, &password).await?,
+    }
+    tracing::warn!(user, v2, "reset a password through the admin socket");
+    Ok(ResetResponse { user, password })
+}
+
+async fn reset_v3(member: &Member, name: &str, password: &str) -> Result<(), AdminError> {
+    let no_password = member.store.read(|store| store.auth().user(name).map(|it| it.no_password));
+    if no_password.ok_or_else(|| not_found("v3", name))? {
+        let line = format!(
+            "user {name} was added with --no-password; issue a client certificate with that \
+             common name instead"
+        );
+        return Err(AdminError::new(StatusCode::CONFLICT, "failed-precondition", line));
+    }
+    let hash = member.authenticator.passwords.hash(Password::new(password.to_owned())).await?;
+    let hashed_password = PasswordHash(hash.into());
+    let change = AuthOp::UserChangePassword { name: name.to_owned(), hashed_password };
+    member.node.propose_op(Op::Auth(change)).await?;
+    Ok(())
+}
+
+async fn reset_v2(member: &Arc<Member>, name: &str, password: &str) -> Result<(), AdminError> {
+    User::find(member, name).ok_or_else(|| not_found("v2", name))?;
+    let change = User { user: name.to_owned(), password: password.to_owned(), ..User::default() };
+    let changed = change.change(member, &Principal::Operator).await;
+    changed.map(drop).map_err(|error| AdminError::failed(error.text))
+}
+
+fn not_found(api: &str, name: &str) -> AdminError {
+    let line = format!("there is no {api} user {name:?}; check the name, and whether --v2 applies");
+    AdminError::new(StatusCode::NOT_FOUND, "not-found", line)
+}
