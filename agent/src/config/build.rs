@@ -51,7 +51,7 @@ pub(super) fn build(
     let urls = urls(&get)?;
     let data_dir = data_dir(&get, &name);
     let wal_dir = wal_dir(&get, &data_dir)?;
-    let mut warnings = unreachable(&get, &urls);
+    let mut warnings = if is_proxy(&get)? { Vec::new() } else { unreachable(&get, &urls) };
     let certificates = certificates(&get, &data_dir, &urls, &mut warnings)?;
     let founding_members = founding_members(&get, &name, &urls)?;
     let cluster_state = match get.text("initial-cluster-state")?.as_str() {
@@ -133,6 +133,7 @@ fn urls(get: &Getter<'_>) -> Result<Urls, ConfigError> {
     // etcd asks this of flags and variables only, and files in use rely on it.
     let listen_given = get.settings.is_given("listen-client-urls");
     if listen_given
+        && !is_proxy(get)?
         && !get.settings.are_from_file()
         && !get.settings.is_given("advertise-client-urls")
     {
@@ -200,9 +201,20 @@ fn founding_members(
     }
 }
 
+/// A proxy advertises no address.
+fn is_proxy(get: &Getter<'_>) -> Result<bool, ConfigError> {
+    Ok(get.text("proxy")? != "off")
+}
+
 fn proxy(get: &Getter<'_>) -> Result<ProxySettings, ConfigError> {
     let duration = |flag| get.count(flag).map(Duration::from_millis);
+    let restrictions = [
+        ("client-cert-auth", get.bool("client-cert-auth")?),
+        ("client-crl-file", get.path("client-crl-file")?.is_some()),
+        ("client-cert-allowed-hostname", !get.list("client-cert-allowed-hostname")?.is_empty()),
+    ];
     Ok(ProxySettings {
+        client_restriction: restrictions.iter().find(|(_, is_on)| *is_on).map(|(flag, _)| *flag),
         mode: match get.text("proxy")?.as_str() {
             "on" => ProxyMode::On,
             "readonly" => ProxyMode::ReadOnly,

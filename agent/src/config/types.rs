@@ -128,6 +128,8 @@ pub struct FoundingMember {
 /// `--proxy` and its relatives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProxySettings {
+    /// The first given flag that restricts clients by their certificates.
+    pub client_restriction: Option<&'static str>,
     /// Whether it is one.
     pub mode: ProxyMode,
     /// How long a member that failed is left alone.

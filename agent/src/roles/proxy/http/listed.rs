@@ -21,7 +21,8 @@ const FIRST_PAUSE: Duration = Duration::from_millis(500);
 
 /// Who is asked for the list.
 pub struct Listed {
-    client: WebClient,
+    /// One per set of certificates, tried in order.
+    clients: Vec<WebClient>,
     asked: Vec<String>,
 }
 
@@ -38,8 +39,9 @@ impl Listed {
     ///
     /// # Errors
     /// When a certificate cannot be used.
-    pub fn new(files: ClientFiles, asked: Vec<String>) -> anyhow::Result<Self> {
-        Ok(Self { client: WebClient::new(files, None)?, asked })
+    pub fn new(files: Vec<ClientFiles>, asked: Vec<String>) -> anyhow::Result<Self> {
+        let clients = files.into_iter().map(|files| WebClient::new(files, None));
+        Ok(Self { clients: clients.collect::<anyhow::Result<_>>()?, asked })
     }
 
     /// Keeps the proxy's list up to date, for as long as it runs.
@@ -57,7 +59,7 @@ impl Listed {
                     tracing::warn!(
                         asked,
                         error,
-                        "no member tells who the members are; goes on asking"
+                        "cannot get the member list from any member; retrying"
                     );
                     has_complained = true;
                 }
@@ -69,7 +71,7 @@ impl Listed {
 
     /// The client URLs of all members, from the first one that answers. Its peer URLs are asked next time.
     async fn ask(&mut self) -> Result<Vec<String>, String> {
-        let mut last = "there is nobody to ask".to_owned();
+        let mut last = "no member URL is known".to_owned();
         for url in &self.asked {
             match timeout(ANSWER_MAX, self.ask_one(url)).await {
                 Ok(Ok(members)) => {
@@ -81,7 +83,7 @@ impl Listed {
                     return Ok(clients);
                 }
                 Ok(Err(error)) => last = error,
-                Err(_) => last = format!("{url} does not answer"),
+                Err(_) => last = format!("{url} timed out"),
             }
         }
         Err(last)
@@ -89,7 +91,15 @@ impl Listed {
 
     async fn ask_one(&self, url: &str) -> Result<Vec<Member>, String> {
         let page = format!("{}{PAGE}", url.trim_end_matches('/'));
-        let page = self.client.ask(&Method::GET, &page, None).await?;
+        let mut errors = Vec::new();
+        let mut clients = self.clients.iter();
+        let page = loop {
+            let Some(client) = clients.next() else { return Err(errors.join("; ")) };
+            match client.ask(&Method::GET, &page, None).await {
+                Ok(page) => break page,
+                Err(error) => errors.push(error),
+            }
+        };
         if !page.status.is_success() {
             return Err(format!("{url} answers {}", page.status));
         }

@@ -2,6 +2,7 @@
 //! for the v2 API, the JSON gateway and gRPC alike.
 
 mod listed;
+mod outgoing;
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -11,7 +12,6 @@ use http::{Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use parking_lot::Mutex;
 use serde_json::json;
-use tls::ClientFiles;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tonic::Code;
@@ -27,7 +27,7 @@ use self::listed::Listed;
 use super::members::Members;
 use super::upstream::{Security, Upstream};
 use super::{forward, process};
-use crate::config::{Config, ProxyMode, ProxySettings, Shown, Side};
+use crate::config::{Config, ProxyMode, ProxySettings};
 use crate::member::certificates::Certificates;
 use crate::roles::logged;
 use crate::roles::member::{bind, find_members, http2};
@@ -68,7 +68,10 @@ async fn start(
     config: &Config,
     members: Option<Vec<String>>,
 ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
-    config.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    // A proxy has no peer listener.
+    let warnings = config.warnings.iter().filter(|text| !text.starts_with("--listen-peer-urls"));
+    warnings.for_each(|warning| tracing::warn!("{warning}"));
+    outgoing::check(config)?;
     let urls = &config.urls;
     let bound = bind::open(bind::CLIENTS, &urls.listen_client, urls).await?;
     let certificates = Certificates::open(&config.certificates)?;
@@ -79,15 +82,14 @@ async fn start(
             Ok(Listener { socket: bound.socket, door, names_users: false })
         })
         .collect::<anyhow::Result<_>>()?;
-    let files = outgoing(config);
-    let security = Security::new(files.clone())
+    let security = Security::new(outgoing::for_requests(&config.certificates))
         .context("certificates for the members (--cert-file, --key-file, --trusted-ca-file)")?;
     let first = match members {
         Some(members) => members,
         None => find_members(config).await?,
     };
     tracing::info!(members = first.join(","), "ready to proxy client requests");
-    let listed = Listed::new(files, first)?;
+    let listed = Listed::new(outgoing::for_member_list(&config.certificates), first)?;
     let proxy = Arc::new(Proxy {
         members: Mutex::new(Members::new([], config.proxy.failure_wait)),
         urls: Mutex::default(),
@@ -110,22 +112,6 @@ async fn start(
             _ = serving.join_next() => {}
         }
     })
-}
-
-/// What is shown to members and whom to trust there: what clients are shown, or else what peers are.
-fn outgoing(config: &Config) -> ClientFiles {
-    let sides = [&config.certificates.client, &config.certificates.peer];
-    let Some(side) = sides.into_iter().flatten().next() else { return ClientFiles::default() };
-    let shown = |side: &Side| match &side.shown {
-        Some(Shown::Files(pair)) => Some(pair.clone()),
-        _ => None,
-    };
-    let pair = side.outgoing.clone().or_else(|| shown(side));
-    ClientFiles {
-        ca: side.trusted_ca.clone(),
-        cert_and_key: pair.map(|pair| (pair.cert, pair.key)),
-        ..ClientFiles::default()
-    }
 }
 
 /// What all connections share.
