@@ -6,8 +6,8 @@ use http::{Request, Response, StatusCode, Version};
 use hyper::body::Incoming;
 use tonic::Code;
 
-use super::grpc;
 use super::http::{self as pages, reply};
+use super::{forwarded, grpc};
 use crate::member::Member;
 use transport::listener::{Port, Service};
 use transport::rpc::caller::Connection;
@@ -42,8 +42,10 @@ impl Service for Routes {
 async fn handle(
     member: Arc<Member>,
     connection: &Connection,
-    request: Request<Incoming>,
+    mut request: Request<Incoming>,
 ) -> Response<Answer> {
+    let anonymous = forwarded::anonymize(connection, request.headers_mut());
+    let connection = anonymous.as_ref().unwrap_or(connection);
     if !is_call(&request) {
         return Box::pin(page(&member, Some(connection), request)).await;
     }

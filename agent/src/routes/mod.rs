@@ -6,6 +6,7 @@
 
 mod counted_stream;
 mod dispatch;
+pub mod forwarded;
 pub mod grpc;
 pub mod http;
 pub mod json;

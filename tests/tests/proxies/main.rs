@@ -5,6 +5,7 @@
 mod calls;
 mod gateway;
 mod http;
+mod identity;
 mod namespace;
 mod proxy;
 mod watches;
@@ -20,5 +21,6 @@ fn main() -> ExitCode {
     watches::add(&mut suite);
     namespace::add(&mut suite);
     http::add(&mut suite);
+    identity::add(&mut suite);
     suite.main()
 }

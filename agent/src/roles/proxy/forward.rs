@@ -21,12 +21,13 @@ use transport::rpc::response_body::Answer;
 use transport::rpc::status::{self, Failure};
 
 use super::members::{Endpoint, Members};
-use super::upstream::{CallAnswer, Failed, Upstream};
+use super::upstream::{CallAnswer, Failed, OwnCall, Upstream};
 
 /// Members that are tried for one request.
 const ATTEMPTS_MAX: usize = 16;
 
-/// A request is kept until a member has it. A larger one is none for a member either.
+/// Bound on what is buffered whole: an HTTP request, kept for a retry, and the response to a call that
+/// the proxy reads itself.
 const BODY_BYTES_MAX: usize = 16 << 20;
 
 /// What concerns one connection and not the request (RFC 9110, section 7.6.1).
@@ -89,21 +90,45 @@ pub fn request(
     request
 }
 
-/// Makes a unary call and reads its answer.
+/// Makes a unary call for a client and reads the response.
 ///
 /// # Errors
-/// What the member says, or that there is none.
+/// The member's error, or `Unavailable` when no member responds.
 pub async fn ask<T: Message + Default>(
     members: &Arc<Members<Upstream>>,
     path: &'static str,
     identity: HeaderMap,
     message: &impl Message,
 ) -> Result<T, Failure> {
-    let gone = |reason: String| Failure::new(Code::Unavailable, reason);
     let body = RequestBody::Whole(Frame::encode(message).into_bytes());
-    let answer = open(members, request(path, identity, body)).await.map_err(gone)?;
+    exchange(members, request(path, identity, body)).await
+}
+
+/// As [`ask`], for the proxy's own purposes: its certificate may authenticate the call. Nothing that a
+/// client sent may go into `message`, and nothing of the response may go to a client.
+///
+/// # Errors
+/// As [`ask`].
+pub async fn ask_as_proxy<T: Message + Default>(
+    members: &Arc<Members<Upstream>>,
+    path: &'static str,
+    message: &impl Message,
+) -> Result<T, Failure> {
+    let body = RequestBody::Whole(Frame::encode(message).into_bytes());
+    let mut request = request(path, HeaderMap::new(), body);
+    request.extensions_mut().insert(OwnCall);
+    exchange(members, request).await
+}
+
+async fn exchange<T: Message + Default>(
+    members: &Arc<Members<Upstream>>,
+    request: Request<RequestBody>,
+) -> Result<T, Failure> {
+    let gone = |reason: String| Failure::new(Code::Unavailable, reason);
+    let answer = open(members, request).await.map_err(gone)?;
     let (head, body) = answer.into_parts();
-    let whole = body.collect().await.map_err(|error| gone(error.to_string()))?;
+    let whole = Limited::new(body, BODY_BYTES_MAX).collect().await;
+    let whole = whole.map_err(|error| gone(error.to_string()))?;
     let status = whole.trailers().and_then(Status::from_header_map);
     let status = status.or_else(|| Status::from_header_map(&head.headers));
     match status.filter(|status| status.code() != Code::Ok) {

@@ -149,6 +149,9 @@ fn options(flags: Flags) -> Result<Options, ConfigError> {
     };
     let pair = pair(flags.cert, flags.key, "cert", "key")?;
     let shown = pair_of_server(flags.cert_file, flags.key_file)?;
+    check_effect("trusted-ca-file", flags.trusted_ca_file.is_some(), "cert-file", shown.is_some())?;
+    let has_ca = flags.trusted_ca_file.is_some();
+    check_effect("client-crl-file", flags.client_crl_file.is_some(), "trusted-ca-file", has_ca)?;
     let speaks_tls = pair.is_some() || flags.cacert.is_some() || flags.insecure_skip_tls_verify;
     Ok(Options {
         listen,
@@ -178,6 +181,14 @@ fn options(flags: Flags) -> Result<Options, ConfigError> {
         keepalive_min_time: flags.grpc_keepalive_min_time,
         log_level: if flags.debug { LogLevel::Debug } else { LogLevel::Info },
     })
+}
+
+/// Rejects a flag that is given without the flag that makes it work.
+fn check_effect(flag: &str, is_given: bool, needed: &str, has_it: bool) -> Result<(), ConfigError> {
+    match is_given && !has_it {
+        true => Err(invalid(flag, format!("has no effect without --{needed}; add that flag"))),
+        false => Ok(()),
+    }
 }
 
 /// Both or none.

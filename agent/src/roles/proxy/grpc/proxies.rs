@@ -19,7 +19,7 @@ use transport::rpc::status::{self, Failure};
 
 use super::RANGE;
 use super::namespace::Namespace;
-use crate::roles::proxy::forward::ask;
+use crate::roles::proxy::forward::{ask, ask_as_proxy};
 use crate::roles::proxy::members::Members;
 use crate::roles::proxy::upstream::Upstream;
 
@@ -169,7 +169,7 @@ impl Proxies {
         path: &'static str,
         message: &impl prost::Message,
     ) -> Result<T, Failure> {
-        ask(&self.members, path, HeaderMap::new(), message).await
+        ask_as_proxy(&self.members, path, message).await
     }
 }
 

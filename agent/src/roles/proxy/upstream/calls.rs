@@ -11,13 +11,15 @@ use bytes::Bytes;
 use futures::FutureExt;
 use h2::client::{Connection, SendRequest};
 use h2::{Ping, PingPong, Reason, RecvStream, SendStream};
-use http::{Request, Response};
+use http::{Request, Response, Uri};
 use http_body::{Body, Frame};
-use http_body_util::BodyExt;
+use http_body_util::{BodyExt, Limited};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{sleep, timeout};
 use transport::http2::WriteCoalescer;
 use transport::rpc::request_body::RequestBody;
+
+use super::identity::{self, Masking};
 
 /// As the members have it: a list of 1000 keys fits.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
@@ -30,11 +32,16 @@ const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 const PING_EVERY: Duration = Duration::from_secs(10);
 const PING_ANSWER_MAX: Duration = Duration::from_secs(5);
 
+/// Bounds on reading a member's `/version` page.
+const VERSION_WAIT_MAX: Duration = Duration::from_secs(5);
+const VERSION_BYTES_MAX: usize = 4 << 10;
+
 /// An open connection.
 #[derive(Clone)]
 pub struct Calls {
     requests: SendRequest<Bytes>,
     state: Arc<State>,
+    masking: Masking,
 }
 
 #[derive(Default)]
@@ -71,7 +78,23 @@ impl Calls {
         let state = Arc::<State>::default();
         let pings = connection.ping_pong().expect("nobody has taken them");
         tokio::spawn(drive(stream, connection, pings, state.clone()));
-        Ok(Self { requests, state })
+        Ok(Self { requests, state, masking: Masking::Unneeded })
+    }
+
+    /// Hides the proxy's common name in all later calls, in the way that suits the server on this
+    /// connection. `version` is the URL of its `/version` page.
+    ///
+    /// # Errors
+    /// When the page does not arrive in time.
+    pub async fn masked(self, version: Uri) -> std::io::Result<Self> {
+        let mut request = Request::new(RequestBody::Whole(Bytes::new()));
+        *request.uri_mut() = version;
+        let read = async {
+            let body = self.clone().call(request).await.ok()?.into_body();
+            Some(Limited::new(body, VERSION_BYTES_MAX).collect().await.ok()?.to_bytes())
+        };
+        let page = timeout(VERSION_WAIT_MAX, read).await?;
+        Ok(Self { masking: Masking::for_version_page(&page.unwrap_or_default()), ..self })
     }
 
     /// Whether it has ended.
@@ -87,12 +110,13 @@ impl Calls {
         self,
         request: Request<RequestBody>,
     ) -> Result<Response<CallAnswer>, Refused> {
-        let Self { requests, state } = self;
+        let Self { requests, state, masking } = self;
         let Ok(mut requests) = requests.ready().await else {
             state.has_ended.store(true, Ordering::Release);
             return Err(Refused::Closed(Box::new(request)));
         };
-        let (head, mut body) = request.into_parts();
+        let (mut head, mut body) = request.into_parts();
+        let is_anonymous = masking.apply(&mut head);
         let has_no_body = body.is_end_stream();
         let sent = requests.send_request(Request::from_parts(head, ()), has_no_body);
         let (answer, mut rest) = sent.map_err(Refused::Lost)?;
@@ -115,7 +139,10 @@ impl Calls {
             tokio::spawn(pass_on(body, rest));
         }
         let under_way = state.under_way.clone();
-        let answer = answer.await.map_err(Refused::Lost)?;
+        let mut answer = answer.await.map_err(Refused::Lost)?;
+        if is_anonymous {
+            identity::explain_call(answer.headers_mut());
+        }
         Ok(answer.map(|body| CallAnswer { body, _under_way: under_way }))
     }
 }

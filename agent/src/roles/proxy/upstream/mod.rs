@@ -2,6 +2,7 @@
 //! some of HTTP/1 for what is no call.
 
 mod calls;
+mod identity;
 
 use std::collections::HashMap;
 use std::io;
@@ -22,6 +23,7 @@ use transport::rpc::request_body::RequestBody;
 
 pub use self::calls::CallAnswer;
 use self::calls::{Calls, Refused};
+pub use self::identity::OwnCall;
 use super::members::Endpoint;
 use super::{addresses, socket};
 
@@ -35,6 +37,8 @@ type Requests = http1::SendRequest<Full<Bytes>>;
 pub struct Security {
     http1: tls::Client,
     http2: tls::Client,
+    /// Members could take the certificate for a user. The files are read once, so this cannot change.
+    has_common_name: bool,
 }
 
 impl Security {
@@ -47,7 +51,17 @@ impl Security {
             let policy = Policy { alpn: vec![alpn], ..Policy::default() };
             tls::Client::open(files.clone(), policy)
         };
-        Ok(Self { http1: client(Alpn::Http11)?, http2: client(Alpn::H2)? })
+        let (http1, http2) = (client(Alpn::Http11)?, client(Alpn::H2)?);
+        let cert = files.cert_and_key.as_ref().map(|(cert, _)| cert);
+        let named = cert.filter(|cert| identity::has_common_name(cert));
+        if let Some(cert) = named {
+            tracing::info!(
+                cert = %cert.display(),
+                "the certificate's common name does not authenticate clients of this proxy; with \
+                 authentication enabled they need their own credentials"
+            );
+        }
+        Ok(Self { http1, http2, has_common_name: named.is_some() })
     }
 }
 
@@ -128,6 +142,24 @@ impl Upstream {
     ) -> Result<Response<Incoming>, Failed<Request<Full<Bytes>>>> {
         let host = HeaderValue::from_str(self.authority.as_str()).expect("an authority is one");
         request.headers_mut().entry(HOST).or_insert(host);
+        let (mut head, body) = request.into_parts();
+        let is_anonymous =
+            self.has_common_name() && identity::mask_http(head.uri.path(), &mut head.headers);
+        let mut response = self.send(Request::from_parts(head, body)).await?;
+        if is_anonymous {
+            identity::explain_http(&mut response);
+        }
+        Ok(response)
+    }
+
+    fn has_common_name(&self) -> bool {
+        self.security.as_ref().is_some_and(|security| security.has_common_name)
+    }
+
+    async fn send(
+        &self,
+        mut request: Request<Full<Bytes>>,
+    ) -> Result<Response<Incoming>, Failed<Request<Full<Bytes>>>> {
         // A spare connection may be closed by the member at any moment: then a new one is made.
         while let Some(mut spare) = self.spare() {
             match spare.try_send_request(request).await {
@@ -185,7 +217,11 @@ impl Upstream {
     async fn open_for_calls(&self) -> io::Result<Calls> {
         let stream = socket::connect(&self.address).await?;
         let stream = self.secured(stream, |security| &security.http2).await?;
-        Calls::open(stream).await.map_err(io::Error::other)
+        let calls = Calls::open(stream).await.map_err(io::Error::other)?;
+        match self.has_common_name() {
+            true => calls.masked(self.uri(&Uri::from_static("/version"))).await,
+            false => Ok(calls),
+        }
     }
 
     async fn open(&self) -> io::Result<Requests> {

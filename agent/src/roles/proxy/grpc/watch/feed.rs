@@ -42,7 +42,8 @@ pub struct Update {
 
 impl Update {
     fn new(mut response: WatchResponse) -> Self {
-        let is_asked = std::mem::take(&mut response.watch_id) == ASKED;
+        // A refusal has the same ID as the answer to a progress request.
+        let is_asked = std::mem::take(&mut response.watch_id) == ASKED && !response.canceled;
         Self { encoded: response.encode_to_vec().into(), response, is_asked }
     }
 }
