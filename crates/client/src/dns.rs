@@ -245,13 +245,21 @@ mod tests {
         assert_eq!(hosts(found), ["a.example.com", "b.example.com"]);
     }
 
+    /// The number of a free TCP port may be taken for UDP.
+    async fn on_one_port() -> (TcpListener, UdpSocket) {
+        for _ in 0..100 {
+            let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+            if let Ok(socket) = UdpSocket::bind(listener.local_addr().expect("bound")).await {
+                return (listener, socket);
+            }
+        }
+        panic!("no port is free for both TCP and UDP");
+    }
+
     #[tokio::test]
     async fn an_answer_that_is_cut_off_is_asked_for_again_over_tcp() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let server = listener.local_addr().expect("bound");
-        let asked = [server];
-        // The same number may be taken for UDP: then there is nothing to see here.
-        let Ok(socket) = UdpSocket::bind(server).await else { return };
+        let (listener, socket) = on_one_port().await;
+        let asked = [listener.local_addr().expect("bound")];
         let serving = async {
             let mut packet = vec![0; PACKET_BYTES_MAX];
             let (length, from) = socket.recv_from(&mut packet).await.expect("a question");
