@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::Bytes;
-use raft::{Answer, Hooks};
+use raft::{Answer, Hooks, StopReason};
 use store::v2::Action;
 use store::{Change, MemberId, Op, Outcome, RowKind, SharedStore};
 use tokio::sync::watch;
@@ -26,12 +26,12 @@ pub struct AgentHooks {
     store: OnceLock<(Weak<SharedStore>, MemberId)>,
     /// Weak for the same reason: it holds the node.
     member: OnceLock<Weak<Member>>,
-    fatal: watch::Sender<Option<String>>,
+    fatal: watch::Sender<Option<StopReason>>,
 }
 
 impl AgentHooks {
     /// `fatal` receives the reason when the member cannot go on.
-    pub fn new(parts: Parts, fatal: watch::Sender<Option<String>>) -> Self {
+    pub fn new(parts: Parts, fatal: watch::Sender<Option<StopReason>>) -> Self {
         Self {
             parts,
             hashing: Hashing::default(),
@@ -161,10 +161,10 @@ impl Hooks for AgentHooks {
         })
     }
 
-    fn fatal(&self, reason: &str) {
+    fn fatal(&self, reason: StopReason) {
         self.fatal.send_if_modified(|known| {
             let first = known.is_none();
-            known.get_or_insert_with(|| reason.to_owned());
+            known.get_or_insert(reason);
             first
         });
     }

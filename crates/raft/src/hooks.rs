@@ -8,6 +8,8 @@ use api::Error;
 use bytes::Bytes;
 use store::{Change, MemberId, Op, Outcome};
 
+use crate::stop_reason::StopReason;
+
 /// A boxed answer that arrives later.
 pub type Answer<'a> = Pin<Box<dyn Future<Output = Result<Bytes, Error>> + Send + 'a>>;
 
@@ -42,7 +44,7 @@ pub trait Hooks: Send + Sync + 'static {
     /// [`crate::RESERVED_METHODS`].
     fn call(&self, from: MemberId, method: u8, payload: Bytes) -> Answer<'_>;
 
-    /// The member cannot go on; the process must end and be restarted by its supervisor. `reason`
-    /// is one line for a person.
-    fn fatal(&self, reason: &str);
+    /// The member cannot continue: the process must exit or restart. May be called more than once; the
+    /// first reason is the cause and the others follow from it.
+    fn fatal(&self, reason: StopReason);
 }

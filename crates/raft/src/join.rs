@@ -39,7 +39,6 @@ pub use self::boot::{Backup, Backups, BootSettings, Finding};
 use self::debounce::Debounce;
 use self::decide::{Action, decide};
 pub(crate) use self::monitor::Monitor;
-pub use self::monitor::QUORUM_LOST;
 use crate::config::Config;
 use crate::fail_point::fail_point;
 use crate::founding::{Agreement, Founding};

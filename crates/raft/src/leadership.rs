@@ -11,6 +11,7 @@ use tokio::sync::watch;
 
 use crate::failover::trusted_for;
 use crate::node::Shared;
+use crate::stop_reason::StopReason;
 
 /// The leader and its term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,15 +47,21 @@ impl Leading {
 }
 
 impl Shared {
-    fn why_ended(&self) -> Option<String> {
-        let ended = self.raft.metrics().borrow_watched().running_state.clone().err();
-        ended.map(|error| error.to_string())
+    /// openraft reports storage errors as text, so the log is asked whether it has found damage. The
+    /// database reports its own before openraft learns of it.
+    fn why_ended(&self) -> Option<StopReason> {
+        let error = self.raft.metrics().borrow_watched().running_state.clone().err()?;
+        Some(
+            self.log
+                .damage()
+                .map_or_else(|| StopReason::Failed(error.to_string()), StopReason::Corrupt),
+        )
     }
 
     /// Reports an end of raft that was kept quiet while it might have been meant.
     pub(crate) fn report_if_ended(&self) {
         if let Some(reason) = self.why_ended() {
-            self.stopped(&reason);
+            self.stopped(reason);
         }
     }
 
@@ -144,8 +151,10 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
         shared.raft.runtime_config().tick(!alone);
         let limit = if alone { FOREVER } else { shared.election_timeout };
         if let Ok(Err(_)) = tokio::time::timeout(limit, metrics.changed()).await {
-            let reason = shared.why_ended().unwrap_or_else(|| "raft has ended".to_owned());
-            return shared.stopped(&reason);
+            let reason = shared
+                .why_ended()
+                .unwrap_or_else(|| StopReason::Failed("raft has ended".to_owned()));
+            return shared.stopped(reason);
         }
     }
 }

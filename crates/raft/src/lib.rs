@@ -48,6 +48,7 @@ mod retention;
 mod runtime;
 mod snapshot_trigger;
 mod start;
+mod stop_reason;
 mod successor;
 mod suffrage;
 #[cfg(test)]
@@ -71,21 +72,21 @@ pub use founding::BootstrapPolicy;
 pub use hooks::{Answer, Hooks};
 pub use ids::founder_id;
 pub use join::{
-    Backup, Backups, BootSettings, Finding, JoinProgress, JoinSettings, QUORUM_LOST, SeedSource,
-    join,
+    Backup, Backups, BootSettings, Finding, JoinProgress, JoinSettings, SeedSource, join,
 };
 pub use leadership::Leadership;
 pub use machine::FrozenState;
 pub use members::MemberInfo;
 pub use node::{Node, Status};
 pub use observers::{Observer, Observers};
-pub use peer::{PeerSocket, PeerStats, REMOVED, ROLLED_BACK, SUPERSEDED, TransferStats};
+pub use peer::{PeerSocket, PeerStats, TransferStats};
 pub use recovery::{
     Findings, Other, RecoverError, Recovered, Situation, Survivor, Testimony, finish_interrupted,
 };
-pub use refusal::{StartFault, tells_of_corruption};
+pub use refusal::StartFault;
 pub use restored::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
 pub use start::StartError;
+pub use stop_reason::StopReason;
 pub use suffrage::Suffrage;
 pub use timers::Timers;
 pub use upkeep::{Platform, Upkeep};

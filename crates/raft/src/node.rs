@@ -35,6 +35,7 @@ use crate::members::MemberInfo;
 use crate::peer::{Gate, LinkError, Local, Method, PeerStats, Pool};
 use crate::read_index::ReadIndex;
 use crate::snapshot_trigger::SnapshotTrigger;
+use crate::stop_reason::StopReason;
 use crate::suffrage::Suffrage;
 use crate::types::Raft;
 use crate::upkeep::Upkeep;
@@ -81,7 +82,7 @@ pub(crate) struct Shared {
 
 impl Shared {
     /// Raft has ended. That is fatal unless it was asked to: openraft never comes back from it.
-    pub(crate) fn stopped(&self, reason: &str) {
+    pub(crate) fn stopped(&self, reason: StopReason) {
         self.local.machine.waiters.give_up();
         let is_meant =
             self.stopping.load(Ordering::Acquire) || self.local.leaving.load(Ordering::Acquire);

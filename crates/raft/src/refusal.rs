@@ -1,12 +1,7 @@
 //! Telling failures apart: damaged data are rebuilt from the cluster, anything else is for a person.
 
-use std::ops::ControlFlow;
-use std::sync::Arc;
+use storage::{BackendError, DataDirError, LogError};
 
-use storage::{Backend, BackendError, DataDirError, LogError};
-use store::{History, HistoryError, Record, Revision, RowKind};
-
-use crate::hooks::Hooks;
 use crate::start::StartError;
 
 /// Why a member does not start, by what can be done about it.
@@ -71,44 +66,6 @@ fn of_database(error: &BackendError) -> StartFault {
     }
 }
 
-/// Whether what ended a running member was a corrupt database or log. Store and openraft pass errors on
-/// as text, so this knows the two by their wording; a test holds it to that.
-pub fn tells_of_corruption(reason: &str) -> bool {
-    let of_database =
-        reason.contains(" is not usable: ") && reason.contains("; replace this member");
-    of_database || reason.contains("raft log is damaged: ")
-}
-
-/// The rows of a member that can be rebuilt: a read that finds them corrupt ends it.
-pub(crate) struct GuardedHistory {
-    pub(crate) backend: Backend,
-    pub(crate) hooks: Arc<dyn Hooks>,
-}
-
-impl GuardedHistory {
-    fn report(&self, error: &HistoryError) {
-        let reason = error.to_string();
-        if tells_of_corruption(&reason) {
-            self.hooks.fatal(&reason);
-        }
-    }
-}
-
-impl History for GuardedHistory {
-    fn load(&self, revision: Revision) -> Result<Record, HistoryError> {
-        History::load(&self.backend, revision).inspect_err(|error| self.report(error))
-    }
-
-    fn scan(
-        &self,
-        from: i64,
-        to: i64,
-        visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
-    ) -> Result<(), HistoryError> {
-        self.backend.scan(from, to, visit).inspect_err(|error| self.report(error))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::path::PathBuf;
@@ -140,8 +97,6 @@ mod tests {
             (DataDirError::Damaged { path: path(), reason: reason() }.into(), StartFault::Foreign),
         ] {
             assert_eq!(StartError::fault(&error), Some(fault), "{error}");
-            let told = HistoryError::Io(error.to_string()).to_string();
-            assert_eq!(tells_of_corruption(&told), fault == StartFault::Corrupt, "{error}");
         }
     }
 }

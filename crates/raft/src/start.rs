@@ -8,7 +8,7 @@ use storage::{
     Backend, BackendOptions, BootRecord, DataDir, Identity, Incarnation, Log, LogOptions,
     ShortOfRoom, Standing,
 };
-use store::{History, MemberId, SharedStore};
+use store::{MemberId, SharedStore};
 use thiserror::Error;
 
 use crate::config::Config;
@@ -22,7 +22,7 @@ use crate::members::{MemberInfo, listed};
 use crate::owner::Owner;
 use crate::peer::{DiscoverError, Discovered, DiscoveredMember, discover};
 use crate::recovery;
-use crate::refusal::{GuardedHistory, StartFault};
+use crate::refusal::StartFault;
 use crate::snapshot_trigger::SnapshotTrigger;
 use crate::types::Peer;
 use crate::url::PeerAddress;
@@ -68,7 +68,7 @@ pub enum StartError {
         name: String,
     },
     /// This member was removed before it ended.
-    #[error("{}", crate::peer::REMOVED)]
+    #[error("{}", crate::StopReason::Removed)]
     Removed,
     /// This member left before it ended.
     #[error(
@@ -191,17 +191,14 @@ impl Opened {
         let (log, log_state) = data_dir.open_log(config.disk.log_dir.as_deref(), options)?;
         let fatal = hooks.clone();
         let backend = Backend::open(BackendOptions {
-            on_fatal: Some(Arc::new(move |reason| fatal.fatal(&reason))),
+            on_fatal: Some(Arc::new(move |error| fatal.fatal(error.into()))),
             commit_observer: config.observers.database_committed.clone(),
             batching: config.disk.batching,
             on_short: Some(on_short),
             ..BackendOptions::new(data_dir.database_directory())
         })?;
         data_dir.check_agreement(&log_state, &backend)?;
-        let history: Arc<dyn History> = match config.join {
-            Some(_) => Arc::new(GuardedHistory { backend: backend.clone(), hooks: hooks.clone() }),
-            None => Arc::new(backend.clone()),
-        };
+        let history = Arc::new(backend.clone());
         let store = Arc::new(SharedStore::new(backend.load(config.store.clone())?, history));
         snapshot_trigger.reset(backend.position().map_or(0, |position| position.index));
         let membership = stored_membership(backend.membership())?;

@@ -24,7 +24,7 @@ impl Hooks for NoHooks {
     fn call(&self, _: MemberId, _: u8, _: bytes::Bytes) -> Answer<'_> {
         Box::pin(std::future::ready(Err(api::Error::Stopped)))
     }
-    fn fatal(&self, reason: &str) {
+    fn fatal(&self, reason: crate::StopReason) {
         panic!("{reason}");
     }
 }

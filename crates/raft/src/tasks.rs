@@ -9,7 +9,8 @@ use openraft::async_runtime::watch::WatchReceiver;
 use crate::machine::blocking;
 use crate::members::PROMOTION_PAUSE;
 use crate::node::Shared;
-use crate::peer::{Kind, REMOVED};
+use crate::peer::Kind;
+use crate::stop_reason::StopReason;
 
 /// Ends the waiting of clients whose time is over.
 pub(crate) async fn expire_proposals(shared: Arc<Shared>) {
@@ -35,7 +36,7 @@ pub(crate) async fn follow_membership(shared: Arc<Shared>) {
             shared.pool.learn(*id, peer);
         }
         if let Some(reason) = shared.local.disowned(&membership) {
-            return shared.stopped(&reason);
+            return shared.stopped(StopReason::Failed(reason));
         }
         shared.pool.retain(|id| membership.get_node(&id).is_some());
         if metrics.changed().await.is_err() {
@@ -66,7 +67,7 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
             shared.stand_for_election(false);
             // The answer to the client goes out first, and the others learn that it is decided.
             tokio::time::sleep(shared.election_timeout).await;
-            return shared.stopped(REMOVED);
+            return shared.stopped(StopReason::Removed);
         }
     }
 }

@@ -26,7 +26,7 @@ mod snapshot;
 
 pub use backend::{
     Backend, BackendError, BackendOptions, Batch, Batching, CommitObserver, DatabaseStanding,
-    FlushDone, Health, StoredState, WholeDatabase, WholeRow,
+    FailureObserver, FlushDone, Health, StoredState, WholeDatabase, WholeRow,
 };
 pub use data_dir::{
     ARCHIVES_KEPT, BootRecord, DataDir, DataDirError, Identity, Incarnation, KnownCluster, Note,

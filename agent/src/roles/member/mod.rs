@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use raft::{StartError, StartFault};
+use raft::{StartError, StartFault, StopReason};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -215,18 +215,18 @@ async fn refuse(
 }
 
 /// The member cannot go on. Its state cannot be trusted to be flushed in order: the log has it.
-fn end_with(reason: &str, config: &Config) -> anyhow::Result<()> {
+fn end_with(reason: &StopReason, config: &Config) -> anyhow::Result<()> {
     if let Some(restart) = config.join.as_ref().and(Restart::after_end(reason, config.boot.is_on)) {
         return Err(restart.into());
     }
     match reason {
         // As etcd ends: there is no use in starting it again.
-        raft::REMOVED if config.join.is_none() => {
+        StopReason::Removed if config.join.is_none() => {
             tracing::warn!("{reason}");
             Ok(())
         }
         // To be started again: then it asks the cluster for a place.
-        raft::SUPERSEDED | raft::ROLLED_BACK => bail!("{reason}"),
+        StopReason::Superseded | StopReason::RolledBack => bail!("{reason}"),
         _ => {
             let reason = format!(
                 "cannot go on: {reason}; restart the member, or replace it if this comes back"

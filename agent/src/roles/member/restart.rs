@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
-use raft::{Finding, StartError, StartFault, Timers};
+use raft::{Finding, StartError, StartFault, StopReason, Timers};
 use thiserror::Error;
 
 const FINDING: &str = "QUORATE_RESTART_FINDING";
@@ -36,10 +36,15 @@ impl Restart {
     }
 
     /// Of a member that could not go on. Without `boot` the service manager restarts one that was removed.
-    pub fn after_end(reason: &str, is_boot: bool) -> Option<Self> {
-        let is_finding = reason == raft::QUORUM_LOST || raft::tells_of_corruption(reason);
-        let is_gone = [raft::REMOVED, raft::SUPERSEDED, raft::ROLLED_BACK].contains(&reason);
-        (is_finding || (is_boot && is_gone)).then(|| Self { reason: reason.to_owned(), is_finding })
+    pub fn after_end(reason: &StopReason, is_boot: bool) -> Option<Self> {
+        let (is_due, is_finding) = match reason {
+            StopReason::QuorumLost | StopReason::Corrupt(_) => (true, true),
+            StopReason::Removed | StopReason::Superseded | StopReason::RolledBack => {
+                (is_boot, false)
+            }
+            StopReason::Failed(_) => (false, false),
+        };
+        is_due.then(|| Self { reason: reason.to_string(), is_finding })
     }
 
     /// Returns only when the program cannot be run.
@@ -62,7 +67,9 @@ impl Restart {
 /// What this process found before it began again.
 pub fn finding() -> Option<Finding> {
     let reason = env::var(FINDING).ok().filter(|reason| !reason.is_empty())?;
-    Some(if reason == raft::QUORUM_LOST { Finding::QuorumLost } else { Finding::Corrupt(reason) })
+    // The variable holds text: the process that set it may have been another release.
+    let is_quorum_lost = reason == StopReason::QuorumLost.to_string();
+    Some(if is_quorum_lost { Finding::QuorumLost } else { Finding::Corrupt(reason) })
 }
 
 /// How long to wait before looking again.

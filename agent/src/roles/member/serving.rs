@@ -1,5 +1,6 @@
 //! While the member serves: what ends that.
 
+use raft::StopReason;
 use tokio::sync::mpsc;
 
 use super::start::Running;
@@ -11,7 +12,7 @@ pub enum End {
     /// Somebody stops the process.
     Signal(&'static str),
     /// It cannot go on.
-    Fatal(String),
+    Fatal(StopReason),
     /// It has left the cluster; who wanted that waits for an answer.
     Left(LeaveRequest),
 }

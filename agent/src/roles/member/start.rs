@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use raft::{LeaveError, Node};
+use raft::{Hooks, LeaveError, Node, StopReason};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -46,7 +46,7 @@ const READY: &str = "ready to serve client requests";
 pub struct Running {
     member: Arc<Member>,
     lifecycle: Arc<Lifecycle>,
-    fatal: watch::Receiver<Option<String>>,
+    fatal: watch::Receiver<Option<StopReason>>,
     acceptors: JoinSet<()>,
     tasks: JoinSet<()>,
     addresses: Vec<SocketAddr>,
@@ -95,7 +95,7 @@ pub async fn start(
         certificates: certificates.clone(),
     };
     let (fatal_sender, fatal) = watch::channel(None);
-    let hooks = Arc::new(AgentHooks::new(parts.clone(), fatal_sender.clone()));
+    let hooks = Arc::new(AgentHooks::new(parts.clone(), fatal_sender));
     let mut raft =
         settings::raft(&config, peers, certificates.outgoing(), parts.metrics.disk.observers());
     raft.upkeep.waits = lifecycle.waits().clone();
@@ -116,8 +116,9 @@ pub async fn start(
         return Err(differs);
     }
 
-    let source = MemberSource::new(node.clone(), move |reason| {
-        fatal_sender.send_if_modified(|known| known.replace(reason).is_none());
+    let source = MemberSource::new(node.clone(), {
+        let hooks = hooks.clone();
+        move |reason| hooks.fatal(StopReason::Failed(reason))
     });
     let source = Arc::new(source);
     let watch_service = WatchService::new(parts.watchers.clone(), source.clone());
@@ -258,11 +259,10 @@ impl Running {
     }
 
     /// Waits until the member cannot go on and says why.
-    pub async fn fatal(&self) -> String {
-        match self.fatal.clone().wait_for(Option::is_some).await {
-            Ok(reason) => reason.clone().unwrap_or_default(),
-            Err(_) => "the consensus layer has ended".to_owned(),
-        }
+    pub async fn fatal(&self) -> StopReason {
+        let reason = self.fatal.clone().wait_for(Option::is_some).await.map(|it| it.clone());
+        let ended = || StopReason::Failed("the consensus layer has ended".to_owned());
+        reason.ok().flatten().unwrap_or_else(ended)
     }
 
     /// Gives this member's place in the cluster up; afterwards there is nothing left but to stop.

@@ -8,7 +8,8 @@ use futures::future::join_all;
 
 use crate::join::SeedSource;
 use crate::node::Shared;
-use crate::peer::{Discovered, REMOVED, discover_at};
+use crate::peer::{Discovered, discover_at};
+use crate::stop_reason::StopReason;
 use crate::url::PeerAddress;
 use storage::KnownCluster;
 
@@ -41,7 +42,7 @@ pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSou
         }
         if answers.iter().any(|(_, found)| is_buried(&shared, found)) {
             if shared.local.learn_of_removal() {
-                shared.stopped(REMOVED);
+                shared.stopped(StopReason::Removed);
             }
             return;
         }

@@ -273,7 +273,7 @@ impl Shared {
                     // It is out all the same, and nobody else will end it.
                     let reason = format!("this member has left, and cannot write it down: {error}");
                     self.local.leaving.store(false, Ordering::Release);
-                    self.stopped(&reason);
+                    self.stopped(crate::StopReason::Failed(reason.clone()));
                     LeaveError::Failed(reason)
                 })
             }

@@ -16,11 +16,9 @@ use crate::marker::{self, Agent, Id, Marker, WITNESS_TIMEOUT};
 use crate::node::Shared;
 use crate::owner::tokens_differ;
 use crate::peer::{Holding, Presence};
+use crate::stop_reason::StopReason;
 use crate::upkeep::Upkeep;
 use crate::witness::Witness;
-
-/// What a member ends with in order to recover its cluster.
-pub const QUORUM_LOST: &str = "a majority has lost its data, and this member has the best copy";
 
 /// Pauses, unscaled: between two visits to the witness, and between two looks at the cluster.
 const PUBLISH_EVERY: Duration = Duration::from_secs(30);
@@ -123,8 +121,8 @@ impl Monitor {
             self.pause().await;
             debounce.next_round();
             let is_lost = !self.shared.sees_quorum() && self.is_to_recover().await;
-            if is_lost && debounce.has_lasted(QUORUM_LOST, self.upkeep.timers.scaled(after)) {
-                return self.shared.stopped(QUORUM_LOST);
+            if is_lost && debounce.has_lasted("quorum loss", self.upkeep.timers.scaled(after)) {
+                return self.shared.stopped(StopReason::QuorumLost);
             }
         }
     }

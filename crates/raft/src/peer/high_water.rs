@@ -16,7 +16,7 @@ use storage::{BootRecord, Incarnation, Log, Standing};
 use tokio::sync::Notify;
 
 use super::message::Refusal;
-use super::pool::{Local, ROLLED_BACK};
+use super::pool::Local;
 use crate::codec::{DecodeError, Wire};
 use crate::machine::blocking;
 use crate::node::Shared;
@@ -147,7 +147,7 @@ impl Local {
             tracing::warn!(%error, "the rollback is not noted on disk; the peers will tell again");
         }
         self.machine.waiters.give_up();
-        self.hooks.fatal(ROLLED_BACK);
+        self.hooks.fatal(crate::StopReason::RolledBack);
     }
 }
 

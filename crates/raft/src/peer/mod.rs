@@ -48,7 +48,6 @@ pub(crate) use message::{KNOWS_COMMAND, Method, REACHES, REPORT, TRUSTS_FOR};
 pub(crate) use network::NetworkFactory;
 pub(crate) use notes::{keep_notes, note_peers};
 pub(crate) use pool::{Local, Pool};
-pub use pool::{REMOVED, ROLLED_BACK, SUPERSEDED};
 pub(crate) use presence::{Holding, Presence, Running};
 pub(crate) use reception::Reception;
 pub(crate) use server::serve;

@@ -21,17 +21,9 @@ use super::traffic::{PeerStats, Traffic};
 use crate::codec::Wire;
 use crate::hooks::Hooks;
 use crate::machine::{MachineState, blocking};
+use crate::stop_reason::StopReason;
 use crate::types::{Peer, StoredMembership};
 use crate::url::PeerAddress;
-
-/// What a member that was removed says when it ends.
-pub const REMOVED: &str = "this member has been removed from the cluster; to join again, add it as a new member and start it with a new data directory";
-
-/// What a member says whose cluster was recovered without it.
-pub const SUPERSEDED: &str = "a majority of this member's cluster was lost, and another member has recovered it without this one; started again, this member joins the recovered cluster, and its data are kept beside the new ones";
-
-/// What a member says whose disk has lost entries that it had acknowledged.
-pub const ROLLED_BACK: &str = "the data directory is an older copy: it lacks entries that this member has acknowledged, so it must not vote; started again, it joins as a new member once the others have a quorum, and keeps these data in an archive";
 
 /// What a member says whose data directory is not the one the cluster knows.
 fn other_incarnation(member: u64, pinned: Incarnation) -> String {
@@ -309,7 +301,7 @@ impl Local {
             tracing::warn!(%error, "that is not on the disk of this member, which will ask again");
         }
         self.machine.waiters.give_up();
-        self.hooks.fatal(SUPERSEDED);
+        self.hooks.fatal(StopReason::Superseded);
     }
 
     /// A peer will not talk to us. Being removed ends this member; anything else is for a person.

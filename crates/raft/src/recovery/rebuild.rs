@@ -219,5 +219,5 @@ impl Hooks for Nobody {
         Box::pin(std::future::ready(Err(Error::Stopped)))
     }
     // Whoever waits for the database is told by it.
-    fn fatal(&self, _: &str) {}
+    fn fatal(&self, _: crate::StopReason) {}
 }

@@ -49,13 +49,16 @@ pub type FlushDone = Box<dyn FnOnce(Result<Option<LogPosition>, BackendError>) +
 /// Told how long each transaction took, on the writer's thread; must be quick.
 pub type CommitObserver = Arc<dyn Fn(Duration) + Send + Sync>;
 
+/// Told why the database has stopped for good.
+pub type FailureObserver = Arc<dyn Fn(&BackendError) + Send + Sync>;
+
 /// How the database is opened.
 #[derive(Clone)]
 pub struct BackendOptions {
     /// The directory of the database files; made when missing.
     pub path: PathBuf,
     /// Called once, when the database failed for good or a reader found it damaged: end the process.
-    pub on_fatal: Option<Arc<dyn Fn(String) + Send + Sync>>,
+    pub on_fatal: Option<FailureObserver>,
     /// Told of every transaction, with the sync and the checkpoint when one was due.
     pub commit_observer: Option<CommitObserver>,
     /// When what was handed over is committed.
@@ -107,7 +110,7 @@ struct Shared {
     queue: Queue,
     state: Mutex<Known>,
     directory: PathBuf,
-    on_fatal: Option<Arc<dyn Fn(String) + Send + Sync>>,
+    on_fatal: Option<FailureObserver>,
     commit_observer: Option<CommitObserver>,
     on_short: Option<ShortOfRoom>,
     /// Pages of the database, used and free, as of the last commit.
@@ -151,7 +154,7 @@ impl Shared {
             return;
         }
         if let Some(on_fatal) = &self.on_fatal {
-            on_fatal(error.to_string());
+            on_fatal(error);
         }
     }
 }

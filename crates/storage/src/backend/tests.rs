@@ -540,7 +540,9 @@ fn a_failure_stops_the_writer_and_is_reported_once() {
     let temporary = directory();
     let (sender, receiver) = mpsc::channel();
     let backend = Backend::open(BackendOptions {
-        on_fatal: Some(Arc::new(move |reason| sender.send(reason).expect("somebody waits"))),
+        on_fatal: Some(Arc::new(move |error| {
+            sender.send(error.to_string()).expect("somebody waits")
+        })),
         ..BackendOptions::new(temporary.path())
     })
     .unwrap();

@@ -16,7 +16,7 @@ mod writer;
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -142,6 +142,8 @@ struct Shared {
     queue: Queue,
     spares: Arc<Spares>,
     directory: PathBuf,
+    /// The first damage that a read has found.
+    damage: OnceLock<String>,
 }
 
 impl Log {
@@ -188,6 +190,7 @@ impl Log {
             queue: Queue::default(),
             spares: spares.clone(),
             directory: directory.clone(),
+            damage: OnceLock::new(),
         });
         let mut writer = Writer::new(fs, shared.clone(), &options, &recovered);
         writer.start(recovered.end).map_err(at)?;
@@ -299,7 +302,11 @@ impl Log {
         loop {
             let next = records.last().map_or(from, |last: &LogRecord| last.position.index + 1);
             let before = records.len();
-            let done = self.read_step(next, to_exclusive, &mut bytes_left, &mut records)?;
+            let step = self.read_step(next, to_exclusive, &mut bytes_left, &mut records);
+            if let Err(error @ LogError::Corrupt { .. }) = &step {
+                self.0.shared.damage.get_or_init(|| error.to_string());
+            }
+            let done = step?;
             if done || bytes_left == 0 || records.len() == before {
                 return Ok(records);
             }
@@ -343,6 +350,11 @@ impl Log {
             offset: 0,
             reason: format!("entry {index} is neither in memory nor in a segment"),
         }
+    }
+
+    /// The message of the first [`LogError::Corrupt`] that a read has returned since the log was opened.
+    pub fn damage(&self) -> Option<String> {
+        self.0.shared.damage.get().cloned()
     }
 
     /// The last purged position, and the last entry or that.

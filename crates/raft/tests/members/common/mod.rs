@@ -10,6 +10,7 @@ use api::etcdserverpb::{PutRequest, RangeRequest, RangeResponse, ResponseHeader}
 use prost::Message;
 use quorate_raft::{
     Answer, BootstrapPolicy, Config, Hooks, JoinProgress, JoinSettings, Node, PeerListener,
+    StopReason,
 };
 use store::{Change, MemberId, Op, Reply};
 use tempfile::TempDir;
@@ -46,8 +47,8 @@ impl Hooks for Recorder {
         let answer = format!("{from} asked {method}: {}", payload.len());
         Box::pin(std::future::ready(Ok(answer.into())))
     }
-    fn fatal(&self, reason: &str) {
-        *self.fatal.lock().expect("nobody panics here") = Some(reason.to_owned());
+    fn fatal(&self, reason: StopReason) {
+        *self.fatal.lock().expect("nobody panics here") = Some(reason.to_string());
     }
 }
 

@@ -60,7 +60,7 @@ fn a_bit_that_flips_under_a_running_member_is_handed_to_nobody_and_ends_it() {
         let place = written(vec![row(MAIN.into(), 100)]);
         let (sender, fatal) = mpsc::channel();
         let mut options = BackendOptions::new(place.path());
-        options.on_fatal = Some(Arc::new(move |reason| sender.send(reason).unwrap()));
+        options.on_fatal = Some(Arc::new(move |error| sender.send(error.clone()).unwrap()));
         let backend = Backend::open(options).unwrap();
         flip(&place, false);
         assert!(refuses(&backend));

@@ -151,6 +151,8 @@ fn damage_under_a_running_log_is_an_error_not_an_answer() {
     let last = bytes.iter().rposition(|byte| *byte != 0).expect("not empty");
     bytes[last] ^= 1;
     fs.set_contents(&path, bytes);
+    assert_eq!(log.damage(), None);
     assert!(matches!(log.read(2, 3, 100), Err(LogError::Corrupt { .. })));
+    assert!(log.damage().is_some_and(|damage| damage.contains("raft log is damaged")));
     assert_eq!(log.read(0, 2, 1_000).unwrap().len(), 2);
 }
