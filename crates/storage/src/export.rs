@@ -5,7 +5,7 @@ mod tests;
 
 use std::collections::HashMap;
 use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use api::etcdserverpb::{AlarmMember, Member};
 use bytes::Bytes;
@@ -14,15 +14,21 @@ use rusqlite::types::Type;
 use rusqlite::{Connection, Row};
 use store::{LeaseId, MemberAttributes, MemberId, RecordView, Revision, RowKind};
 
+use crate::backend::digest::{self, Digest, Digests};
+use crate::backend::history::in_order;
+use crate::backend::readers::Generation;
+use crate::backend::tables::Table;
 use crate::backend::{Backend, BackendError, CorruptionReport, auth, checksum, files, schema};
 use crate::position::LogPosition;
 
 /// A frozen view of the state. While it exists, the write-ahead file of the database only grows:
-/// drop it soon. All reads block.
+/// drop it soon. All reads block. A missing row is only found at the end of its table, so what a
+/// visitor was given counts only once the call has succeeded.
 pub struct Export {
     connection: Connection,
     path: PathBuf,
     report: CorruptionReport,
+    expected: Digests,
     position: Option<LogPosition>,
     membership: Option<Bytes>,
     compacted: Option<i64>,
@@ -66,14 +72,15 @@ impl Backend {
     /// When the database cannot be opened once more, or read.
     pub fn export(&self, trimmed_at: Option<i64>) -> Result<Export, BackendError> {
         let generation = self.generation();
-        let export = Export::open(&generation.path, trimmed_at, self.corruption_report());
+        let export = Export::open(&generation, trimmed_at, self.corruption_report(&generation));
         if self.generation().number == generation.number {
             return export;
         }
         // An installation removed the files meanwhile, perhaps only one of them when this was opened;
         // and what was known of the superseded rows was known of the others.
         drop(export);
-        Export::open(&self.generation().path, None, self.corruption_report())
+        let generation = self.generation();
+        Export::open(&generation, None, self.corruption_report(&generation))
     }
 
     /// A file without a name in the directory of the database: its room is given back when it is
@@ -88,27 +95,29 @@ impl Backend {
 
 impl Export {
     fn open(
-        path: &Path,
+        generation: &Generation,
         trimmed_at: Option<i64>,
         report: CorruptionReport,
     ) -> Result<Self, BackendError> {
-        let connection = schema::open_reader(path)?;
+        let connection = schema::open_reader(&generation.path)?;
         let mut export = Self {
             connection,
-            path: path.to_owned(),
+            path: generation.path.clone(),
             report,
+            expected: Digests::default(),
             position: None,
             membership: None,
             compacted: None,
             survivors: None,
         };
-        export.freeze(trimmed_at).map_err(|error| export.failed(&error))?;
+        export.freeze(generation, trimmed_at).map_err(|error| export.failed(&error))?;
         Ok(export)
     }
 
     /// Begins the read transaction, which the first read fixes in time.
-    fn freeze(&mut self, trimmed_at: Option<i64>) -> rusqlite::Result<()> {
+    fn freeze(&mut self, generation: &Generation, trimmed_at: Option<i64>) -> rusqlite::Result<()> {
         self.connection.execute_batch("BEGIN")?;
+        self.expected = generation.baseline.expected(&self.connection)?;
         self.position = schema::position(&self.connection)?;
         let membership: Option<Vec<u8>> = schema::meta(&self.connection, schema::META_MEMBERSHIP)?;
         self.membership = membership.map(Bytes::from);
@@ -153,9 +162,11 @@ impl Export {
         &self,
         mut visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
-        let sql = "SELECT * FROM rev ORDER BY main, sub";
-        self.each(sql, |row| {
+        let mut last = Revision::default();
+        self.each(digest::VERSIONS, &["SELECT * FROM rev ORDER BY main, sub"], |row, digest| {
             let row = exported(row)?;
+            last = in_order(last, row.revision)?;
+            digest.add_version(last);
             Ok(if self.survives(&row) { visit(row) } else { Ok(()) })
         })
     }
@@ -178,9 +189,11 @@ impl Export {
         &self,
         mut visit: impl FnMut(LeaseId, i64) -> Result<(), E>,
     ) -> Result<(), E> {
-        let mut visit = |row: &Row<'_>| Ok(visit(LeaseId(row.get(0)?), row.get(1)?));
-        self.each_pair("SELECT * FROM lease WHERE id >= 0 ORDER BY id", &mut visit)?;
-        self.each_pair("SELECT * FROM lease WHERE id < 0 ORDER BY id", &mut visit)
+        let queries = [
+            "SELECT * FROM lease WHERE id >= 0 ORDER BY id",
+            "SELECT * FROM lease WHERE id < 0 ORDER BY id",
+        ];
+        self.each_pair(Table::LEASE, &queries, |row| Ok(visit(LeaseId(row.get(0)?), row.get(1)?)))
     }
 
     /// Every user by name: the name and the encoded `authpb.User`.
@@ -191,7 +204,7 @@ impl Export {
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_named("SELECT * FROM auth_user ORDER BY name", visit)
+        self.each_named(Table::USER, visit)
     }
 
     /// Every role by name: the name and the encoded `authpb.Role`.
@@ -202,15 +215,15 @@ impl Export {
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_named("SELECT * FROM auth_role ORDER BY name", visit)
+        self.each_named(Table::ROLE, visit)
     }
 
     fn each_named<E: From<BackendError>>(
         &self,
-        sql: &str,
+        table: Table,
         mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.each_pair(sql, |row| {
+        self.each_pair(table, &[&format!("SELECT * FROM {} ORDER BY name", table.name)], |row| {
             let (name, message) = (row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?);
             Ok(visit(name, message))
         })
@@ -234,7 +247,7 @@ impl Export {
     /// When the database cannot be read.
     pub fn alarms(&self) -> Result<Vec<AlarmMember>, BackendError> {
         let mut alarms = Vec::new();
-        self.each_pair("SELECT * FROM alarm", |row| {
+        self.each_pair(Table::ALARM, &["SELECT * FROM alarm"], |row| {
             let member_id = row.get::<_, i64>(0)?.cast_unsigned();
             alarms.push(AlarmMember { member_id, alarm: row.get(1)? });
             Ok(Ok::<_, BackendError>(()))
@@ -248,7 +261,7 @@ impl Export {
     /// When the database cannot be read or holds a damaged row.
     pub fn members(&self) -> Result<Vec<MemberAttributes>, BackendError> {
         let mut members = Vec::new();
-        self.each_pair("SELECT * FROM member", |row| {
+        self.each_pair(Table::MEMBER, &["SELECT * FROM member"], |row| {
             let attributes = Member::decode(row.get_ref(1)?.as_blob()?).map_err(damaged(1))?;
             members.push(MemberAttributes {
                 member: MemberId(row.get::<_, i64>(0)?.cast_unsigned()),
@@ -262,33 +275,43 @@ impl Export {
 
     fn each_pair<E: From<BackendError>>(
         &self,
-        sql: &str,
+        table: Table,
+        queries: &[&str],
         mut visit: impl FnMut(&Row<'_>) -> rusqlite::Result<Result<(), E>>,
     ) -> Result<(), E> {
-        self.each(sql, |row| checksum::check_pair(row).and_then(|()| visit(row)))
+        self.each(table.name, queries, |row, digest| {
+            table.count(row, 0, digest)?;
+            visit(row)
+        })
     }
 
-    /// Runs a query; `visit` fails on the row itself or with an outcome of its own.
+    /// Runs queries that together return all of `table`, then compares the digest that `visit` has added the rows
+    /// to. `visit` fails on the row itself or with an outcome of its own.
     fn each<E: From<BackendError>>(
         &self,
-        sql: &str,
-        mut visit: impl FnMut(&Row<'_>) -> rusqlite::Result<Result<(), E>>,
+        table: &str,
+        queries: &[&str],
+        mut visit: impl FnMut(&Row<'_>, &mut Digest) -> rusqlite::Result<Result<(), E>>,
     ) -> Result<(), E> {
         let mut read = || -> rusqlite::Result<Result<(), E>> {
-            let mut statement = self.connection.prepare(sql)?;
-            let mut rows = statement.query([])?;
-            while let Some(row) = rows.next()? {
-                if let Err(refusal) = visit(row)? {
-                    return Ok(Err(refusal));
+            let mut found = Digests::default();
+            let digest = found.of_mut(table);
+            for sql in queries {
+                let mut statement = self.connection.prepare(sql)?;
+                let mut rows = statement.query([])?;
+                while let Some(row) = rows.next()? {
+                    if let Err(refusal) = visit(row, digest)? {
+                        return Ok(Err(refusal));
+                    }
                 }
             }
-            Ok(Ok(()))
+            self.expected.check(table, &found).map(Ok)
         };
         read().map_err(|error| E::from(self.failed(&error)))?
     }
 
     fn failed(&self, error: &rusqlite::Error) -> BackendError {
-        self.report.pass(BackendError::sqlite("reading", &self.path, error))
+        self.report.pass(BackendError::sqlite_read("reading", &self.path, error))
     }
 }
 

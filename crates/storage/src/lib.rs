@@ -15,6 +15,8 @@
 //! - [`StagedDir`], [`WholeDatabase`]: a data directory and a database made out of other data.
 
 mod backend;
+#[cfg(test)]
+mod bit_flips;
 mod data_dir;
 mod export;
 mod files;
@@ -22,6 +24,8 @@ mod files;
 mod kill;
 mod log;
 mod position;
+#[cfg(test)]
+mod sample;
 mod snapshot;
 
 pub use backend::{

@@ -3,39 +3,35 @@
 use api::authpb;
 use prost::Message;
 use rusqlite::Connection;
-use rusqlite::types::Type;
 use store::{AuthChange, Loader, Role, User};
 
-use super::{checksum, schema};
+use super::digest::Digests;
+use super::history::damaged;
+use super::schema;
+use super::tables::{Table, Tables};
 
 /// Carries out what changed. Tokens are not stored.
-pub(super) fn write(connection: &Connection, change: &AuthChange) -> rusqlite::Result<()> {
+pub(super) fn write(connection: &Tables, change: &AuthChange) -> rusqlite::Result<()> {
     match change {
         AuthChange::Enabled(enabled) => set_enabled(connection, *enabled),
         AuthChange::Revision(revision) => set_revision(connection, *revision),
         AuthChange::User(user) => {
             insert_user(connection, &user.name, &user.to_message().encode_to_vec())
         }
-        AuthChange::UserRemoved(name) => connection
-            .prepare_cached("DELETE FROM auth_user WHERE name = ?1")?
-            .execute([name])
-            .map(drop),
+        AuthChange::UserRemoved(name) => connection.remove(Table::USER, &[name.as_str().into()]),
         AuthChange::Role(role) => {
             insert_role(connection, &role.name, &role.to_message().encode_to_vec())
         }
-        AuthChange::RoleRemoved(name) => connection
-            .prepare_cached("DELETE FROM auth_role WHERE name = ?1")?
-            .execute([name])
-            .map(drop),
+        AuthChange::RoleRemoved(name) => connection.remove(Table::ROLE, &[name.as_str().into()]),
         AuthChange::TokenAssigned { .. } | AuthChange::TokensRevoked(_) => Ok(()),
     }
 }
 
-pub(crate) fn set_enabled(connection: &Connection, enabled: bool) -> rusqlite::Result<()> {
+pub(crate) fn set_enabled(connection: &Tables, enabled: bool) -> rusqlite::Result<()> {
     schema::set_meta(connection, schema::META_AUTH_ENABLED, enabled)
 }
 
-pub(crate) fn set_revision(connection: &Connection, revision: u64) -> rusqlite::Result<()> {
+pub(crate) fn set_revision(connection: &Tables, revision: u64) -> rusqlite::Result<()> {
     schema::set_meta(connection, schema::META_AUTH_REVISION, revision.cast_signed())
 }
 
@@ -46,38 +42,34 @@ pub(crate) fn standing(connection: &Connection) -> rusqlite::Result<(bool, Optio
     Ok((enabled, revision.map(i64::cast_unsigned)))
 }
 
-pub(crate) fn insert_user(
-    connection: &Connection,
-    name: &str,
-    user: &[u8],
-) -> rusqlite::Result<()> {
-    let sql = "REPLACE INTO auth_user VALUES(?, ?, ?)";
-    checksum::insert(connection, sql, name.into(), user.into())
+pub(crate) fn insert_user(connection: &Tables, name: &str, user: &[u8]) -> rusqlite::Result<()> {
+    connection.put(Table::USER, name.into(), user.into())
 }
 
-pub(crate) fn insert_role(
-    connection: &Connection,
-    name: &str,
-    role: &[u8],
-) -> rusqlite::Result<()> {
-    let sql = "REPLACE INTO auth_role VALUES(?, ?, ?)";
-    checksum::insert(connection, sql, name.into(), role.into())
+pub(crate) fn insert_role(connection: &Tables, name: &str, role: &[u8]) -> rusqlite::Result<()> {
+    connection.put(Table::ROLE, name.into(), role.into())
 }
 
 /// Gives the store back what was written.
-pub(super) fn load(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
+pub(super) fn load(
+    connection: &Connection,
+    loader: &mut Loader,
+    found: &mut Digests,
+) -> rusqlite::Result<()> {
     let (enabled, revision) = standing(connection)?;
     loader.auth(AuthChange::Enabled(enabled));
     if let Some(revision) = revision {
         loader.auth(AuthChange::Revision(revision));
     }
-    each(connection, "SELECT * FROM auth_user ORDER BY name", |bytes| {
-        loader.auth(AuthChange::User(user(bytes)?));
-        Some(())
+    // A damaged row is an error, never skipped: a user without its roles could do too much or nothing.
+    let malformed = || damaged(1, "a user or role is malformed");
+    Table::USER.each(connection, found, |row| {
+        loader.auth(AuthChange::User(user(row.get_ref(1)?.as_blob()?).ok_or_else(malformed)?));
+        Ok(())
     })?;
-    each(connection, "SELECT * FROM auth_role ORDER BY name", |bytes| {
-        loader.auth(AuthChange::Role(role(bytes)?));
-        Some(())
+    Table::ROLE.each(connection, found, |row| {
+        loader.auth(AuthChange::Role(role(row.get_ref(1)?.as_blob()?).ok_or_else(malformed)?));
+        Ok(())
     })
 }
 
@@ -89,25 +81,6 @@ pub(crate) fn user(bytes: &[u8]) -> Option<User> {
 /// Reads a stored role; `None` when it is damaged.
 pub(crate) fn role(bytes: &[u8]) -> Option<Role> {
     Role::from_message(authpb::Role::decode(bytes).ok()?)
-}
-
-/// A damaged row is an error, never skipped: a user without its roles could do too much or nothing.
-fn each(
-    connection: &Connection,
-    sql: &str,
-    mut take: impl FnMut(&[u8]) -> Option<()>,
-) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare(sql)?;
-    let mut rows = statement.query([])?;
-    while let Some(row) = rows.next()? {
-        let damaged = || {
-            let reason = Box::from("not a user or role");
-            rusqlite::Error::FromSqlConversionFailure(0, Type::Blob, reason)
-        };
-        checksum::check_pair(row)?;
-        take(row.get_ref(1)?.as_blob()?).ok_or_else(damaged)?;
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -6,8 +6,10 @@
 #[cfg(test)]
 mod tests;
 
-use rusqlite::types::{ToSqlOutput, Type, ValueRef};
-use rusqlite::{Connection, Row};
+use rusqlite::Row;
+use rusqlite::types::{Type, ValueRef};
+
+use super::tables::Table;
 
 /// Columns before the sum: of the view `rev`, and of all tables beside it.
 const VERSION_COLUMNS: usize = 4;
@@ -33,30 +35,15 @@ fn add(sum: u32, value: ValueRef<'_>) -> u32 {
     }
 }
 
-/// Runs a statement whose three parameters are a key, a value and their sum.
-pub(super) fn insert(
-    connection: &Connection,
-    sql: &str,
-    key: ValueRef<'_>,
-    value: ValueRef<'_>,
-) -> rusqlite::Result<()> {
-    let values = (ToSqlOutput::Borrowed(key), ToSqlOutput::Borrowed(value), of(&[key, value]));
-    connection.prepare_cached(sql)?.execute(values).map(drop)
-}
-
-/// Refuses a row of a key and a value that is not as it was written.
-pub(crate) fn check_pair(row: &Row<'_>) -> rusqlite::Result<()> {
-    check_pair_from(row, 0)
-}
-
-/// The same where other columns come before them.
-pub(crate) fn check_pair_from(row: &Row<'_>, first: usize) -> rusqlite::Result<()> {
-    let values = [row.get_ref(first)?, row.get_ref(first + 1)?];
-    if stored_sum(row, first + PAIR_COLUMNS)?.is_none_or(|sum| sum == i64::from(of(&values))) {
-        return Ok(());
+/// The checksum of a row of `table` whose key is in column `first`. Fails when the row stores a different one.
+pub(super) fn pair(table: Table, row: &Row<'_>, first: usize) -> rusqlite::Result<i32> {
+    let sum = of(&[row.get_ref(first)?, row.get_ref(first + 1)?]);
+    match stored_sum(row, first + PAIR_COLUMNS)? {
+        Some(stored) if stored != i64::from(sum) => {
+            Err(mismatch(&format!("a row of table {}", table.name)))
+        }
+        _ => Ok(sum),
     }
-    let column = row.as_ref().column_name(first + 1)?;
-    Err(mismatch(&format!("a row with the column {column}")))
 }
 
 /// Main, sub, kind and record of a row of `rev`; refuses one that is not as it was written.

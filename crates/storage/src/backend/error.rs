@@ -71,9 +71,30 @@ impl BackendError {
                 rusqlite::Error::FromSqlConversionFailure(.., reason) => {
                     Self::Corrupt { path: path.to_owned(), reason: reason.to_string() }
                 }
+                rusqlite::Error::InvalidColumnType(..)
+                | rusqlite::Error::IntegralValueOutOfRange(..)
+                | rusqlite::Error::Utf8Error(..) => Self::corrupt(path, error),
                 _ => Self::io(doing, path, error),
             },
         }
+    }
+
+    /// As [`Self::sqlite`], while a database is opened or read. Those statements fit every supported schema, so
+    /// when SQLite rejects one ("no such table"), the stored schema is damaged.
+    pub(crate) fn sqlite_read(doing: &'static str, path: &Path, error: &rusqlite::Error) -> Self {
+        match error {
+            rusqlite::Error::SqliteFailure(failure, _)
+            | rusqlite::Error::SqlInputError { error: failure, .. }
+                if failure.extended_code == rusqlite::ffi::SQLITE_ERROR =>
+            {
+                Self::corrupt(path, error)
+            }
+            _ => Self::sqlite(doing, path, error),
+        }
+    }
+
+    pub(crate) fn corrupt(path: &Path, reason: impl ToString) -> Self {
+        Self::Corrupt { path: path.to_owned(), reason: reason.to_string() }
     }
 }
 

@@ -15,6 +15,10 @@ use super::schema;
 
 /// What every SQLite database begins with.
 const SQLITE_START: &[u8] = b"SQLite format 3\0";
+/// Where the header has the version needed to write the file, and the highest there is. SQLite opens a file with a
+/// higher one read-only, which would look like a matter of permissions.
+const WRITE_VERSION_AT: usize = 18;
+const WRITE_VERSION_MAX: u8 = 2;
 
 const PREFIX: &str = "state-";
 const SUFFIX: &str = ".db";
@@ -80,9 +84,10 @@ pub(super) fn check(directory: &Path) -> Result<(), BackendError> {
     let Some((_, path)) = in_force(directory)? else { return Ok(()) };
     let mut start = Vec::new();
     let opened = fs::File::open(&path)
-        .and_then(|file| file.take(SQLITE_START.len() as u64).read_to_end(&mut start));
+        .and_then(|file| file.take(WRITE_VERSION_AT as u64 + 1).read_to_end(&mut start));
     opened.map_err(|error| BackendError::io("opening", &path, error))?;
-    match start.is_empty() || start == SQLITE_START {
+    let is_writable = start.get(WRITE_VERSION_AT).is_some_and(|it| *it <= WRITE_VERSION_MAX);
+    match start.is_empty() || (start.starts_with(SQLITE_START) && is_writable) {
         true => Ok(()),
         false => Err(BackendError::Corrupt { path, reason: "file is not a database".to_owned() }),
     }

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use store::{History, HistoryError, MalformedRecord, Record, Revision, RowKind};
 
+use super::readers::Generation;
 use super::{Backend, BackendError, checksum, schema};
 
 /// Rows read at once; the visitor runs between such steps, when no transaction is open.
@@ -23,10 +24,11 @@ impl History for Backend {
             }
             view.generation.clone()
         };
-        generation
-            .read(|connection| load_row(connection, revision))
-            .map_err(|error| self.unreadable(error))?
-            .ok_or(HistoryError::Missing(revision))
+        let found = generation.read(|connection| load_row(connection, revision));
+        found.map_err(|error| self.unreadable(&generation, error))?.ok_or_else(|| {
+            self.verify_soon();
+            HistoryError::Missing(revision)
+        })
     }
 
     fn scan(
@@ -50,20 +52,21 @@ impl History for Backend {
 }
 
 impl Backend {
-    fn unreadable(&self, error: BackendError) -> HistoryError {
-        HistoryError::Io(self.corruption_report().pass(error).to_string())
+    fn unreadable(&self, generation: &Generation, error: BackendError) -> HistoryError {
+        HistoryError::Io(self.corruption_report(generation).pass(error).to_string())
     }
 
     /// The next rows with `after < revision` and `main <= to`; none at the end. Rows on their way
     /// are looked up first: one that is committed in between is found twice, never missed.
     fn step(&self, after: Revision, to: i64) -> Result<Vec<StoredRow>, HistoryError> {
-        let (pending, generation) = {
+        let (pending, newest, generation) = {
             let view = self.0.shared.view.read();
-            (view.overlay.rows_after(after, to, STEP_ROWS), view.generation.clone())
+            let pending = view.overlay.rows_after(after, to, STEP_ROWS);
+            (pending, view.revisions.newest().unwrap_or_default(), view.generation.clone())
         };
         let (stored, complete) = generation
             .read(|connection| rows_after(connection, after, to))
-            .map_err(|error| self.unreadable(error))?;
+            .map_err(|error| self.unreadable(&generation, error))?;
         // What stands behind the last row of an incomplete step waits for the next one.
         let end = if complete { None } else { stored.last().map(|(revision, ..)| *revision) };
         let newest_stored = stored.last().map_or(after, |(revision, ..)| *revision);
@@ -76,16 +79,40 @@ impl Backend {
             rows.sort_by_key(|(revision, ..)| *revision);
             rows.dedup_by_key(|(revision, ..)| *revision);
         }
+        // An empty step ends the scan, so nothing that existed before the read may be left.
+        let end_of_scan = newest.min(Revision::new(to, i64::MAX));
+        let through = rows.last().map_or(end_of_scan, |(revision, ..)| *revision);
+        self.check_complete(&generation, after, through, &rows)?;
         Ok(rows)
+    }
+
+    /// Fails when `rows` lack a row of `(after, through]`. Called after the read, so that the view knows of every
+    /// removal that the read has seen.
+    fn check_complete(
+        &self,
+        generation: &Generation,
+        after: Revision,
+        through: Revision,
+        rows: &[StoredRow],
+    ) -> Result<(), HistoryError> {
+        let view = self.0.shared.view.read();
+        let found = rows.iter().map(|(revision, ..)| *revision);
+        let missing = view.revisions.first_missing(after, through, found);
+        let missing = missing.filter(|_| view.generation.number == generation.number);
+        drop(view);
+        let Some(missing) = missing else { return Ok(()) };
+        let reason = format!("the row of revision {missing} is missing");
+        Err(self.unreadable(generation, BackendError::corrupt(&generation.path, reason)))
     }
 }
 
 fn load_row(connection: &Connection, revision: Revision) -> rusqlite::Result<Option<Record>> {
-    connection
+    let row = connection
         .prepare_cached("SELECT * FROM rev WHERE main = ?1 AND sub = ?2")?
         .query_row(params![revision.main, revision.sub], read_row)
-        .optional()
-        .map(|row| row.map(|(.., record)| record))
+        .optional()?;
+    // In a damaged b-tree a search can end at another row.
+    Ok(row.filter(|(found, ..)| *found == revision).map(|(.., record)| record))
 }
 
 /// One step, and whether it reached the end.
@@ -103,6 +130,7 @@ fn rows_after(
     let mut bytes = 0;
     while let Some(row) = found.next()? {
         let row = read_row(row)?;
+        in_order(rows.last().map_or(after, |(last, ..)| *last), row.0)?;
         bytes += row.2.as_bytes().len();
         rows.push(row);
         if rows.len() == STEP_ROWS || bytes >= STEP_BYTES {
@@ -120,6 +148,14 @@ pub(super) fn read_row(row: &Row<'_>) -> rusqlite::Result<StoredRow> {
         row_kind(kind)?,
         Record::from_encoded(record).map_err(no_record)?,
     ))
+}
+
+/// Returns `next` if it follows `last`. A damaged page can show a row twice or in the wrong place.
+pub(crate) fn in_order(last: Revision, next: Revision) -> rusqlite::Result<Revision> {
+    if next <= last {
+        return Err(damaged(0, &format!("the row of revision {next} follows that of {last}")));
+    }
+    Ok(next)
 }
 
 pub(super) fn row_kind(kind: i64) -> rusqlite::Result<RowKind> {

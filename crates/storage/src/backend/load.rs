@@ -1,40 +1,96 @@
-//! Reading the whole database at start-up.
+//! Reads the whole database at start-up and compares every table with its digest.
 
 mod versions;
+
+use std::path::Path;
+use std::thread;
 
 use api::etcdserverpb::{AlarmMember, Member};
 use prost::Message;
 use rusqlite::Connection;
 use store::{LeaseId, Loader, MemberAttributes, MemberId, Options, Store};
 
-use super::{Backend, BackendError, auth, checksum, schema, v2};
+use super::digest::{self, Digests};
+use super::history::damaged;
+use super::readers::Generation;
+use super::revisions::Revisions;
+use super::tables::Table;
+use super::{Backend, BackendError, auth, schema, v2};
+
+/// The small tables with a rowid.
+const ROWID_TABLES: [Table; 4] = [Table::LEASE, Table::MEMBER, Table::USER, Table::ROLE];
+
+/// What a load has read.
+struct Loaded {
+    loader: Loader,
+    found: Digests,
+    revisions: Revisions,
+}
 
 impl Backend {
     /// The store as of the last commit, in one scan in order of revision. Called at start-up and
     /// after a snapshot was installed, while nothing is enqueued. Blocks.
     ///
     /// # Errors
-    /// When the database cannot be read or holds a damaged row.
+    /// When the database cannot be read, or a row is damaged or missing.
     pub fn load(&self, options: Options) -> Result<Store, BackendError> {
         let generation = self.generation();
-        let connection = schema::open_reader(&generation.path)?;
-        read_all(connection, options)
-            .map_err(|error| BackendError::sqlite("reading", &generation.path, &error))
+        let report = self.corruption_report(&generation);
+        let loaded = read_verified(&generation, options).map_err(|error| report.pass(error))?;
+        let mut view = self.0.shared.view.write();
+        if view.generation.number == generation.number {
+            view.revisions.adopt(loaded.revisions);
+        }
+        drop(view);
+        Ok(loaded.loader.finish())
     }
 }
 
-fn read_all(reader: Connection, options: Options) -> rusqlite::Result<Store> {
+fn read_verified(generation: &Generation, options: Options) -> Result<Loaded, BackendError> {
+    let Generation { path, baseline, .. } = generation;
+    let at = |error| BackendError::sqlite_read("reading", path, &error);
+    let connection = schema::open_reader(path)?;
+    connection.execute_batch("BEGIN").map_err(at)?;
+    if let Some(expected) = baseline.known(&connection).map_err(at)? {
+        let loaded = read_all(connection, options).map_err(at)?;
+        expected.check_all(&loaded.found).map_err(at)?;
+        return Ok(loaded);
+    }
+    // An earlier release wrote last. Its rows become the baseline, unless the pages show that some are hidden.
+    let loaded = thread::scope(|scope| {
+        let checking = scope.spawn(|| check_pages(path));
+        let loaded = read_all(connection, options).map_err(at)?;
+        checking.join().expect("it returns its errors").map(|()| loaded)
+    })?;
+    baseline.set(loaded.found.clone());
+    Ok(loaded)
+}
+
+fn check_pages(path: &Path) -> Result<(), BackendError> {
+    digest::check_pages(&schema::open_reader(path)?)
+        .map_err(|error| BackendError::sqlite_read("checking", path, &error))
+}
+
+fn read_all(reader: Connection, options: Options) -> rusqlite::Result<Loaded> {
     let connection = &reader;
-    connection.execute_batch("BEGIN")?;
-    let mut loader = Store::loader(options);
+    let (mut loader, mut found) = (Store::loader(options), Digests::default());
+    ROWID_TABLES.into_iter().try_for_each(|table| digest::check_structure(connection, table))?;
+    Table::META.each(connection, &mut found, |_| Ok(()))?;
     load_meta(connection, &mut loader)?;
-    load_leases(connection, &mut loader)?;
-    load_alarms(connection, &mut loader)?;
-    load_members(connection, &mut loader)?;
-    auth::load(connection, &mut loader)?;
-    v2::load(connection, &mut loader)?;
-    versions::load(reader, &mut loader)?;
-    Ok(loader.finish())
+    Table::LEASE.each(connection, &mut found, |lease| {
+        loader.lease(LeaseId(lease.get(0)?), lease.get(1)?);
+        Ok(())
+    })?;
+    Table::ALARM.each(connection, &mut found, |alarm| {
+        let member_id = alarm.get::<_, i64>(0)?.cast_unsigned();
+        loader.alarm(AlarmMember { member_id, alarm: alarm.get(1)? });
+        Ok(())
+    })?;
+    load_members(connection, &mut loader, &mut found)?;
+    auth::load(connection, &mut loader, &mut found)?;
+    v2::load(connection, &mut loader, &mut found)?;
+    let revisions = versions::load(reader, &mut loader, found.of_mut(digest::VERSIONS))?;
+    Ok(Loaded { loader, found, revisions })
 }
 
 pub(super) fn load_meta(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
@@ -53,41 +109,19 @@ pub(super) fn load_meta(connection: &Connection, loader: &mut Loader) -> rusqlit
     Ok(())
 }
 
-fn load_leases(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare("SELECT * FROM lease ORDER BY id")?;
-    let mut leases = statement.query([])?;
-    while let Some(lease) = leases.next()? {
-        checksum::check_pair(lease)?;
-        loader.lease(LeaseId(lease.get(0)?), lease.get(1)?);
-    }
-    Ok(())
-}
-
-fn load_alarms(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare("SELECT * FROM alarm")?;
-    let mut alarms = statement.query([])?;
-    while let Some(alarm) = alarms.next()? {
-        checksum::check_pair(alarm)?;
-        let member_id = alarm.get::<_, i64>(0)?.cast_unsigned();
-        loader.alarm(AlarmMember { member_id, alarm: alarm.get(1)? });
-    }
-    Ok(())
-}
-
-pub(super) fn load_members(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare("SELECT * FROM member")?;
-    let mut members = statement.query([])?;
-    while let Some(member) = members.next()? {
-        checksum::check_pair(member)?;
-        let attributes = Member::decode(member.get_ref(1)?.as_blob()?).map_err(|error| {
-            let kind = rusqlite::types::Type::Blob;
-            rusqlite::Error::FromSqlConversionFailure(1, kind, Box::new(error))
-        })?;
+pub(super) fn load_members(
+    connection: &Connection,
+    loader: &mut Loader,
+    found: &mut Digests,
+) -> rusqlite::Result<()> {
+    Table::MEMBER.each(connection, found, |member| {
+        let attributes = Member::decode(member.get_ref(1)?.as_blob()?)
+            .map_err(|error| damaged(1, &error.to_string()))?;
         loader.member(MemberAttributes {
             member: MemberId(member.get::<_, i64>(0)?.cast_unsigned()),
             name: attributes.name,
             client_urls: attributes.client_ur_ls,
         });
-    }
-    Ok(())
+        Ok(())
+    })
 }

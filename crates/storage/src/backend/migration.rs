@@ -7,6 +7,7 @@ use rusqlite::types::{Value, ValueRef};
 use rusqlite::{Connection, OptionalExtension};
 use store::Revision;
 
+use super::tables::{Table, Tables};
 use super::{checksum, rows, schema};
 
 /// Rows that one step looks at.
@@ -14,25 +15,13 @@ const STEP_ROWS: usize = 2_000;
 /// Bytes of values after which a step ends early.
 const STEP_BYTES: usize = 1 << 20;
 
-/// The tables of a key and a value, with the column of the key.
-const PAIRS: [(&str, &str); 8] = [
-    ("meta", "name"),
-    ("lease", "id"),
-    ("alarm", "member"),
-    ("member", "id"),
-    ("auth_user", "name"),
-    ("auth_role", "name"),
-    ("v2_node", "path"),
-    ("v2_event", "idx"),
-];
-
 /// Comes before every key: numbers do before texts.
 const FIRST_KEY: Value = Value::Integer(i64::MIN);
 
 /// What is left to do.
 pub(super) struct Migration {
-    /// Of [`PAIRS`], those with rows that lack a sum; the last one comes next, from `key` on.
-    tables: Vec<(&'static str, &'static str)>,
+    /// The tables with rows that lack a sum; the last one comes next, from `key` on.
+    tables: Vec<Table>,
     key: Value,
     versions: Option<Versions>,
 }
@@ -47,20 +36,19 @@ struct Versions {
 
 impl Migration {
     /// Brings the tables up to date, after which rows can be written, and finds out what is left.
-    pub fn begin(connection: &Connection) -> rusqlite::Result<Self> {
-        connection.execute_batch("BEGIN IMMEDIATE")?;
+    pub fn begin(connection: &Tables) -> rusqlite::Result<Self> {
+        connection.begin()?;
         let mut tables = Vec::new();
-        for (table, key) in PAIRS {
-            if connection.table_exists(None, table)? {
-                add_column(connection, table)?;
-                let without_sum = format!("SELECT 1 FROM {table} WHERE sum IS NULL");
-                tables
-                    .extend(connection.prepare(&without_sum)?.exists([])?.then_some((table, key)));
+        for table @ Table { name, .. } in Table::ALL {
+            if connection.table_exists(None, *name)? {
+                add_column(connection, name)?;
+                let without_sum = format!("SELECT 1 FROM {name} WHERE sum IS NULL");
+                tables.extend(connection.prepare(&without_sum)?.exists([])?.then_some(*table));
             }
         }
         upgrade_versions(connection)?;
         let versions = old_versions(connection)?;
-        connection.execute_batch("COMMIT")?;
+        connection.commit()?;
         Ok(Self { tables, key: FIRST_KEY, versions })
     }
 
@@ -76,9 +64,9 @@ impl Migration {
     }
 
     /// Does some of it, in one transaction; after an error nothing has moved.
-    pub fn step(&mut self, connection: &Connection) -> rusqlite::Result<()> {
-        if let Some(&(table, column)) = self.tables.last() {
-            let next = rewrite_pairs(connection, table, column, &self.key)?;
+    pub fn step(&mut self, connection: &Tables) -> rusqlite::Result<()> {
+        if let Some(&table) = self.tables.last() {
+            let next = rewrite_pairs(connection, table, &self.key)?;
             if next.is_none() {
                 self.tables.pop();
             }
@@ -99,7 +87,7 @@ fn add_column(connection: &Connection, table: &str) -> rusqlite::Result<bool> {
     connection.execute_batch(&format!("ALTER TABLE {table} ADD COLUMN sum INTEGER")).map(|()| true)
 }
 
-fn upgrade_versions(connection: &Connection) -> rusqlite::Result<()> {
+fn upgrade_versions(connection: &Tables) -> rusqlite::Result<()> {
     let is_table = "SELECT 1 FROM sqlite_schema WHERE name = 'rev' AND type = 'table'";
     if connection.prepare(is_table)?.exists([])? {
         connection.execute_batch("ALTER TABLE rev RENAME TO version")?;
@@ -125,14 +113,14 @@ fn old_versions(connection: &Connection) -> rusqlite::Result<Option<Versions>> {
 
 /// Gives some rows their sums; the key of the last one, `None` when there was none.
 fn rewrite_pairs(
-    connection: &Connection,
-    table: &str,
-    column: &str,
+    connection: &Tables,
+    table: Table,
     from: &Value,
 ) -> rusqlite::Result<Option<Value>> {
+    let Table { name, key: column, .. } = table;
     // Compared with a column of texts a number would become one: the first step has no bound.
     let bound = if *from == FIRST_KEY { "?1".to_owned() } else { format!("{column} >= ?1") };
-    let select = format!("SELECT * FROM {table} WHERE {bound} AND sum IS NULL ORDER BY {column}");
+    let select = format!("SELECT * FROM {name} WHERE {bound} AND sum IS NULL ORDER BY {column}");
     let mut select = connection.prepare(&select)?;
     let mut found = select.query([from])?;
     let (mut pairs, mut bytes) = (Vec::<(Value, Value)>::new(), 0);
@@ -144,17 +132,16 @@ fn rewrite_pairs(
         pairs.push((row.get(0)?, row.get(1)?));
     }
     drop(found);
-    connection.execute_batch("BEGIN IMMEDIATE")?;
-    let insert = format!("REPLACE INTO {table} VALUES(?, ?, ?)");
+    connection.begin()?;
     for (key, value) in &pairs {
-        checksum::insert(connection, &insert, key.into(), value.into())?;
+        connection.put(table, key.into(), value.into())?;
     }
-    connection.execute_batch("COMMIT")?;
+    connection.commit()?;
     Ok(pairs.pop().map(|(key, _)| key))
 }
 
 /// Writes some of the old rows anew; the last one it looked at, `None` when there was none.
-fn rewrite_versions(connection: &Connection, left: Versions) -> rusqlite::Result<Option<Revision>> {
+fn rewrite_versions(connection: &Tables, left: Versions) -> rusqlite::Result<Option<Revision>> {
     let mut select = connection.prepare_cached(
         "SELECT * FROM rev WHERE (main, sub) > (?1, ?2) AND main <= ?3 ORDER BY main, sub LIMIT ?4",
     )?;
@@ -171,7 +158,7 @@ fn rewrite_versions(connection: &Connection, left: Versions) -> rusqlite::Result
         }
     }
     drop(found);
-    connection.execute_batch("BEGIN IMMEDIATE")?;
+    connection.begin()?;
     // All go before any comes back: a row that grew in its place would split a full page.
     old.iter().try_for_each(|(revision, ..)| rows::remove(connection, *revision))?;
     for (revision, kind, record) in old {
@@ -182,6 +169,6 @@ fn rewrite_versions(connection: &Connection, left: Versions) -> rusqlite::Result
         Some(last) => schema::set_meta(connection, schema::META_PACKED, last.main - 1)?,
         None => schema::remove_meta(connection, schema::META_PACKED)?,
     }
-    connection.execute_batch("COMMIT")?;
+    connection.commit()?;
     Ok(last)
 }

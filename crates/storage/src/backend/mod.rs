@@ -2,20 +2,24 @@
 
 pub(crate) mod auth;
 pub(crate) mod checksum;
+pub(crate) mod digest;
 mod error;
 pub(crate) mod files;
-mod history;
+pub(crate) mod history;
 mod load;
 mod migration;
 mod pending;
 pub(crate) mod readers;
+mod revisions;
 pub(crate) mod rows;
 pub(crate) mod schema;
 mod stored;
+pub(crate) mod tables;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod transaction;
 pub(crate) mod v2;
+mod verify;
 mod whole;
 mod writer;
 
@@ -28,11 +32,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 
+use digest::Digests;
 pub use error::BackendError;
 pub use pending::{Batch, Batching};
 use pending::{Overlay, Queue};
 use readers::Generation;
+use revisions::Revisions;
 pub use stored::StoredState;
+use verify::Verification;
 pub use whole::{DatabaseStanding, WholeDatabase, WholeRow};
 use writer::{Order, Writer};
 
@@ -102,6 +109,7 @@ pub struct Backend(Arc<Inner>);
 struct Inner {
     shared: Arc<Shared>,
     thread: Mutex<Option<JoinHandle<()>>>,
+    verification: Mutex<Option<Verification>>,
 }
 
 /// What the callers and the writer's thread share.
@@ -126,9 +134,10 @@ struct Shared {
     free_bytes: AtomicU64,
 }
 
-/// What readers look at, under one lock: a snapshot replaces both at once.
+/// What readers look at, under one lock: a snapshot replaces all of it at once.
 struct View {
     overlay: Overlay,
+    revisions: Revisions,
     generation: Arc<Generation>,
 }
 
@@ -159,13 +168,21 @@ impl Shared {
     }
 }
 
-/// How a reader that finds the database damaged ends the member.
-pub(crate) struct CorruptionReport(Weak<Shared>);
+/// Lets a reader of one generation stop the member when it finds damage.
+pub(crate) struct CorruptionReport {
+    shared: Weak<Shared>,
+    generation: u64,
+}
 
 impl CorruptionReport {
-    /// Hands the error back.
+    /// Reports `error` if it is damage, and returns it. Errors of a generation that a snapshot has replaced do
+    /// not count: its files are being removed, and say nothing about the database in force.
     pub fn pass(&self, error: BackendError) -> BackendError {
-        if let (BackendError::Corrupt { .. }, Some(shared)) = (&error, self.0.upgrade()) {
+        let is_in_force =
+            |shared: &Arc<Shared>| shared.view.read().generation.number == self.generation;
+        if let BackendError::Corrupt { .. } = error
+            && let Some(shared) = self.shared.upgrade().filter(is_in_force)
+        {
             shared.fail(&error);
         }
         error
@@ -186,14 +203,21 @@ impl Backend {
     /// # Errors
     /// When the directory cannot be used, or holds a database that is damaged or newer.
     pub fn open(options: BackendOptions) -> Result<Self, BackendError> {
+        files::check(&options.path)?;
         let (number, path) = files::open_directory(&options.path)?;
         let connection = schema::open_writer(&path)?;
-        let at = |error| BackendError::sqlite("reading", &path, &error);
+        let at = |error| BackendError::sqlite_read("reading", &path, &error);
+        // Checks `meta`, before the position and the membership in it are believed.
+        Digests::stored(&connection).map_err(at)?;
         let membership: Option<Vec<u8>> =
             schema::meta(&connection, schema::META_MEMBERSHIP).map_err(at)?;
         let generation = Arc::new(Generation::open(number, &path)?);
         let shared = Arc::new(Shared {
-            view: RwLock::new(View { overlay: Overlay::default(), generation }),
+            view: RwLock::new(View {
+                overlay: Overlay::default(),
+                revisions: Revisions::default(),
+                generation,
+            }),
             queue: Queue::new(options.batching),
             state: Mutex::new(Known {
                 durable: None,
@@ -217,7 +241,11 @@ impl Backend {
             .name("db-writer".to_owned())
             .spawn(move || writer.run())
             .map_err(|error| BackendError::io("starting the writer of", &path, error))?;
-        Ok(Self(Arc::new(Inner { shared, thread: Mutex::new(Some(thread)) })))
+        Ok(Self(Arc::new(Inner {
+            shared,
+            thread: Mutex::new(Some(thread)),
+            verification: Mutex::default(),
+        })))
     }
 
     /// The applied position as the disk holds it for certain; `None` while nothing was applied.
@@ -296,13 +324,14 @@ impl Backend {
     /// When the database cannot be opened once more.
     pub fn snapshot(&self) -> Result<SnapshotReader, BackendError> {
         let generation = self.generation();
-        let reader = SnapshotReader::open(&generation.path, self.corruption_report());
+        let reader = SnapshotReader::open(&generation, self.corruption_report(&generation));
         if self.generation().number == generation.number {
             return reader;
         }
         // An installation removed the files meanwhile, perhaps only one of them when this was opened.
         drop(reader);
-        SnapshotReader::open(&self.generation().path, self.corruption_report())
+        let generation = self.generation();
+        SnapshotReader::open(&generation, self.corruption_report(&generation))
     }
 
     /// Starts to receive a snapshot into a new database beside the one in force.
@@ -380,8 +409,8 @@ impl Backend {
         self.0.shared.incoming.fetch_add(1, Ordering::Relaxed)
     }
 
-    pub(crate) fn corruption_report(&self) -> CorruptionReport {
-        CorruptionReport(Arc::downgrade(&self.0.shared))
+    pub(crate) fn corruption_report(&self, generation: &Generation) -> CorruptionReport {
+        CorruptionReport { shared: Arc::downgrade(&self.0.shared), generation: generation.number }
     }
 
     pub(crate) fn generation(&self) -> Arc<Generation> {
@@ -397,6 +426,8 @@ impl Backend {
 impl Inner {
     fn close(&self) {
         self.shared.queue.close();
+        let verification = self.verification.lock().take();
+        verification.into_iter().for_each(Verification::stop);
         let Some(thread) = self.thread.lock().take() else { return };
         // A `FlushDone` may own the last handle, and then the writer's own thread is here.
         if thread.thread().id() != std::thread::current().id() {

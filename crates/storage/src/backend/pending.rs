@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use parking_lot::{Condvar, Mutex};
-use store::{Change, Record, Revision, RowKind};
+use store::{Change, Record, Revision, Row, RowKind};
 
 use super::writer::Order;
-use super::{BackendError, FlushDone};
+use super::{BackendError, FlushDone, View};
 use crate::position::LogPosition;
 
 /// What one run of applied commands changed, and the position after it.
@@ -103,15 +103,29 @@ impl Weight {
 #[derive(Default)]
 pub(super) struct Overlay(VecDeque<(Revision, RowKind, Record)>);
 
-impl Overlay {
+impl View {
+    /// Makes the rows of a batch readable and expected, and stops expecting the rows that it removes.
     fn extend(&mut self, batch: &Batch) {
         for change in &batch.changes {
-            if let Change::Row(row) = change {
-                let ascending = self.0.back().is_none_or(|(last, ..)| *last < row.revision);
-                assert!(ascending, "rows are handed over in order of revision");
-                self.0.push_back((row.revision, row.kind, row.record.clone()));
+            match change {
+                Change::Row(row) => {
+                    self.overlay.push(row);
+                    self.revisions.push(row.revision);
+                }
+                Change::RowsRemoved(rows) => {
+                    self.revisions.forget_through(rows.iter().copied().max().unwrap_or_default());
+                }
+                _ => {}
             }
         }
+    }
+}
+
+impl Overlay {
+    fn push(&mut self, row: &Row) {
+        let ascending = self.0.back().is_none_or(|(last, ..)| *last < row.revision);
+        assert!(ascending, "rows are handed over in order of revision");
+        self.0.push_back((row.revision, row.kind, row.record.clone()));
     }
 
     /// Drops the rows up to `last`, which are committed.
@@ -195,9 +209,9 @@ impl Queue {
         Self { batching: Batching { rows, ..batching }, ..Self::default() }
     }
 
-    /// Adds a batch and lets `show` make its rows readable; blocks while the queue is full.
+    /// Adds a batch and makes its rows readable in `view`; blocks while the queue is full.
     /// Returns false when the writer has ended.
-    pub fn push(&self, batch: Batch, overlay: &parking_lot::RwLock<super::View>) -> bool {
+    pub fn push(&self, batch: Batch, view: &parking_lot::RwLock<View>) -> bool {
         let weight = Weight::of(&batch);
         let mut state = self.state.lock();
         while !state.closed && state.is_full(weight) {
@@ -206,7 +220,7 @@ impl Queue {
         if state.closed {
             return false;
         }
-        overlay.write().overlay.extend(&batch);
+        view.write().extend(&batch);
         state.waiting.add(weight);
         state.pushed += 1;
         state.batches.push_back((Instant::now(), batch));

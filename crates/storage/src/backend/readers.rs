@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use parking_lot::{Condvar, Mutex};
 use rusqlite::Connection;
 
+use super::digest::Baseline;
 use super::error::BackendError;
 use super::schema;
 
@@ -18,6 +19,7 @@ const READERS: usize = 2;
 pub(crate) struct Generation {
     pub number: u64,
     pub path: PathBuf,
+    pub baseline: Baseline,
     idle: Mutex<Vec<Connection>>,
     returned: Condvar,
 }
@@ -26,7 +28,8 @@ impl Generation {
     /// Opens the readers; the file is in WAL mode already.
     pub fn open(number: u64, path: &Path) -> Result<Self, BackendError> {
         let idle = (0..READERS).map(|_| schema::open_reader(path)).collect::<Result<_, _>>()?;
-        Ok(Self { number, path: path.to_owned(), idle: Mutex::new(idle), returned: Condvar::new() })
+        let (path, baseline) = (path.to_owned(), Baseline::default());
+        Ok(Self { number, path, baseline, idle: Mutex::new(idle), returned: Condvar::new() })
     }
 
     /// Runs a read that is short: while it runs, the write-ahead file cannot be reused.
@@ -38,7 +41,7 @@ impl Generation {
         let outcome = read(&connection);
         self.idle.lock().push(connection);
         self.returned.notify_one();
-        outcome.map_err(|error| BackendError::sqlite("reading", &self.path, &error))
+        outcome.map_err(|error| BackendError::sqlite_read("reading", &self.path, &error))
     }
 
     fn take(&self) -> Connection {

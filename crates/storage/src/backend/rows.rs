@@ -13,13 +13,14 @@ mod tests;
 
 use std::sync::LazyLock;
 
-use rusqlite::{Connection, Statement, params};
+use rusqlite::{Connection, OptionalExtension, Statement, params};
 use store::Revision;
 
-use super::checksum;
 use super::history::damaged;
+use super::tables::Tables;
 use super::transaction::kind_number;
 use super::whole::WholeRow;
+use super::{checksum, digest};
 
 /// Bytes of a record that stay with its row: with the numbers beside them they take no overflow page.
 const HEAD_BYTES: usize = 976;
@@ -105,25 +106,25 @@ fn tail_bytes(record_bytes: usize) -> usize {
     if rest <= TAIL_BYTES_MAX { rest } else { 0 }
 }
 
-/// Writes a row; one that is there already is the same one, written before an interruption.
+/// Writes a row. An existing row with the same revision is the same one, written before an interruption.
 pub(crate) fn insert(
-    connection: &Connection,
+    tables: &Tables,
     revision: Revision,
     kind: i64,
     record: &[u8],
 ) -> rusqlite::Result<()> {
     let sum = sum(revision, kind, record);
     let (head, tail) = record.split_at(record.len() - tail_bytes(record.len()));
+    let tail_id = match tail {
+        [] => 0,
+        _ => tables.prepare_cached("INSERT INTO tail(bytes) VALUES(?1)")?.insert([tail])?,
+    };
     let mut insert =
-        connection.prepare_cached("INSERT OR IGNORE INTO version VALUES(?, ?, ?, ?, ?)")?;
-    if tail.is_empty() {
-        return insert.execute(params![revision.main, revision.sub, kind, head, sum]).map(drop);
-    }
-    connection.prepare_cached("INSERT INTO tail(bytes) VALUES(?1)")?.execute([tail])?;
-    let id = connection.last_insert_rowid();
-    let kind = id << 2 | kind;
-    if insert.execute(params![revision.main, revision.sub, kind, head, sum])? == 0 {
-        connection.prepare_cached("DELETE FROM tail WHERE id = ?1")?.execute([id])?;
+        tables.prepare_cached("INSERT OR IGNORE INTO version VALUES(?, ?, ?, ?, ?)")?;
+    if insert.execute(params![revision.main, revision.sub, tail_id << 2 | kind, head, sum])? > 0 {
+        tables.update_digest(digest::VERSIONS, |digest| digest.add_version(revision));
+    } else if !tail.is_empty() {
+        tables.prepare_cached("DELETE FROM tail WHERE id = ?1")?.execute([tail_id])?;
     }
     Ok(())
 }
@@ -135,36 +136,49 @@ fn sum(revision: Revision, kind: i64, record: &[u8]) -> i32 {
 
 /// Writes many rows, as [`insert`] does with each.
 pub(super) fn insert_all(
-    connection: &Connection,
+    tables: &Tables,
     rows: &[WholeRow<impl AsRef<[u8]>>],
 ) -> rusqlite::Result<()> {
+    let mut newest = if rows.len() < ROWS_TOGETHER { None } else { Some(newest(tables)?) };
     let mut rest = rows;
     while let Some((together, others)) = rest.split_first_chunk::<ROWS_TOGETHER>() {
-        if together.iter().all(|row| tail_bytes(row.record.as_ref().len()) == 0) {
-            insert_together(connection, together)?;
-            rest = others;
+        // A statement for many rows does not say which of them existed, so it gets only rows that cannot exist.
+        let are_new = newest < Some(together[0].revision)
+            && together.is_sorted_by(|one, next| one.revision < next.revision);
+        if are_new && together.iter().all(|row| tail_bytes(row.record.as_ref().len()) == 0) {
+            insert_together(tables, together)?;
+            (newest, rest) = (Some(together[ROWS_TOGETHER - 1].revision), others);
         } else {
-            insert_one(connection, &rest[0])?;
-            rest = &rest[1..];
+            insert_one(tables, &rest[0])?;
+            (newest, rest) = (newest.max(Some(rest[0].revision)), &rest[1..]);
         }
     }
-    rest.iter().try_for_each(|row| insert_one(connection, row))
+    rest.iter().try_for_each(|row| insert_one(tables, row))
 }
 
-fn insert_one(connection: &Connection, row: &WholeRow<impl AsRef<[u8]>>) -> rusqlite::Result<()> {
-    insert(connection, row.revision, kind_number(row.kind), row.record.as_ref())
+/// The revision of the last row; 0.0 when there is none.
+fn newest(connection: &Connection) -> rusqlite::Result<Revision> {
+    connection
+        .prepare_cached("SELECT main, sub FROM version ORDER BY main DESC, sub DESC LIMIT 1")?
+        .query_row([], |row| Ok(Revision::new(row.get(0)?, row.get(1)?)))
+        .optional()
+        .map(Option::unwrap_or_default)
+}
+
+fn insert_one(tables: &Tables, row: &WholeRow<impl AsRef<[u8]>>) -> rusqlite::Result<()> {
+    insert(tables, row.revision, kind_number(row.kind), row.record.as_ref())
 }
 
 /// With one statement for all, SQLite looks for their place once.
 fn insert_together(
-    connection: &Connection,
+    tables: &Tables,
     rows: &[WholeRow<impl AsRef<[u8]>>; ROWS_TOGETHER],
 ) -> rusqlite::Result<()> {
     static SQL: LazyLock<String> = LazyLock::new(|| {
         let places = ["(?, ?, ?, ?, ?)"; ROWS_TOGETHER].join(", ");
         format!("INSERT OR IGNORE INTO version VALUES {places}")
     });
-    let mut statement = connection.prepare_cached(&SQL)?;
+    let mut statement = tables.prepare_cached(&SQL)?;
     for (number, row) in rows.iter().enumerate() {
         let (first, kind) = (5 * number + 1, kind_number(row.kind));
         statement.raw_bind_parameter(first, row.revision.main)?;
@@ -173,13 +187,20 @@ fn insert_together(
         statement.raw_bind_parameter(first + 3, row.record.as_ref())?;
         statement.raw_bind_parameter(first + 4, sum(row.revision, kind, row.record.as_ref()))?;
     }
-    statement.raw_execute().map(drop)
+    if statement.raw_execute()? != ROWS_TOGETHER {
+        return Err(damaged(0, "the rows of table version are out of order"));
+    }
+    tables.update_digest(digest::VERSIONS, |digest| {
+        rows.iter().for_each(|row| digest.add_version(row.revision));
+    });
+    Ok(())
 }
 
-/// Deletes a row.
-pub(super) fn remove(connection: &Connection, revision: Revision) -> rusqlite::Result<()> {
-    connection
-        .prepare_cached("DELETE FROM version WHERE main = ?1 AND sub = ?2")?
-        .execute([revision.main, revision.sub])
-        .map(drop)
+/// Deletes a row. One that a damaged page hides stays in the digest, so the damage is still found later.
+pub(super) fn remove(tables: &Tables, revision: Revision) -> rusqlite::Result<()> {
+    let mut delete = tables.prepare_cached("DELETE FROM version WHERE main = ?1 AND sub = ?2")?;
+    if delete.execute([revision.main, revision.sub])? > 0 {
+        tables.update_digest(digest::VERSIONS, |digest| digest.remove_version(revision));
+    }
+    Ok(())
 }

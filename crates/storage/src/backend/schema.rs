@@ -6,7 +6,9 @@ use std::time::Duration;
 use rusqlite::types::ToSqlOutput;
 use rusqlite::{Connection, OpenFlags};
 
+use super::digest::Baseline;
 use super::error::BackendError;
+use super::tables::{Table, Tables};
 use super::{checksum, rows};
 use crate::position::{LogPosition, POSITION_BYTES};
 
@@ -22,7 +24,7 @@ const WRITER_CACHE_KIB: i64 = 4 << 10;
 /// Page cache of one reading connection, KiB.
 const READER_CACHE_KIB: i64 = 2 << 10;
 /// Statements a connection keeps prepared.
-const STATEMENTS_MAX: usize = 32;
+const STATEMENTS_MAX: usize = 64;
 /// Keeps what the connections of the process share about the write-ahead file in memory instead of in
 /// a file that is mapped: a disk without room for that ended the process. Other processes find the
 /// database locked.
@@ -62,6 +64,8 @@ pub(crate) const META_CLUSTER_VERSION: &str = "cluster_version";
 pub(crate) const META_DOWNGRADE: &str = "downgrade_target";
 pub(crate) const META_AUTH_ENABLED: &str = "auth_enabled";
 pub(crate) const META_AUTH_REVISION: &str = "auth_revision";
+/// See [`super::digest`].
+pub(super) const META_DIGESTS: &str = "digests";
 /// Rows after this main revision may be of an earlier release; absent when none is.
 pub(super) const META_PACKED: &str = "packed_revision";
 
@@ -75,8 +79,8 @@ fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
     Ok(connection)
 }
 
-/// Makes a database file with empty tables, for which nothing is synced until its maker does so.
-pub(crate) fn create(path: &Path) -> rusqlite::Result<Connection> {
+/// Makes a database file with empty tables. Nothing is synced until the caller does so.
+pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
     let connection =
         connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
     // These three have to stand in the file before the first table.
@@ -91,7 +95,10 @@ pub(crate) fn create(path: &Path) -> rusqlite::Result<Connection> {
     }
     connection.execute_batch(AUTH_TABLES)?;
     connection.pragma_update(None, "user_version", FORMAT_VERSION)?;
-    Ok(connection)
+    let tables = Tables::new(connection, Baseline::default());
+    tables.begin()?;
+    tables.commit()?;
+    Ok(tables)
 }
 
 /// Opens the connection that writes.
@@ -99,7 +106,7 @@ pub(crate) fn create(path: &Path) -> rusqlite::Result<Connection> {
 /// # Errors
 /// When the file is not ours, damaged or newer.
 pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
-    let at = |error: rusqlite::Error| BackendError::sqlite("opening", path, &error);
+    let at = |error: rusqlite::Error| BackendError::sqlite_read("opening", path, &error);
     let connection = connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE).map_err(at)?;
     let pragma = |name: &str| connection.pragma_query_value(None, name, |row| row.get::<_, i64>(0));
     if pragma("application_id").map_err(at)? != APPLICATION_ID {
@@ -107,7 +114,10 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
         return Err(BackendError::Corrupt { path: path.to_owned(), reason });
     }
     let version = pragma("user_version").map_err(at)?;
-    if !(FORMAT_VERSION..=FORMAT_WITH_V2).contains(&version) {
+    if version < FORMAT_VERSION {
+        return Err(BackendError::corrupt(path, format!("no release writes format {version}")));
+    }
+    if version > FORMAT_WITH_V2 {
         return Err(BackendError::Version { path: path.to_owned(), version });
     }
     connection.pragma_update(None, "journal_mode", "wal").map_err(at)?;
@@ -116,13 +126,15 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
     connection.pragma_update(None, "synchronous", "normal").map_err(at)?;
     connection.pragma_update(None, "wal_autocheckpoint", 0).map_err(at)?;
     connection.pragma_update(None, "cache_size", -WRITER_CACHE_KIB).map_err(at)?;
+    // A write to a damaged page could spread the damage.
+    connection.pragma_update(None, "cell_size_check", true).map_err(at)?;
     connection.execute_batch(AUTH_TABLES).map_err(at)?;
     Ok(connection)
 }
 
 /// Opens a connection that only reads.
 pub(crate) fn open_reader(path: &Path) -> Result<Connection, BackendError> {
-    let at = |error: rusqlite::Error| BackendError::sqlite("opening", path, &error);
+    let at = |error: rusqlite::Error| BackendError::sqlite_read("opening", path, &error);
     let connection = connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE).map_err(at)?;
     connection.pragma_update(None, "query_only", true).map_err(at)?;
     connection.pragma_update(None, "cache_size", -READER_CACHE_KIB).map_err(at)?;
@@ -137,7 +149,7 @@ pub(crate) fn meta<T: rusqlite::types::FromSql>(
     let mut statement = connection.prepare_cached("SELECT * FROM meta")?;
     let (mut rows, mut value) = (statement.query([])?, None);
     while let Some(row) = rows.next()? {
-        checksum::check_pair(row)?;
+        checksum::pair(Table::META, row, 0)?;
         if row.get_ref(0)?.as_str()? == name {
             value = Some(row.get(1)?);
         }
@@ -147,7 +159,7 @@ pub(crate) fn meta<T: rusqlite::types::FromSql>(
 
 /// Sets one value of `meta`.
 pub(crate) fn set_meta(
-    connection: &Connection,
+    tables: &Tables,
     name: &str,
     value: impl rusqlite::ToSql,
 ) -> rusqlite::Result<()> {
@@ -157,12 +169,12 @@ pub(crate) fn set_meta(
         ToSqlOutput::Owned(value) => value.into(),
         _ => unreachable!("meta holds numbers, texts and bytes"),
     };
-    checksum::insert(connection, "REPLACE INTO meta VALUES(?, ?, ?)", name.into(), value)
+    tables.put(Table::META, name.into(), value)
 }
 
 /// Forgets one value of `meta`.
-pub(super) fn remove_meta(connection: &Connection, name: &str) -> rusqlite::Result<()> {
-    connection.prepare_cached("DELETE FROM meta WHERE name = ?1")?.execute([name]).map(drop)
+pub(super) fn remove_meta(tables: &Tables, name: &str) -> rusqlite::Result<()> {
+    tables.remove(Table::META, &[name.into()])
 }
 
 /// The applied position; `None` in a database to which nothing was applied.

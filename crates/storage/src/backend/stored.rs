@@ -8,8 +8,10 @@ use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 use store::{MemberAttributes, Options, Store};
 
+use super::digest::{Baseline, Digests};
 use super::migration::Migration;
 use super::readers::wal_path;
+use super::tables::{Table, Tables};
 use super::{Backend, BackendError, files, load, schema};
 use crate::position::LogPosition;
 
@@ -37,7 +39,7 @@ impl Backend {
     pub fn look(directory: &Path) -> Result<Option<StoredState>, BackendError> {
         files::check(directory)?;
         let Some((_, path)) = files::in_force(directory)? else { return Ok(None) };
-        let at = |error| BackendError::sqlite("reading", &path, &error);
+        let at = |error| BackendError::sqlite_read("reading", &path, &error);
         let connection = schema::open_reader(&path)?;
         // Closed in the usual way, it would move what is in the write-ahead file.
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(at)?;
@@ -76,22 +78,24 @@ impl Backend {
     pub fn raise_revision(directory: &Path, revision: i64) -> Result<(), BackendError> {
         let Some((_, path)) = files::in_force(directory)? else { return Ok(()) };
         let at = |error: rusqlite::Error| BackendError::sqlite("writing", &path, &error);
-        let connection = schema::open_writer(&path)?;
+        let connection = Tables::new(schema::open_writer(&path)?, Baseline::default());
         let current: Option<i64> = schema::meta(&connection, schema::META_CURRENT).map_err(at)?;
         assert!(current.is_none_or(|current| current <= revision), "revisions never go back");
         Migration::begin(&connection).map_err(at)?;
-        connection.execute_batch("BEGIN IMMEDIATE").map_err(at)?;
+        connection.begin().map_err(at)?;
         schema::set_meta(&connection, schema::META_CURRENT, revision).map_err(at)?;
         schema::set_meta(&connection, schema::META_COMPACTED, revision).map_err(at)?;
-        connection.execute_batch("COMMIT").map_err(at)?;
-        connection.close().map_err(|(_, error)| at(error))
+        connection.commit().map_err(at)?;
+        connection.close().map_err(at)
     }
 }
 
 fn read(connection: &Connection, bytes: u64) -> rusqlite::Result<StoredState> {
     let mut loader = Store::loader(Options::default());
     load::load_meta(connection, &mut loader)?;
-    load::load_members(connection, &mut loader)?;
+    let (stored, mut found) = (Digests::stored(connection)?, Digests::default());
+    load::load_members(connection, &mut loader, &mut found)?;
+    stored.iter().try_for_each(|stored| stored.check(Table::MEMBER.name, &found))?;
     let store = loader.finish();
     let membership: Option<Vec<u8>> = schema::meta(connection, schema::META_MEMBERSHIP)?;
     Ok(StoredState {

@@ -3,16 +3,16 @@
 use api::etcdserverpb::Member;
 use prost::Message;
 use rusqlite::types::ValueRef::Integer;
-use rusqlite::{Connection, params};
 use store::{Change, Revision, RowKind};
 
 use super::pending::{Batch, COMMIT_ROWS};
-use super::{WholeRow, auth, checksum, rows, schema, v2};
+use super::tables::{Table, Tables};
+use super::{WholeRow, auth, rows, schema, v2};
 use crate::position::LogPosition;
 
 /// An open transaction, which commits early when a long deletion makes it long.
 pub(super) struct Transaction<'a> {
-    connection: &'a Connection,
+    connection: &'a Tables,
     /// After the last batch that is complete in it.
     position: Option<LogPosition>,
     /// Newest main revision written.
@@ -24,11 +24,8 @@ pub(super) struct Transaction<'a> {
 }
 
 impl<'a> Transaction<'a> {
-    pub fn begin(
-        connection: &'a Connection,
-        position: Option<LogPosition>,
-    ) -> rusqlite::Result<Self> {
-        connection.execute_batch("BEGIN IMMEDIATE")?;
+    pub fn begin(connection: &'a Tables, position: Option<LogPosition>) -> rusqlite::Result<Self> {
+        connection.begin()?;
         let v2 = v2::Changes::default();
         Ok(Self { connection, position, current: None, versions: Vec::new(), v2, rows: 0 })
     }
@@ -47,22 +44,20 @@ impl<'a> Transaction<'a> {
                 schema::set_meta(self.connection, schema::META_COMPACTED, revision)
             }
             Change::Lease { id, ttl_s } => insert_lease(self.connection, id.0, *ttl_s),
-            Change::LeaseRemoved(id) => {
-                self.execute("DELETE FROM lease WHERE id = ?1", params![id.0])
-            }
+            Change::LeaseRemoved(id) => self.connection.remove(Table::LEASE, &[Integer(id.0)]),
             Change::AlarmRaised(alarm) => {
                 insert_alarm(self.connection, alarm.member_id, alarm.alarm)
             }
-            Change::AlarmCleared(alarm) => self.execute(
-                "DELETE FROM alarm WHERE member = ?1 AND kind = ?2",
-                params![alarm.member_id.cast_signed(), alarm.alarm],
+            Change::AlarmCleared(alarm) => self.connection.remove(
+                Table::ALARM,
+                &[Integer(alarm.member_id.cast_signed()), Integer(alarm.alarm.into())],
             ),
             Change::MemberAttributes(attributes) => {
                 let member = member_message(attributes);
                 insert_member(self.connection, member.id, &member.encode_to_vec())
             }
             Change::MemberRemoved(id) => {
-                self.execute("DELETE FROM member WHERE id = ?1", params![id.0.cast_signed()])
+                self.connection.remove(Table::MEMBER, &[Integer(id.0.cast_signed())])
             }
             Change::ClusterVersion(version) => {
                 schema::set_meta(self.connection, schema::META_CLUSTER_VERSION, version)
@@ -89,7 +84,7 @@ impl<'a> Transaction<'a> {
         for revision in revisions {
             if self.rows >= COMMIT_ROWS {
                 self.finish_transaction()?;
-                self.connection.execute_batch("BEGIN IMMEDIATE")?;
+                self.connection.begin()?;
                 self.rows = 0;
             }
             self.rows += 1;
@@ -100,10 +95,6 @@ impl<'a> Transaction<'a> {
 
     fn write_versions(&mut self) -> rusqlite::Result<()> {
         rows::insert_all(self.connection, &std::mem::take(&mut self.versions))
-    }
-
-    fn execute(&self, sql: &str, params: impl rusqlite::Params) -> rusqlite::Result<()> {
-        self.connection.prepare_cached(sql)?.execute(params).map(|_| ())
     }
 
     pub fn finish(&mut self, batch: &Batch) -> rusqlite::Result<()> {
@@ -123,7 +114,7 @@ impl<'a> Transaction<'a> {
         if let Some(current) = self.current {
             schema::set_meta(self.connection, schema::META_CURRENT, current)?;
         }
-        self.connection.execute_batch("COMMIT")
+        self.connection.commit()
     }
 
     pub fn commit(mut self) -> rusqlite::Result<Option<LogPosition>> {
@@ -139,27 +130,20 @@ pub(super) fn kind_number(kind: RowKind) -> i64 {
     }
 }
 
-pub(crate) fn insert_lease(connection: &Connection, id: i64, ttl_s: i64) -> rusqlite::Result<()> {
-    let sql = "REPLACE INTO lease VALUES(?, ?, ?)";
-    checksum::insert(connection, sql, Integer(id), Integer(ttl_s))
+pub(crate) fn insert_lease(connection: &Tables, id: i64, ttl_s: i64) -> rusqlite::Result<()> {
+    connection.put(Table::LEASE, Integer(id), Integer(ttl_s))
 }
 
-pub(crate) fn insert_alarm(
-    connection: &Connection,
-    member: u64,
-    kind: i32,
-) -> rusqlite::Result<()> {
-    let sql = "REPLACE INTO alarm VALUES(?, ?, ?)";
-    checksum::insert(connection, sql, Integer(member.cast_signed()), Integer(kind.into()))
+pub(crate) fn insert_alarm(connection: &Tables, member: u64, kind: i32) -> rusqlite::Result<()> {
+    connection.put(Table::ALARM, Integer(member.cast_signed()), Integer(kind.into()))
 }
 
 pub(crate) fn insert_member(
-    connection: &Connection,
+    connection: &Tables,
     id: u64,
     attributes: &[u8],
 ) -> rusqlite::Result<()> {
-    let sql = "REPLACE INTO member VALUES(?, ?, ?)";
-    checksum::insert(connection, sql, Integer(id.cast_signed()), attributes.into())
+    connection.put(Table::MEMBER, Integer(id.cast_signed()), attributes.into())
 }
 
 pub(super) fn member_message(attributes: &store::MemberAttributes) -> Member {

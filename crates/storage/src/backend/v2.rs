@@ -7,12 +7,15 @@ mod tests;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use rusqlite::types::{Type, ValueRef};
-use rusqlite::{Connection, Row};
+use rusqlite::Connection;
+use rusqlite::types::ValueRef;
 use store::Loader;
 use store::v2::{Applied, Event, Index, Malformed, Node, Path};
 
-use super::{checksum, schema};
+use super::digest::Digests;
+use super::history::damaged;
+use super::schema;
+use super::tables::{Table, Tables};
 
 const TABLES: &str = "
     CREATE TABLE v2_node(path TEXT PRIMARY KEY NOT NULL, node BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
@@ -58,91 +61,71 @@ impl Changes {
         self.events.push_back(applied.event.clone());
     }
 
-    pub fn write(&mut self, connection: &Connection) -> rusqlite::Result<()> {
+    pub fn write(&mut self, connection: &Tables) -> rusqlite::Result<()> {
         if self.events.is_empty() {
             return Ok(());
         }
         upgrade(connection)?;
         self.write_nodes(connection)?;
         // First, so that the new ones take their pages.
-        connection
-            .prepare_cached("DELETE FROM v2_event WHERE idx < ?1")?
-            .execute([self.from.0.cast_signed()])?;
+        connection.remove_where(
+            Table::V2_EVENT,
+            "SELECT * FROM v2_event WHERE idx < ?1",
+            "DELETE FROM v2_event WHERE idx < ?1",
+            &[ValueRef::Integer(self.from.0.cast_signed())],
+        )?;
         let mut events = self.events.drain(..);
         events.try_for_each(|event| put_event(connection, event.index().0, &event.to_bytes()))
     }
 
-    fn write_nodes(&mut self, connection: &Connection) -> rusqlite::Result<()> {
+    fn write_nodes(&mut self, connection: &Tables) -> rusqlite::Result<()> {
         let mut nodes = std::mem::take(&mut self.nodes);
         // Stable: the last write to a path stays the last.
         nodes.sort_by(|(one, _), (other, _)| one.as_str().cmp(other.as_str()));
-        let mut delete = connection.prepare_cached("DELETE FROM v2_node WHERE path = ?1")?;
         for (path, node) in nodes.chunk_by(|one, other| one.0 == other.0).filter_map(<[_]>::last) {
             match node {
                 Some(node) => put_node(connection, path.as_str(), &node.to_bytes())?,
-                None => drop(delete.execute([path.as_str()])?),
+                None => connection.remove(Table::V2_NODE, &[path.as_str().into()])?,
             }
         }
         Ok(())
     }
 }
 
-fn put_node(connection: &Connection, path: &str, node: &[u8]) -> rusqlite::Result<()> {
-    let sql = "REPLACE INTO v2_node VALUES(?, ?, ?)";
-    checksum::insert(connection, sql, path.into(), node.into())
+fn put_node(connection: &Tables, path: &str, node: &[u8]) -> rusqlite::Result<()> {
+    connection.put(Table::V2_NODE, path.into(), node.into())
 }
 
-fn put_event(connection: &Connection, index: u64, event: &[u8]) -> rusqlite::Result<()> {
-    let sql = "REPLACE INTO v2_event VALUES(?, ?, ?)";
-    checksum::insert(connection, sql, ValueRef::Integer(index.cast_signed()), event.into())
+fn put_event(connection: &Tables, index: u64, event: &[u8]) -> rusqlite::Result<()> {
+    connection.put(Table::V2_EVENT, ValueRef::Integer(index.cast_signed()), event.into())
 }
 
 /// Takes a node out of a snapshot.
-pub(crate) fn receive_node(
-    connection: &Connection,
-    path: &str,
-    node: &[u8],
-) -> rusqlite::Result<()> {
+pub(crate) fn receive_node(connection: &Tables, path: &str, node: &[u8]) -> rusqlite::Result<()> {
     upgrade(connection)?;
     put_node(connection, path, node)
 }
 
 /// Takes an event out of a snapshot.
-pub(crate) fn receive_event(
-    connection: &Connection,
-    index: u64,
-    event: &[u8],
-) -> rusqlite::Result<()> {
+pub(crate) fn receive_event(connection: &Tables, index: u64, event: &[u8]) -> rusqlite::Result<()> {
     upgrade(connection)?;
     put_event(connection, index, event)
 }
 
-/// Gives the store back what was written.
-pub(super) fn load(connection: &Connection, loader: &mut Loader) -> rusqlite::Result<()> {
+/// Gives the store back what was written. A damaged row is an error, never skipped: the members would differ.
+pub(super) fn load(
+    connection: &Connection,
+    loader: &mut Loader,
+    found: &mut Digests,
+) -> rusqlite::Result<()> {
     if !is_there(connection)? {
         return Ok(());
     }
-    each(connection, "SELECT * FROM v2_node ORDER BY path", |row| {
-        Ok(loader.v2_node(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?))
+    let malformed = |error: Malformed| damaged(1, &error.to_string());
+    Table::V2_NODE.each(connection, found, |row| {
+        loader.v2_node(row.get_ref(0)?.as_str()?, row.get_ref(1)?.as_blob()?).map_err(malformed)
     })?;
-    each(connection, "SELECT * FROM v2_event ORDER BY idx", |row| {
-        Ok(loader.v2_event(row.get_ref(1)?.as_blob()?))
+    Table::V2_EVENT.each(connection, found, |row| {
+        loader.v2_event(row.get_ref(1)?.as_blob()?).map_err(malformed)
     })
-}
-
-/// A damaged row is an error, never skipped: the members would differ.
-fn each(
-    connection: &Connection,
-    sql: &str,
-    mut take: impl FnMut(&Row<'_>) -> rusqlite::Result<Result<(), Malformed>>,
-) -> rusqlite::Result<()> {
-    let mut statement = connection.prepare(sql)?;
-    let mut rows = statement.query([])?;
-    while let Some(row) = rows.next()? {
-        checksum::check_pair(row)?;
-        take(row)?.map_err(|error| {
-            rusqlite::Error::FromSqlConversionFailure(0, Type::Blob, Box::new(error))
-        })?;
-    }
-    Ok(())
 }

@@ -8,10 +8,10 @@ use std::thread::JoinHandle;
 use api::etcdserverpb::AlarmMember;
 use bytes::Bytes;
 use prost::Message;
-use rusqlite::Connection;
 use store::{LeaseId, MemberAttributes, Revision, Role, RowKind, User};
 
 use super::error::BackendError;
+use super::tables::Tables;
 use super::transaction::{insert_alarm, insert_lease, insert_member, member_message};
 use super::{auth, files, rows, schema};
 use crate::position::LogPosition;
@@ -36,7 +36,7 @@ pub struct WholeRow<R = Vec<u8>> {
 /// A new database. It is in force once [`Self::finish`] returns; dropped before that, it is removed.
 pub struct WholeDatabase {
     directory: PathBuf,
-    connection: Connection,
+    connection: Tables,
     uncommitted_bytes: usize,
     writing_back: WritingBack,
     /// Behind the connection: it is closed before the file goes.
@@ -99,7 +99,7 @@ impl WholeDatabase {
             .map_err(|error| BackendError::io("making", directory, error))?;
         let path = files::incoming_path(directory, NUMBER);
         let connection = schema::create(&path)
-            .and_then(|connection| connection.execute_batch("BEGIN").map(|()| connection))
+            .and_then(|connection| connection.begin().map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
         let (directory, unfinished) = (directory.to_owned(), Unfinished(path));
         let writing_back = WritingBack::default();
@@ -115,7 +115,7 @@ impl WholeDatabase {
         self.uncommitted_bytes += versions.iter().map(|row| row.record.len()).sum::<usize>();
         if self.uncommitted_bytes >= COMMIT_BYTES {
             self.uncommitted_bytes = 0;
-            self.run(|connection| connection.execute_batch("COMMIT; BEGIN"))?;
+            self.run(|connection| connection.commit().and_then(|()| connection.begin()))?;
             let path = &self.unfinished.0;
             let went_on = self.writing_back.go_on(path);
             went_on.map_err(|error| BackendError::io("syncing", path, error))?;
@@ -189,19 +189,16 @@ impl WholeDatabase {
             if let Some(compacted) = standing.compacted {
                 schema::set_meta(connection, schema::META_COMPACTED, compacted)?;
             }
-            connection.execute_batch("COMMIT")
+            connection.commit()
         })?;
         let Self { directory, connection, mut writing_back, unfinished, .. } = self;
         let path = &unfinished.0;
         writing_back.wait().map_err(|error| BackendError::io("syncing", path, error))?;
-        connection.close().map_err(|(_, error)| BackendError::sqlite("closing", path, &error))?;
+        connection.close().map_err(|error| BackendError::sqlite("closing", path, &error))?;
         files::put_in_force(&directory, path, NUMBER).map(drop)
     }
 
-    fn run<R>(
-        &self,
-        run: impl FnOnce(&Connection) -> rusqlite::Result<R>,
-    ) -> Result<R, BackendError> {
+    fn run<R>(&self, run: impl FnOnce(&Tables) -> rusqlite::Result<R>) -> Result<R, BackendError> {
         run(&self.connection)
             .map_err(|error| BackendError::sqlite("writing", &self.unfinished.0, &error))
     }

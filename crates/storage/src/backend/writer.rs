@@ -19,6 +19,8 @@ use super::files::{put_in_force, remove_state};
 use super::migration::Migration;
 use super::pending::{Batch, Work, weight_of};
 use super::readers::{Generation, wal_path};
+use super::revisions::Revisions;
+use super::tables::Tables;
 use super::transaction::Transaction;
 use super::{FlushDone, Shared, schema};
 use crate::position::LogPosition;
@@ -57,7 +59,7 @@ impl Order {
 
 pub(super) struct Writer {
     shared: Arc<Shared>,
-    connection: Connection,
+    connection: Tables,
     path: PathBuf,
     wal: File,
     /// Pages in the write-ahead file, as SQLite reports them after each commit on this thread.
@@ -97,6 +99,7 @@ impl Writer {
         let wal = open_wal(&connection, path)?;
         let committed = schema::position(&connection)
             .map_err(|error| BackendError::sqlite("reading", path, &error))?;
+        let connection = Tables::new(connection, shared.view.read().generation.baseline.clone());
         let mut writer = Self {
             shared,
             connection,
@@ -370,9 +373,11 @@ impl Writer {
         let connection = schema::open_writer(&path)?;
         let wal = open_wal(&connection, &path)?;
         let generation = Arc::new(Generation::open(number, &path)?);
+        let connection = Tables::new(connection, generation.baseline.clone());
         let old = {
             let mut view = self.shared.view.write();
             view.overlay.clear();
+            view.revisions = Revisions::default();
             std::mem::replace(&mut view.generation, generation)
         };
         self.shared.queue.discard();
@@ -393,7 +398,7 @@ fn open_wal(connection: &Connection, path: &Path) -> Result<File, BackendError> 
     // The file comes into being with the first transaction.
     connection
         .execute_batch("BEGIN IMMEDIATE; DELETE FROM meta WHERE name = ''; COMMIT")
-        .map_err(|error| BackendError::sqlite("opening", path, &error))?;
+        .map_err(|error| BackendError::sqlite_read("opening", path, &error))?;
     let wal = wal_path(path);
     let file = File::options()
         .read(true)

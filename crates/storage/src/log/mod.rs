@@ -164,7 +164,10 @@ impl Log {
         StoredLog::open(directory).map(drop)
     }
 
-    fn open_in(fs: Arc<dyn Fs>, options: LogOptions) -> Result<(Self, LogState), LogError> {
+    pub(crate) fn open_in(
+        fs: Arc<dyn Fs>,
+        options: LogOptions,
+    ) -> Result<(Self, LogState), LogError> {
         assert!(options.segment_bytes <= SEGMENT_BYTES_MAX, "segments are at most 1 GiB");
         let directory = options.directory.clone();
         let at = |error| LogError::io("opening the log in", &directory, error);

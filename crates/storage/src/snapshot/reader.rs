@@ -1,9 +1,10 @@
 //! Producing a snapshot: chunks out of one read transaction, made only when asked for.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use rusqlite::types::ValueRef;
 use rusqlite::{Connection, params};
 use store::Revision;
 
@@ -13,6 +14,10 @@ use super::format::{
     RECORD_V2_EVENT, finish_chunk, put_record, start_chunk,
 };
 use super::v2_node;
+use crate::backend::digest::{self, Digests};
+use crate::backend::history::in_order;
+use crate::backend::readers::Generation;
+use crate::backend::tables::Table;
 use crate::backend::{BackendError, CorruptionReport, auth, checksum, schema, v2};
 use crate::position::LogPosition;
 
@@ -23,6 +28,7 @@ pub struct SnapshotReader {
     path: PathBuf,
     report: CorruptionReport,
     header: Header,
+    expected: Digests,
     cursor: Cursor,
     /// Where each chunk that was handed out began, to hand it out again.
     starts: Vec<Cursor>,
@@ -36,34 +42,35 @@ struct Cursor {
     records: u64,
     /// CRC32C of the records before it.
     checksum: u32,
+    /// Digests of the rows before it.
+    found: Digests,
 }
 
 #[derive(Clone)]
 enum Stage {
     Small,
-    Users { after: i64 },
-    Roles { after: i64 },
-    Leases { after: i64 },
+    Users { from: i64 },
+    Roles { from: i64 },
+    Leases { from: i64 },
     Rows { after: Revision },
     V2Nodes { after: Arc<str> },
-    V2Events { after: i64 },
+    V2Events { from: i64 },
     Trailer,
     Done,
 }
 
 impl SnapshotReader {
-    pub(crate) fn open(path: &Path, report: CorruptionReport) -> Result<Self, BackendError> {
-        let connection = schema::open_reader(path)?;
-        let header =
-            freeze(&connection).map_err(|error| BackendError::sqlite("reading", path, &error))?;
-        Ok(Self {
-            connection,
-            path: path.to_owned(),
-            report,
-            header,
-            cursor: Cursor { stage: Stage::Small, records: 0, checksum: 0 },
-            starts: Vec::new(),
-        })
+    pub(crate) fn open(
+        generation: &Generation,
+        report: CorruptionReport,
+    ) -> Result<Self, BackendError> {
+        let path = generation.path.clone();
+        let connection = schema::open_reader(&path).map_err(|error| report.pass(error))?;
+        let (header, expected) = freeze(&connection, generation)
+            .map_err(|error| report.pass(BackendError::sqlite_read("reading", &path, &error)))?;
+        let cursor =
+            Cursor { stage: Stage::Small, records: 0, checksum: 0, found: Digests::default() };
+        Ok(Self { connection, path, report, header, expected, cursor, starts: Vec::new() })
     }
 
     /// The applied position the snapshot holds; `None` when nothing had been applied.
@@ -85,7 +92,7 @@ impl SnapshotReader {
     /// Blocks on reads.
     ///
     /// # Errors
-    /// When the database cannot be read.
+    /// When the database cannot be read, or a row is damaged or missing.
     pub fn next_chunk(&mut self, bytes_max: usize) -> Result<Option<Bytes>, BackendError> {
         if matches!(self.cursor.stage, Stage::Done) {
             return Ok(None);
@@ -97,7 +104,9 @@ impl SnapshotReader {
         {
             if let Err(error) = self.fill(&mut chunk, bytes_max) {
                 self.cursor = start;
-                return Err(self.report.pass(BackendError::sqlite("reading", &self.path, &error)));
+                return Err(self
+                    .report
+                    .pass(BackendError::sqlite_read("reading", &self.path, &error)));
             }
         }
         finish_chunk(&mut chunk, self.next_number());
@@ -118,36 +127,41 @@ impl SnapshotReader {
     fn fill(&mut self, chunk: &mut Vec<u8>, bytes_max: usize) -> rusqlite::Result<()> {
         let begin = chunk.len();
         let end = CHUNK_HEADER_BYTES + bytes_max;
+        let (connection, found) = (&self.connection, &mut self.cursor.found);
         let (stage, records) = match self.cursor.stage.clone() {
             Stage::Small => self.put_small(chunk)?,
-            Stage::Users { after } => {
-                let sql = "SELECT rowid, * FROM auth_user WHERE rowid > ?1 ORDER BY rowid";
-                let (last, records) =
-                    put_payloads(&self.connection, sql, after, RECORD_USER, chunk, end)?;
-                let next = Stage::Roles { after: i64::MIN };
-                (last.map_or(next, |after| Stage::Users { after }), records)
+            Stage::Users { from } => {
+                let (next, records) = USERS.put(connection, from, found, chunk, end)?;
+                (
+                    next.map_or(Stage::Roles { from: i64::MIN }, |from| Stage::Users { from }),
+                    records,
+                )
             }
-            Stage::Roles { after } => {
-                let sql = "SELECT rowid, * FROM auth_role WHERE rowid > ?1 ORDER BY rowid";
-                let (last, records) =
-                    put_payloads(&self.connection, sql, after, RECORD_ROLE, chunk, end)?;
-                let next = Stage::Leases { after: i64::MIN };
-                (last.map_or(next, |after| Stage::Roles { after }), records)
+            Stage::Roles { from } => {
+                let (next, records) = ROLES.put(connection, from, found, chunk, end)?;
+                (
+                    next.map_or(Stage::Leases { from: i64::MIN }, |from| Stage::Roles { from }),
+                    records,
+                )
             }
-            Stage::Leases { after } => put_leases(&self.connection, after, chunk, end)?,
-            Stage::Rows { after } => put_rows(&self.connection, after, chunk, end)?,
+            Stage::Leases { from } => {
+                let (next, records) = LEASES.put(connection, from, found, chunk, end)?;
+                let rows = Stage::Rows { after: Revision::new(i64::MIN, 0) };
+                (next.map_or(rows, |from| Stage::Leases { from }), records)
+            }
+            Stage::Rows { after } => put_rows(connection, after, found, chunk, end)?,
             Stage::V2Nodes { after } => {
-                let (last, records) = v2_node::put(&self.connection, &after, chunk, end)?;
-                let next = Stage::V2Events { after: i64::MIN };
+                let (last, records) = v2_node::put(connection, &after, found, chunk, end)?;
+                let next = Stage::V2Events { from: i64::MIN };
                 (last.map_or(next, |after| Stage::V2Nodes { after }), records)
             }
-            Stage::V2Events { after } => {
-                let sql = "SELECT idx, * FROM v2_event WHERE idx > ?1 ORDER BY idx";
-                let (last, records) =
-                    put_payloads(&self.connection, sql, after, RECORD_V2_EVENT, chunk, end)?;
-                (last.map_or(Stage::Trailer, |after| Stage::V2Events { after }), records)
+            Stage::V2Events { from } => {
+                let (next, records) = V2_EVENTS.put(connection, from, found, chunk, end)?;
+                (next.map_or(Stage::Trailer, |from| Stage::V2Events { from }), records)
             }
             Stage::Trailer => {
+                // A receiver installs nothing without the trailer.
+                self.expected.check_all(found)?;
                 let total = self.cursor.checksum.to_le_bytes();
                 put_record(chunk, RECORD_TRAILER, &[&self.cursor.records.to_le_bytes(), &total]);
                 (Stage::Done, 0)
@@ -157,11 +171,11 @@ impl SnapshotReader {
         self.cursor.checksum = crc32c::crc32c_append(self.cursor.checksum, &chunk[begin..]);
         self.cursor.records += records;
         self.cursor.stage = stage;
-        Ok(())
+        self.expected.check_partial(&self.cursor.found)
     }
 
     /// What is small and comes first: header, meta, auth, alarms, members.
-    fn put_small(&self, chunk: &mut Vec<u8>) -> rusqlite::Result<(Stage, u64)> {
+    fn put_small(&mut self, chunk: &mut Vec<u8>) -> rusqlite::Result<(Stage, u64)> {
         put_record(chunk, RECORD_HEADER, &[&self.header.encode()]);
         let number = |name| Ok(schema::meta::<i64>(&self.connection, name)?.unwrap_or(0));
         let compacted: rusqlite::Result<i64> = number(schema::META_COMPACTED);
@@ -180,90 +194,87 @@ impl SnapshotReader {
             put_record(chunk, RECORD_DOWNGRADE, &[target.as_bytes()]);
             records += 1;
         }
-        let mut statement = self.connection.prepare_cached("SELECT * FROM alarm")?;
-        let mut alarms = statement.query([])?;
-        while let Some(alarm) = alarms.next()? {
-            checksum::check_pair(alarm)?;
+        let found = &mut self.cursor.found;
+        Table::ALARM.each(&self.connection, found, |alarm| {
             let (member, kind) = (alarm.get::<_, i64>(0)?, alarm.get::<_, i32>(1)?);
             put_record(chunk, RECORD_ALARM, &[&member.to_le_bytes(), &kind.to_le_bytes()]);
             records += 1;
-        }
-        let mut statement = self.connection.prepare_cached("SELECT * FROM member")?;
-        let mut members = statement.query([])?;
-        while let Some(member) = members.next()? {
-            checksum::check_pair(member)?;
+            Ok(())
+        })?;
+        Table::MEMBER.each(&self.connection, found, |member| {
             let id: i64 = member.get(0)?;
             put_record(chunk, RECORD_MEMBER, &[&id.to_le_bytes(), member.get_ref(1)?.as_blob()?]);
             records += 1;
-        }
-        Ok((Stage::Users { after: i64::MIN }, records))
+            Ok(())
+        })?;
+        Ok((Stage::Users { from: i64::MIN }, records))
     }
 }
 
 /// Begins the read transaction, which the first read fixes in time.
-fn freeze(connection: &Connection) -> rusqlite::Result<Header> {
+fn freeze(connection: &Connection, generation: &Generation) -> rusqlite::Result<(Header, Digests)> {
     connection.execute_batch("BEGIN")?;
+    let expected = generation.baseline.expected(connection)?;
     let position = schema::position(connection)?;
     let membership: Option<Vec<u8>> = schema::meta(connection, schema::META_MEMBERSHIP)?;
-    Ok(Header { position, membership: membership.map(Bytes::from) })
+    Ok((Header { position, membership: membership.map(Bytes::from) }, expected))
 }
 
-/// Users, roles or events: what `sql` finds behind the number `after`; the number to go on after, `None`
-/// at the end.
-fn put_payloads(
-    connection: &Connection,
-    sql: &str,
-    mut after: i64,
+/// A table that is sent in order of rowid, one record for each row.
+struct RowidTable {
+    table: Table,
     kind: u8,
-    chunk: &mut Vec<u8>,
-    end: usize,
-) -> rusqlite::Result<(Option<i64>, u64)> {
-    let mut statement = connection.prepare_cached(sql)?;
-    let mut found = statement.query([after])?;
-    let mut records = 0;
-    while chunk.len() < end {
-        let Some(row) = found.next()? else { return Ok((None, records)) };
-        checksum::check_pair_from(row, 1)?;
-        after = row.get(0)?;
-        put_record(chunk, kind, &[row.get_ref(2)?.as_blob()?]);
-        records += 1;
-    }
-    Ok((Some(after), records))
 }
 
-fn put_leases(
-    connection: &Connection,
-    mut after: i64,
-    chunk: &mut Vec<u8>,
-    end: usize,
-) -> rusqlite::Result<(Stage, u64)> {
-    let mut statement =
-        connection.prepare_cached("SELECT * FROM lease WHERE id > ?1 ORDER BY id")?;
-    let mut leases = statement.query([after])?;
-    let mut records = 0;
-    while chunk.len() < end {
-        let Some(lease) = leases.next()? else {
-            return Ok((Stage::Rows { after: Revision::new(i64::MIN, 0) }, records));
-        };
-        checksum::check_pair(lease)?;
-        after = lease.get(0)?;
-        let ttl_s: i64 = lease.get(1)?;
-        put_record(chunk, RECORD_LEASE, &[&after.to_le_bytes(), &ttl_s.to_le_bytes()]);
-        records += 1;
+const USERS: RowidTable = RowidTable { table: Table::USER, kind: RECORD_USER };
+const ROLES: RowidTable = RowidTable { table: Table::ROLE, kind: RECORD_ROLE };
+const LEASES: RowidTable = RowidTable { table: Table::LEASE, kind: RECORD_LEASE };
+const V2_EVENTS: RowidTable = RowidTable { table: Table::V2_EVENT, kind: RECORD_V2_EVENT };
+
+impl RowidTable {
+    /// Adds records for the rows from rowid `from` until the chunk reaches `end`. Returns the rowid to continue
+    /// with, `None` at the end of the table, and the number of records.
+    fn put(
+        &self,
+        connection: &Connection,
+        from: i64,
+        found: &mut Digests,
+        chunk: &mut Vec<u8>,
+        end: usize,
+    ) -> rusqlite::Result<(Option<i64>, u64)> {
+        let name = self.table.name;
+        let sql = format!("SELECT rowid, * FROM {name} WHERE rowid >= ?1 ORDER BY rowid");
+        let mut statement = connection.prepare_cached(&sql)?;
+        let (mut rows, digest, mut records) = (statement.query([from])?, found.of_mut(name), 0);
+        while let Some(row) = rows.next()? {
+            let rowid: i64 = row.get(0)?;
+            if chunk.len() >= end {
+                return Ok((Some(rowid), records));
+            }
+            self.table.count(row, 1, digest)?;
+            match row.get_ref(2)? {
+                ValueRef::Integer(number) => {
+                    put_record(chunk, self.kind, &[&rowid.to_le_bytes(), &number.to_le_bytes()]);
+                }
+                value => put_record(chunk, self.kind, &[value.as_blob()?]),
+            }
+            records += 1;
+        }
+        Ok((None, records))
     }
-    Ok((Stage::Leases { after }, records))
 }
 
 fn put_rows(
     connection: &Connection,
     mut after: Revision,
+    found: &mut Digests,
     chunk: &mut Vec<u8>,
     end: usize,
 ) -> rusqlite::Result<(Stage, u64)> {
     let mut statement = connection
         .prepare_cached("SELECT * FROM rev WHERE (main, sub) > (?1, ?2) ORDER BY main, sub")?;
     let mut rows = statement.query(params![after.main, after.sub])?;
-    let mut records = 0;
+    let (digest, mut records) = (found.of_mut(digest::VERSIONS), 0);
     while chunk.len() < end {
         let Some(row) = rows.next()? else {
             let has_v2 = v2::is_there(connection)?;
@@ -271,7 +282,8 @@ fn put_rows(
             return Ok((next, records));
         };
         let (main, sub, kind, record) = checksum::version(row)?;
-        after = Revision::new(main, sub);
+        after = in_order(after, Revision::new(main, sub))?;
+        digest.add_version(after);
         let kind = [kind as u8];
         let parts: [&[u8]; 4] =
             [&after.main.to_le_bytes(), &after.sub.to_le_bytes(), &kind, record];

@@ -7,13 +7,16 @@ use rusqlite::Connection;
 use store::v2::Node;
 
 use super::format::{RECORD_V2_NODE, damaged, put_record};
-use crate::backend::{BackendError, checksum};
+use crate::backend::BackendError;
+use crate::backend::digest::Digests;
+use crate::backend::tables::Table;
 
 /// Adds records to a chunk up to about `end`: the nodes behind the path `after`. Returns the path to go on
 /// after, `None` at the end, and the number of records.
 pub(super) fn put(
     connection: &Connection,
     after: &str,
+    found: &mut Digests,
     chunk: &mut Vec<u8>,
     end: usize,
 ) -> rusqlite::Result<(Option<Arc<str>>, u64)> {
@@ -21,9 +24,10 @@ pub(super) fn put(
         connection.prepare_cached("SELECT * FROM v2_node WHERE path > ?1 ORDER BY path")?;
     let mut nodes = statement.query([after])?;
     let (mut last, mut records) = (Arc::from(after), 0);
+    let digest = found.of_mut(Table::V2_NODE.name);
     while chunk.len() < end {
         let Some(node) = nodes.next()? else { return Ok((None, records)) };
-        checksum::check_pair(node)?;
+        Table::V2_NODE.count(node, 0, digest)?;
         let path = node.get_ref(0)?.as_str()?;
         let length = u32::try_from(path.len()).expect("paths are far below 4 GiB").to_le_bytes();
         put_record(chunk, RECORD_V2_NODE, &[&length, path.as_bytes(), node.get_ref(1)?.as_blob()?]);

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use bytes::{Buf, Bytes};
-use rusqlite::Connection;
 use store::v2::Event;
 use store::{Record, Revision};
 
@@ -13,6 +12,7 @@ use super::format::{
     RECORD_V2_EVENT, RECORD_V2_NODE, damaged, open_chunk, take_record,
 };
 use super::v2_node;
+use crate::backend::tables::Tables;
 use crate::backend::transaction::{insert_alarm, insert_lease, insert_member};
 use crate::backend::{BackendError, auth, rows, schema, v2};
 use crate::position::LogPosition;
@@ -21,7 +21,7 @@ use crate::position::LogPosition;
 pub struct SnapshotWriter {
     path: PathBuf,
     /// Gone once finished.
-    connection: Option<Connection>,
+    connection: Option<Tables>,
     header: Option<Header>,
     next_number: u64,
     records: u64,
@@ -41,9 +41,11 @@ pub(crate) struct Received {
 impl SnapshotWriter {
     pub(crate) fn create(path: PathBuf) -> Result<Self, BackendError> {
         // Each chunk is synced: all at the end would hold up the logs on this disk.
-        let begin = "PRAGMA synchronous = normal; BEGIN";
+        let begin = |tables: &Tables| {
+            tables.execute_batch("PRAGMA synchronous = normal").and_then(|()| tables.begin())
+        };
         let connection = schema::create(&path)
-            .and_then(|connection| connection.execute_batch(begin).map(|()| connection))
+            .and_then(|connection| begin(&connection).map(|()| connection))
             .map_err(|error| BackendError::sqlite("making", &path, &error))?;
         Ok(Self {
             path,
@@ -94,13 +96,10 @@ impl SnapshotWriter {
 
     /// Ends the transaction with every chunk: the memory it takes stays bounded.
     fn commit_some(&self) -> Result<(), BackendError> {
-        self.run(|connection| connection.execute_batch("COMMIT; BEGIN"))
+        self.run(|connection| connection.commit().and_then(|()| connection.begin()))
     }
 
-    fn run<R>(
-        &self,
-        run: impl FnOnce(&Connection) -> rusqlite::Result<R>,
-    ) -> Result<R, BackendError> {
+    fn run<R>(&self, run: impl FnOnce(&Tables) -> rusqlite::Result<R>) -> Result<R, BackendError> {
         let connection = self.connection.as_ref().ok_or_else(|| damaged("already finished"))?;
         run(connection).map_err(|error| BackendError::sqlite("writing", &self.path, &error))
     }
@@ -235,11 +234,9 @@ impl SnapshotWriter {
         if !self.trailer_seen {
             return Err(damaged("the stream is not complete"));
         }
-        self.run(|connection| connection.execute_batch("COMMIT"))?;
+        self.run(Tables::commit)?;
         let connection = self.connection.take().expect("used just before");
-        connection
-            .close()
-            .map_err(|(_, error)| BackendError::sqlite("closing", &self.path, &error))?;
+        connection.close().map_err(|error| BackendError::sqlite("closing", &self.path, &error))?;
         std::fs::File::open(&self.path)
             .and_then(|file| file.sync_all())
             .map_err(|error| BackendError::io("syncing", &self.path, error))

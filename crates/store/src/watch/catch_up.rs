@@ -335,7 +335,11 @@ fn previous_of(
     let seen = seen.filter(|seen| seen.revision().main <= before);
     match (seen, event.cold_previous()) {
         (Some(seen), _) => Ok((seen.kind() == RowKind::Put).then(|| seen.record().clone())),
-        (None, Some(revision)) => past.load(revision),
+        (None, Some(revision)) => match past.load(revision)? {
+            // However old the version is, only a compaction beyond `before` removes it.
+            None if before >= past.compact_revision() => Err(HistoryError::Missing(revision)),
+            found => Ok(found),
+        },
         (None, None) => past.version_at(view.key, before),
     }
 }

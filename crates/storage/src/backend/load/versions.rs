@@ -14,8 +14,10 @@ use rusqlite::Connection;
 use store::{Loader, Revision, RowKind};
 
 use crate::backend::checksum::UncheckedVersion;
-use crate::backend::history::{no_record, row_kind};
-use crate::backend::rows;
+use crate::backend::digest::Digest;
+use crate::backend::history::{in_order, no_record, row_kind};
+use crate::backend::revisions::Revisions;
+use crate::backend::{rows, schema};
 
 /// Bytes of records that go from the reading thread to the indexing one together.
 const BATCH_BYTES: usize = 128 << 10;
@@ -64,16 +66,28 @@ impl ReadRows {
     }
 }
 
-pub(super) fn load(connection: Connection, loader: &mut Loader) -> rusqlite::Result<()> {
+/// Gives all rows to `loader` and adds them to `found`. Returns the revisions that compaction has left whole.
+pub(super) fn load(
+    connection: Connection,
+    loader: &mut Loader,
+    found: &mut Digest,
+) -> rusqlite::Result<Revisions> {
+    let compacted = schema::meta(&connection, schema::META_COMPACTED)?.unwrap_or(0);
+    let (mut revisions, mut last) = (Revisions::default(), Revision::default());
     let (sender, batches) = mpsc::sync_channel(BATCHES_MAX);
     thread::scope(|scope| {
         let reading = scope.spawn(move || read(&connection, &sender));
         for batch in batches {
             for (revision, kind, record) in batch.checked()? {
+                last = in_order(last, revision)?;
+                found.add_version(revision);
+                if revision.main >= compacted {
+                    revisions.push(revision);
+                }
                 loader.row(revision, kind, &record).map_err(no_record)?;
             }
         }
-        reading.join().expect("it returns its errors")
+        reading.join().expect("it returns its errors").map(|()| revisions)
     })
 }
 

@@ -54,7 +54,7 @@ fn before(directory: &TempDir, rows: i64, value_bytes: usize) {
     let connection = Connection::open_with_flags(&path, OpenFlags::default()).unwrap();
     connection
         .execute_batch(
-            "DROP VIEW rev; DROP TABLE tail; DROP TABLE version;
+            "DROP TRIGGER digests_outdated; DELETE FROM meta; DROP VIEW rev; DROP TABLE tail; DROP TABLE version;
              CREATE TABLE rev(
                  main INTEGER NOT NULL, sub INTEGER NOT NULL, kind INTEGER NOT NULL,
                  record BLOB NOT NULL, PRIMARY KEY(main, sub)
@@ -177,15 +177,19 @@ fn the_release_before_reads_and_writes_the_database_of_this_one() {
     }
     assert_eq!(read(41), (schema::KIND_PUT, record(41, 1_500)));
     connection.execute("DELETE FROM rev WHERE main = ?1 AND sub = ?2", [1, 0]).unwrap();
+    let position = "INSERT OR REPLACE INTO meta(name, value) VALUES('position', ?1)";
+    connection.execute(position, [crate::LogPosition::new(1, 2).to_bytes()]).unwrap();
     let tails = "SELECT count(*) FROM tail";
     let tails = || connection.query_row(tails, [], |row| row.get::<_, i64>(0)).unwrap();
     assert_eq!(tails(), 39, "of the rows 2 to 40");
     drop(connection);
 
     let backend = open(&temporary);
+    backend.load(Default::default()).unwrap();
     assert_whole(&backend, 2..=60, 1_500);
     shrink(&backend);
     assert_whole(&backend, 2..=60, 1_500);
+    backend.load(Default::default()).unwrap();
     let count = |connection: &Connection| {
         connection.query_row("SELECT count(*) FROM tail", [], |row| row.get::<_, i64>(0))
     };
