@@ -1,5 +1,7 @@
 //! When a member that starts serves clients, and what the service manager hears until then.
 
+use std::time::Duration;
+
 use quorate_tests::{Cluster, Server, Shape, Suite, eventually, pb};
 
 use crate::disks::put;
@@ -13,6 +15,7 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("the_first_answer_of_a_restarted_member_has_every_key", None, whole);
     suite.on_ours("the_service_manager_gives_a_start_its_time", None, extended);
     suite.on_ours("a_start_without_a_majority_goes_on_asking_for_time", None, alone);
+    suite.on_ours("a_member_that_never_caught_up_serves_nothing", None, never_caught_up);
 }
 
 fn fill(txn: usize) -> pb::TxnRequest {
@@ -65,6 +68,32 @@ async fn extended(server: Server) {
     .await;
     let place = |begin: &str| heard.iter().position(|line| line.starts_with(begin));
     assert!(place("EXTEND_TIMEOUT_USEC=").unwrap() < place("READY=1").unwrap(), "{heard:?}");
+}
+
+/// Its database is that of a member that lost the leader before it had applied its own name.
+async fn never_caught_up(server: Server) {
+    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    cluster.client().put(put("a")).await.unwrap();
+    for member in &mut cluster.members {
+        member.terminate();
+        member.ends_within(Duration::from_secs(60)).await;
+    }
+    let database = cluster.members[0].data_dir().join("member/snap/state-00000001.db");
+    let forget =
+        "DELETE FROM member; UPDATE meta SET value = x'', sum = NULL WHERE name = 'digests'";
+    rusqlite::Connection::open(database).unwrap().execute_batch(forget).unwrap();
+    cluster.members[0].clear_log();
+    cluster.members[0].start();
+    let log = eventually("it asks for an operator", async || {
+        Some(cluster.members[0].log()).filter(|log| log.contains("no_data"))
+    })
+    .await;
+    assert!(!log.contains("ready to serve"), "{log}");
+    cluster.members[1].start();
+    let client = cluster.members[0].client();
+    let range = pb::RangeRequest { key: "a".into(), serializable: true, ..Default::default() };
+    let found = eventually("it serves", async || client.range(range.clone()).await.ok()).await;
+    assert_eq!(found.kvs.len(), 1);
 }
 
 /// Started anew by the service manager it would be no further.

@@ -1,63 +1,102 @@
-//! When the ports for clients open: once this member has applied what was committed when it started.
-//! Before, it would answer with keys missing, and a watch would be told of old writes as of new ones.
+//! When the client ports open: once this member has applied what was committed when it started. Before that it
+//! would answer with keys missing, and a watch would get old writes as new events.
+//!
+//! A member that cannot catch up serves the data it has, as etcd does, but only if it has caught up once before.
+//! A joining member has nothing or a fragment of the history, and would report acknowledged keys as absent.
 
 use std::time::Duration;
 
 use api::Error;
 use raft::Node;
+use tokio::sync::oneshot;
 
-/// How long there may be no leader before the member serves what it has, as etcd does
-/// (`WaitClusterReadyTimeout`).
+use crate::member::Member;
+
+/// How long there may be no leader before the member serves what it has (etcd's `WaitClusterReadyTimeout`).
 const LEADERLESS_MAX: Duration = Duration::from_secs(5);
 
-/// Questions that a leader may leave unanswered before it counts as none.
+/// Read index requests in a row that may fail before the leader counts as unreachable.
 const UNANSWERED_MAX: usize = 2;
 
-/// Returns true when `publishing` is done: that went through the log, so everything before it is applied
-/// here. False when there is nobody to catch up with; `publishing` goes on then.
-pub async fn wait(node: &Node, publishing: impl Future<Output = ()>) -> bool {
-    tokio::select! {
+/// How long the first start waits for its flush, which a full disk holds up.
+const FLUSH_MAX: Duration = Duration::from_secs(2);
+
+/// The kind of the operator wait of a member that has neither data nor a leader.
+const NO_DATA: &str = "no_data";
+
+/// Returns true when `publishing` is done: it went through the log, so everything before it is applied here.
+/// Returns false when the member cannot catch up and serves what it has; `publishing` goes on then.
+pub async fn wait(member: &Member, publishing: impl Future<Output = ()>) -> bool {
+    let node = &member.node;
+    let is_first_start = !has_caught_up_once(node);
+    let is_published = tokio::select! {
         biased;
         () = publishing => true,
         () = leaderless(node) => false,
-        () = unanswered(node) => false,
+        () = unanswered(member) => false,
+    };
+    node.waits().clear(NO_DATA);
+    if is_first_start {
+        flush(node).await;
     }
+    is_published
 }
 
-/// Returns when there has been no leader for [`LEADERLESS_MAX`]. A member that has never heard what the
-/// cluster holds has nothing to serve, and would call every key absent.
+/// Every member publishes its name through the log before it first serves, and member IDs are never reused. A
+/// restored or imported database has the names from the start.
+fn has_caught_up_once(node: &Node) -> bool {
+    node.store().read(|store| store.member(node.member_id()).is_some())
+}
+
+/// Makes [`has_caught_up_once`] survive a crash.
+async fn flush(node: &Node) {
+    let (done, flushed) = oneshot::channel();
+    // A database that fails stops the member by itself.
+    node.backend().flush(Box::new(move |outcome| drop(done.send(outcome))));
+    let _ = tokio::time::timeout(FLUSH_MAX, flushed).await;
+}
+
+/// Returns when there has been no leader for [`LEADERLESS_MAX`] and this member has data to serve.
 async fn leaderless(node: &Node) {
     let mut leadership = node.leadership();
-    if node.status().applied_index == 0 {
-        let _ = leadership.wait_for(|now| now.leader.is_some()).await;
-    }
-    // Both waits fail only when the node has ended.
+    // The waits fail only when the node has stopped.
     while leadership.wait_for(|now| now.leader.is_none()).await.is_ok() {
         let elected = leadership.wait_for(|now| now.leader.is_some());
-        if tokio::time::timeout(LEADERLESS_MAX, elected).await.is_err() {
-            break;
+        if tokio::time::timeout(LEADERLESS_MAX, elected).await.is_ok() {
+            node.waits().clear(NO_DATA);
+        } else if has_caught_up_once(node) {
+            return tracing::warn!("there is no leader: serves clients with what this member has");
+        } else {
+            let message = "this member has not received the cluster's data yet and there is no leader, so it \
+                           serves no clients; start a quorum of the members, or check that they can reach this one";
+            node.waits().report(NO_DATA, message);
         }
     }
-    tracing::warn!("there is no leader: serves clients with what this member has");
+    std::future::pending().await
 }
 
-/// Returns when there is a leader that this member does not reach, or nothing is applied any more, or all
-/// of it is and the log takes nothing new.
-async fn unanswered(node: &Node) {
-    let (mut unanswered, mut applied) = (0, 0);
+/// Returns when this member has data to serve and the leader is unreachable or the disk is full; or when the member
+/// has caught up and the log accepts no new entries.
+async fn unanswered(member: &Member) {
+    let node = &member.node;
+    let (mut unanswered, mut has_logged) = (0, false);
     while unanswered < UNANSWERED_MAX {
-        match node.read_index().await {
-            Ok(()) => {
-                tokio::time::sleep(LEADERLESS_MAX).await;
-                tracing::warn!("the log takes nothing new: serves clients with what is in it");
-                return;
+        let applied = node.status().applied_index;
+        let Err(error) = node.read_index().await else {
+            tokio::time::sleep(LEADERLESS_MAX).await;
+            return tracing::warn!("the log takes nothing new: serves clients with what is in it");
+        };
+        // The applied index stands still while a snapshot is received.
+        let is_behind = error == Error::TimeoutWaitAppliedIndex && member.disk_has_room();
+        if is_behind || node.status().applied_index > applied {
+            unanswered = 0;
+            if !std::mem::replace(&mut has_logged, true) {
+                tracing::info!(applied, "catching up with the leader before serving clients");
             }
-            // The leader has answered; there is much to apply.
-            Err(Error::TimeoutWaitAppliedIndex) if node.status().applied_index > applied => {
-                (unanswered, applied) = (0, node.status().applied_index);
-            }
-            Err(_) if node.status().applied_index == 0 => tokio::time::sleep(LEADERLESS_MAX).await,
-            Err(_) => unanswered += 1,
+        } else if has_caught_up_once(node) {
+            unanswered += 1;
+        } else {
+            tokio::time::sleep(LEADERLESS_MAX).await;
         }
     }
     tracing::warn!("the leader does not answer: serves clients with what this member has");

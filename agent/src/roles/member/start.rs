@@ -233,7 +233,7 @@ async fn announce(
         member.node.leave_quarantine().await;
         drop(probes);
         opens.send_replace(Open::Metrics);
-        readiness::wait(&member.node, publishing.as_mut()).await
+        readiness::wait(&member, publishing.as_mut()).await
     };
     let is_ready = systemd::while_starting(async {
         tokio::select! {
