@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use api::etcdserverpb::AlarmType;
 use openraft::async_runtime::watch::WatchReceiver;
 use rand::RngExt;
 use store::MemberId;
@@ -49,9 +48,7 @@ impl Shared {
 
     /// The members that are named in alarms CORRUPT.
     pub(crate) fn fenced(&self) -> Vec<MemberId> {
-        let alarms = self.local.machine.store.read(|store| store.alarms());
-        let of_corruption = alarms.iter().filter(|alarm| alarm.alarm == AlarmType::Corrupt as i32);
-        of_corruption.map(|alarm| MemberId(alarm.member_id)).collect()
+        self.local.machine.fenced()
     }
 }
 

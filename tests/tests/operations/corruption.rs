@@ -174,6 +174,34 @@ pub async fn needed(server: Server) {
     .await;
 }
 
+/// The only other member left is so far behind that it needs a snapshot.
+pub async fn no_snapshot(server: Server) {
+    let shape = checked_often().flag("--snapshot-count=5").flag("--snapshot-catchup-entries=2");
+    let mut cluster = Cluster::start(&server, shape).await;
+    fill(&cluster.client(), 20).await;
+    let follower = cluster.follower().await;
+    let corrupt = id(&cluster.members[follower].client()).await;
+    damage(&mut cluster.members[follower], 7).await;
+    named(&cluster.members[follower].client(), &[corrupt]).await;
+    let leader = cluster.leader().await;
+    let late = 3 - leader - follower;
+
+    cluster.members[late].kill();
+    for number in 0..40 {
+        put(&cluster.members[leader].client(), "k", &number.to_string()).await;
+    }
+    cluster.members[leader].kill();
+    cluster.members[late].start();
+    eventually("the corrupt leader asks for an operator", async || {
+        cluster.members[follower].log().contains("corrupt_leader").then_some(())
+    })
+    .await;
+    cluster.members[leader].start();
+    let client = cluster.members[late].client();
+    let found = eventually("a read", async || client.range(get("k5")).await.ok()).await;
+    assert_eq!(found.kvs[0].value, "value");
+}
+
 /// Two differ, and the one that could say who is right is on its way.
 pub async fn third_restarts(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;

@@ -30,6 +30,7 @@ fn main() -> ExitCode {
     );
     suite.on_ours("a_corrupt_leader_gives_leadership_away", None, corruption::leader);
     suite.on_ours("a_corrupt_member_stands_when_nobody_else_can_win", None, corruption::needed);
+    suite.on_ours("a_corrupt_leader_sends_no_snapshot", None, corruption::no_snapshot);
     suite.on_ours(
         "a_member_that_restarts_is_waited_for_when_two_differ",
         None,

@@ -18,6 +18,12 @@ const RETRY: Duration = Duration::from_secs(5);
 /// How long the others have to elect one of themselves.
 const STAND_AFTER: Duration = Duration::from_secs(5);
 
+/// The operator wait of a fenced leader that finds no successor. It sends no snapshots, so a follower that needs
+/// one cannot become that successor.
+const CORRUPT_LEADER: &str = "corrupt_leader";
+const CORRUPT_LEADER_MESSAGE: &str = "this member's data is corrupt (alarm CORRUPT) and no other member is up to date \
+    enough to take over leadership; start the members that are down, or restore a backup";
+
 /// Keeps a fenced member from leading, until the node stops. Requests are refused at the gate.
 pub async fn run(member: Arc<Member>) {
     let mut leadership = member.node.leadership();
@@ -32,12 +38,14 @@ pub async fn run(member: Arc<Member>) {
             match member.node.resign(&[]).await {
                 Ok(()) => tracing::warn!("this member is corrupt: leadership was given away"),
                 Err(error) => {
-                    tracing::warn!(%error, "this member is corrupt and leads; trying again");
+                    tracing::debug!(%error, "cannot transfer leadership; trying again");
+                    member.node.waits().report(CORRUPT_LEADER, CORRUPT_LEADER_MESSAGE);
                     tokio::time::sleep(RETRY).await;
                     continue;
                 }
             }
         }
+        member.node.waits().clear(CORRUPT_LEADER);
         let waits = is_fenced && current.leader.is_none() && !is_needed;
         is_needed = false;
         tokio::select! {

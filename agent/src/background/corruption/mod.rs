@@ -7,12 +7,11 @@
 //! when nobody else is elected, while the others go on. Without a majority the alarm names nobody and
 //! everybody refuses (decision 0010).
 //!
-//! - [`verdict`]: who is right, from hashes
-//! - [`digest`]: how members ask each other for a hash
-//! - [`round`]: one comparison with everybody
-//! - [`periodic`], [`compactions`]: when there is one
-//! - [`initial`]: the one before serving; [`at_once`]: asking everybody for it at the same time
-//! - [`fence`]: what the alarm means for the member it names
+//! - [`majority`]: which members are right, from their hashes
+//! - [`peer_hash`]: how members ask each other for a hash
+//! - [`comparison`]: one comparison with all members
+//! - [`periodic`], [`after_compaction`], [`before_serving`]: when a comparison runs
+//! - [`corrupt_member`]: what the alarm means for the member that it names
 
 mod after_compaction;
 mod ask_all;

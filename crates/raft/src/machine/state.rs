@@ -4,12 +4,13 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use api::etcdserverpb::AlarmType;
 use futures::Stream;
 use openraft::OptionalSend;
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use parking_lot::{Mutex, RwLock};
 use storage::Backend;
-use store::SharedStore;
+use store::{MemberId, SharedStore};
 use tokio::sync::Notify;
 
 use super::compact::Removals;
@@ -76,6 +77,13 @@ impl MachineState {
     /// Whether the applied log says that this member once was one and is no more.
     pub(crate) fn is_removed(&self, member: u64) -> bool {
         self.membership.read().is_buried(member)
+    }
+
+    /// The members that are named in alarms CORRUPT.
+    pub(crate) fn fenced(&self) -> Vec<MemberId> {
+        let alarms = self.store.read(|store| store.alarms());
+        let of_corruption = alarms.iter().filter(|alarm| alarm.alarm == AlarmType::Corrupt as i32);
+        of_corruption.map(|alarm| MemberId(alarm.member_id)).collect()
     }
 
     /// Whether nobody but one client of ours waits for what is appended now: there is no other

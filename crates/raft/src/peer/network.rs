@@ -162,6 +162,10 @@ impl RaftNetworkV2<TypeConfig> for Network {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        if self.pool.is_fenced() {
+            let error = io::Error::other("this member's data is corrupt, so it sends no snapshot");
+            return Err(Unreachable::new(&error).into());
+        }
         tokio::select! {
             closed = cancel => Err(closed.into()),
             sent = async {

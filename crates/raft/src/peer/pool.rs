@@ -368,6 +368,11 @@ impl Pool {
         self.local.learn(member, peer);
     }
 
+    /// Whether an alarm CORRUPT names this member.
+    pub(super) fn is_fenced(&self) -> bool {
+        self.local.machine.fenced().contains(&MemberId(self.local.member))
+    }
+
     /// See [`Local::is_cut_off`].
     pub(super) fn is_cut_off(&self) -> bool {
         self.local.is_cut_off.load(Ordering::Relaxed)
