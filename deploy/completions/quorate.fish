@@ -771,19 +771,38 @@ complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_s
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l discovery-srv -d 'Domain whose SRV records list the members; they count instead of --endpoints' -r
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l discovery-srv-name -d 'What the name of the service ends with; only matters with --discovery-srv' -r
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l insecure-discovery -d 'Accept records of members without TLS; only matters with --discovery-srv' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l cert -d 'Certificate shown to the members' -r -F
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l key -d 'Key of that certificate' -r -F
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l cacert -d 'Authorities that may vouch for the members' -r -F
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l insecure-skip-tls-verify -d 'Accept any certificate of the members' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l cert-file -d 'Certificate shown to clients; with it they speak TLS' -r -F
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l key-file -d 'Key of that certificate' -r -F
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l trusted-ca-file -d 'Authorities that vouch for clients, which have to show a certificate then' -r -F
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l client-crl-file -d 'Certificates of clients that were revoked' -r -F
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l grpc-keepalive-min-time -d 'A client that pings more often is disconnected' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l debug -d 'Log more' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l namespace -d 'Prefix of all keys of its clients, which they do not see' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l resolver-prefix -d 'Key below which the proxies of a cluster find one another; with --resolver-ttl' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l resolver-ttl -d 'How long a proxy is listed there after it has gone' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l advertise-client-url -d 'Where clients that ask for the members are sent; --listen-addr unless given' -r
-complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l data-dir -d 'Accepted, without effect: nothing is stored' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l endpoints-auto-sync-interval -d 'Update the endpoints from the member list this often; 0 disables' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l metrics-addr -d 'Additional http:// or https:// URL that serves only health checks and metrics' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l cert -d 'Client certificate presented to the members; it never authenticates the proxy\'s clients' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l key -d 'Key of --cert' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l cacert -d 'CA certificates that verify the members' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l insecure-skip-tls-verify -d 'Do not verify the members\' certificates' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l cert-file -d 'Server certificate; clients must then use TLS' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l key-file -d 'Key of --cert-file' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l auto-tls -d 'Serve TLS with a self-signed certificate, kept in --data-dir' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l self-signed-cert-validity -d 'Validity of the --auto-tls certificate' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l trusted-ca-file -d 'Require client certificates and verify them with these CA certificates' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l client-crl-file -d 'CRL for client certificates; needs --trusted-ca-file' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l listen-cipher-suites -d 'Cipher suites for clients, separated by commas' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l tls-min-version -d 'Oldest TLS version for clients: TLS1.2 (the default) or TLS1.3' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l tls-max-version -d 'Newest TLS version for clients: TLS1.2 or TLS1.3 (the default)' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l max-send-bytes -d 'Largest request message sent to a member; 0 leaves the limit to the members' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l max-recv-bytes -d 'Largest response message accepted from a member; 0 means no limit' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l max-concurrent-streams -d 'Calls that one client connection may have open; 0 means no limit' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l grpc-keepalive-min-time -d 'Disconnect a client that pings more often' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l grpc-keepalive-interval -d 'Ping a client whose connection is idle for this long; 0 disables' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l grpc-keepalive-timeout -d 'Disconnect a client that does not answer a ping in this time; 0 disables' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l dial-keepalive-time -d 'Ping a member this often while calls are open, at least 10s apart; 0 disables' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l dial-keepalive-timeout -d 'Close the connection to a member that does not answer a ping in this time' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l permit-without-stream -d 'Ping members even while no call is open' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l namespace -d 'Prefix for all keys of the clients, hidden from them' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l resolver-prefix -d 'Key prefix under which the proxies of a cluster register; needs --resolver-ttl' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l resolver-ttl -d 'How long a stopped proxy stays registered' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l advertise-client-url -d 'This proxy\'s address in the member list that clients get; default: --listen-addr' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l data-dir -d 'Directory for the --auto-tls certificate; nothing else is stored' -r -F
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l experimental-serializable-ordering -d 'Never answer a serializable read with a lower revision than an earlier read' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l experimental-leasing-prefix -d 'Accepted with a warning: keys are not cached, so linearizable reads need the cluster' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l experimental-enable-grpc-logging -d 'Log each call\'s method, status and duration' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l enable-pprof -d 'Accepted with a warning: there is no Go runtime to profile; use perf' -r
+complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -l debug -d 'Log at debug level' -r
 complete -c quorate -n "__fish_quorate_using_subcommand grpc-proxy; and __fish_seen_subcommand_from start" -s h -l help -d 'Print help'

@@ -219,10 +219,17 @@ const PEER_FLAGS: &str = "--peer-cert-file, --peer-key-file, --peer-trusted-ca-f
 
 /// The files to be shown, made now if that is what the flags say.
 fn shown(side: &config::Side) -> anyhow::Result<Option<KeyPair>> {
-    let (directory, hosts, years) = match &side.shown {
-        None => return Ok(None),
-        Some(Shown::Files(pair)) => return Ok(Some(pair.clone())),
-        Some(Shown::Made { directory, hosts, years }) => (directory, hosts, *years),
+    side.shown.as_ref().map(key_pair).transpose()
+}
+
+/// The files of a certificate; a self-signed one is created if it does not exist. Blocks.
+///
+/// # Errors
+/// When the self-signed certificate cannot be written.
+pub fn key_pair(shown: &Shown) -> anyhow::Result<KeyPair> {
+    let (directory, hosts, years) = match shown {
+        Shown::Files(pair) => return Ok(pair.clone()),
+        Shown::Made { directory, hosts, years } => (directory, hosts, *years),
     };
     let now = now();
     let made = make::auto(directory, hosts, Usage::Both, Validity::years(now, years), now)
@@ -231,7 +238,7 @@ fn shown(side: &config::Side) -> anyhow::Result<Option<KeyPair>> {
         let cert = made.cert.display();
         tracing::info!(%cert, "made a certificate; nobody can verify who this member is");
     }
-    Ok(Some(KeyPair { cert: made.cert, key: made.key }))
+    Ok(KeyPair { cert: made.cert, key: made.key })
 }
 
 fn server(side: &config::Side, pair: &KeyPair, flags: &str) -> anyhow::Result<Server> {

@@ -124,6 +124,15 @@ impl GrpcMetrics {
         self.requests.reads()
     }
 
+    /// Encodes only the counts of started and handled calls.
+    ///
+    /// # Errors
+    /// Those of the encoder.
+    pub fn encode_calls(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
+        self.encode_family(encoder, "grpc_server_started", "Calls begun", |m| &m.started)?;
+        self.encode_handled(encoder)
+    }
+
     fn encode_family(
         &self,
         encoder: &mut DescriptorEncoder<'_>,
@@ -193,8 +202,7 @@ impl GrpcMetrics {
 
 impl Collector for GrpcMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        self.encode_family(&mut encoder, "grpc_server_started", "Calls begun", |m| &m.started)?;
-        self.encode_handled(&mut encoder)?;
+        self.encode_calls(&mut encoder)?;
         self.encode_family(&mut encoder, "grpc_server_msg_received", "Messages received", |m| {
             &m.received
         })?;

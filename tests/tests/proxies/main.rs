@@ -3,11 +3,13 @@
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod calls;
+mod flags;
 mod gateway;
 mod http;
 mod identity;
 mod namespace;
 mod proxy;
+mod users;
 mod watches;
 
 use std::process::ExitCode;
@@ -22,5 +24,7 @@ fn main() -> ExitCode {
     namespace::add(&mut suite);
     http::add(&mut suite);
     identity::add(&mut suite);
+    flags::add(&mut suite);
+    users::add(&mut suite);
     suite.main()
 }

@@ -15,6 +15,8 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("watchers_behind_a_proxy_miss_nothing_when_a_member_goes", None, miss_nothing);
     suite.on_ours("a_watch_through_a_proxy_is_as_one_of_a_member", None, as_one_of_a_member);
     suite.on_ours("slow_watchers_hold_up_nobody_and_miss_nothing", None, slow);
+    suite.on_ours("pipelined_watches_are_created_in_order", None, in_order);
+    suite.on_ours("a_proxy_fragments_large_watch_responses", None, fragments);
 }
 
 type Watch = Duplex<pb::WatchRequest, pb::WatchResponse>;
@@ -162,5 +164,41 @@ async fn slow(server: Server) {
     client.put(put("a", 7)).await.unwrap();
     for watch in slow.iter_mut().chain([&mut quick]) {
         assert_eq!(values(watch, 1).await, ["7"]);
+    }
+}
+
+/// Clients match `created` responses to their requests by order.
+async fn in_order(server: Server) {
+    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
+    let (mut watch, _) = open(&proxy.client(), create("a", 0)).await;
+    // The second needs no new upstream watch, so it would be ready first.
+    watch.send(create("b", 1)).await;
+    watch.send(create("a", 0)).await;
+    assert_eq!([watch.expect().await.watch_id, watch.expect().await.watch_id], [1, 2]);
+}
+
+async fn fragments(server: Server) {
+    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
+    let client = proxy.client();
+    for key in ["a", "b"] {
+        client.put(pb::PutRequest { value: vec![7; 1 << 20].into(), ..put(key, 0) }).await.unwrap();
+    }
+    let (key, range_end) = ("a".into(), "c".into());
+    let create = pb::WatchCreateRequest {
+        key,
+        range_end,
+        prev_kv: true,
+        fragment: true,
+        ..Default::default()
+    };
+    let ask = Some(pb::WatchAsk::Create(create));
+    let (mut watch, _) = open(&client, pb::WatchRequest { ask }).await;
+    let both = pb::DeleteRangeRequest { key: "a".into(), range_end: "c".into(), prev_kv: false };
+    client.delete_range(both).await.unwrap();
+    for is_fragment in [true, false] {
+        let part = watch.expect().await;
+        assert_eq!((part.fragment, part.events.len()), (is_fragment, 1));
     }
 }

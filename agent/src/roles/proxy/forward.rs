@@ -16,12 +16,16 @@ use prost::Message;
 use serde_json::json;
 use tonic::{Code, Status};
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
+use transport::rpc::read_message;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::Answer;
 use transport::rpc::status::{self, Failure};
 
 use super::members::{Endpoint, Members};
 use super::upstream::{CallAnswer, Failed, OwnCall, Upstream};
+
+/// The one call that only the leader accepts.
+const MOVE_LEADER: &str = "/etcdserverpb.Maintenance/MoveLeader";
 
 /// Members that are tried for one request.
 const ATTEMPTS_MAX: usize = 16;
@@ -47,10 +51,43 @@ pub async fn call(
     members: &Arc<Members<Upstream>>,
     request: Request<RequestBody>,
 ) -> Response<Answer> {
+    if request.uri().path() == MOVE_LEADER {
+        return Box::pin(call_leader(members, request)).await;
+    }
     match open(members, request).await {
         Ok(response) => passed_on(response),
         Err(reason) => status::failure(Code::Unavailable, &reason),
     }
+}
+
+/// Offers a unary call to each member until one does not answer "not leader".
+async fn call_leader(
+    members: &Arc<Members<Upstream>>,
+    request: Request<RequestBody>,
+) -> Response<Answer> {
+    let (head, mut body) = request.into_parts();
+    let frame = match read_message::read(&mut body, BODY_BYTES_MAX).await {
+        Ok(message) => Frame::message(message).into_bytes(),
+        Err(failure) => return status::failure(failure.code, &failure.text),
+    };
+    let mut last = status::failure(Code::Unavailable, &nobody(members));
+    for member in members.all() {
+        let request = Request::from_parts(head.clone(), RequestBody::Whole(frame.clone()));
+        match member.call(request).await {
+            Ok(response) => last = passed_on(response),
+            Err(Failed::Unreached(..)) => continue,
+            Err(Failed::Lost(reason)) => return status::failure(Code::Unavailable, &reason),
+        }
+        let refusal = Status::from_header_map(last.headers());
+        let is_wrong_member = |status: Status| {
+            status.message() == api::Error::NotLeader.text()
+                || status.message().ends_with("for learner")
+        };
+        if !refusal.is_some_and(is_wrong_member) {
+            break;
+        }
+    }
+    last
 }
 
 /// As [`call`], for what the proxy looks into.
@@ -193,7 +230,7 @@ pub fn refusal(status: StatusCode, line: &str) -> Response<Answer> {
 
 fn nobody(members: &Members<Upstream>) -> String {
     match members.addresses() {
-        none if none.is_empty() => "no member is known yet".to_owned(),
+        none if none.is_empty() => "the proxy has not obtained the member list yet".to_owned(),
         addresses => format!("none of the members answers: {}", addresses.join(", ")),
     }
 }

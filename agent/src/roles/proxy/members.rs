@@ -41,6 +41,22 @@ impl<E: Endpoint> Members<E> {
         self.rotation.lock().next()
     }
 
+    /// All members, including those that are left out.
+    pub fn all(&self) -> Vec<Arc<E>> {
+        self.rotation.lock().all().cloned().collect()
+    }
+
+    /// Replaces the members. One whose address stays keeps its connections and its state.
+    pub fn replace(&self, endpoints: Vec<E>) {
+        let mut rotation = self.rotation.lock();
+        let keep = |new: E| {
+            let old = rotation.all().find(|old| old.address() == new.address());
+            old.cloned().unwrap_or_else(|| Arc::new(new))
+        };
+        let endpoints = endpoints.into_iter().map(keep).collect();
+        rotation.replace(endpoints);
+    }
+
     /// The addresses of all of them.
     pub fn addresses(&self) -> Vec<String> {
         self.rotation.lock().all().map(|member| member.address().to_owned()).collect()
@@ -61,11 +77,14 @@ impl<E: Endpoint> Members<E> {
         tokio::spawn(Self::retry(Arc::downgrade(self), interval, member));
     }
 
-    /// Ends with the list: another one may have taken its place.
+    /// Ends when the member answers, is no longer listed, or the list is dropped.
     async fn retry(this: Weak<Self>, every: Duration, member: Arc<E>) {
         let address = member.address();
-        while let Some(this) = this.upgrade() {
-            drop(this);
+        let lists_it = |this: Arc<Self>| this.all().iter().any(|other| Arc::ptr_eq(other, &member));
+        loop {
+            if !this.upgrade().is_some_and(lists_it) {
+                return;
+            }
             tokio::time::sleep(every).await;
             match member.answers().await {
                 Ok(()) => break,

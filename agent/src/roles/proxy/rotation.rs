@@ -39,6 +39,16 @@ impl<T> Rotation<T> {
         self.places.iter().map(|place| &place.endpoint)
     }
 
+    /// Replaces the endpoints. One that was there before keeps its state.
+    pub fn replace(&mut self, endpoints: Vec<Arc<T>>) {
+        let place = |endpoint: Arc<T>| {
+            let is_it = |place: &Place<T>| Arc::ptr_eq(&place.endpoint, &endpoint);
+            let is_left_out = self.places.iter().any(|place| is_it(place) && place.is_left_out);
+            Place { endpoint, is_left_out }
+        };
+        self.places = endpoints.into_iter().map(place).collect();
+    }
+
     /// Leaves one out. False when it was out already.
     pub fn leave_out(&mut self, endpoint: &Arc<T>) -> bool {
         self.set(endpoint, true)

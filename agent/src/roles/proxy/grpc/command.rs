@@ -3,41 +3,110 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{ArgAction, Args, Parser, Subcommand};
-use tls::{ClientFiles, ServerFiles};
+use clap::{Parser, Subcommand};
+use tls::{Alpn, CipherSuite, ClientFiles, Policy, Version};
 
+use super::flags::Flags;
 use super::proxies::Directory;
-use crate::config::{ConfigError, LogLevel, boolean, read_duration};
+use crate::config::{ConfigError, KeyPair, LogLevel, Shown};
 use crate::roles::proxy::addresses;
 use crate::roles::proxy::command::{self, Discovery, Ends, Parsed, invalid};
+use crate::roles::proxy::upstream::KeepAlive;
 
 const PROGRAM: &str = "quorate grpc-proxy";
 
-/// What a proxy of calls is told at its start.
+/// grpc-go's lower bound on the ping interval; servers disconnect clients that ping too often.
+const PING_INTERVAL_MIN: Duration = Duration::from_secs(10);
+
+/// What `--dial-keepalive-timeout=0` stands for, as in grpc-go.
+const PING_TIMEOUT_FOR_ZERO: Duration = Duration::from_secs(20);
+
+/// A certificate's dates end with the year 9999.
+const VALIDITY_YEARS_MAX: u32 = 7000;
+
+/// The checked settings of a gRPC proxy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
-    /// Where clients connect.
+    /// `host:port` for clients.
     pub listen: String,
-    /// Where those are sent that ask for the members.
+    /// The additional listener for health checks and metrics.
+    pub metrics: Option<MetricsAddress>,
+    /// This proxy's address in the member list.
     pub advertised: String,
-    /// Where proxies find one another.
+    /// Where proxies register.
     pub directory: Option<Directory>,
-    /// What the keys of all clients begin with.
+    /// The prefix of all keys of the clients; may be empty.
     pub namespace: String,
     /// The members as they were named; at least one.
     pub endpoints: Vec<String>,
-    /// Where members are found instead.
+    /// SRV discovery, which replaces `endpoints`.
     pub discovery: Discovery,
-    /// What is shown to members, and whom to trust there.
+    /// How often the endpoints are updated from the member list.
+    pub auto_sync: Option<Duration>,
+    /// Certificates for connections to members.
     pub outgoing: ClientFiles,
-    /// Whether members that were named without a scheme speak TLS.
+    /// Whether members that were named without a scheme use TLS.
     pub speaks_tls: bool,
-    /// What is shown to clients; `None` is without TLS.
-    pub shown: Option<ServerFiles>,
-    /// A client that pings more often is cut off.
-    pub keepalive_min_time: Duration,
-    /// The least important lines to log.
+    /// Pings to members.
+    pub dial_keepalive: KeepAlive,
+    /// TLS for clients; `None` is plain text.
+    pub tls: Option<ListenerTls>,
+    /// Limits and pings on client connections.
+    pub http2: ClientConnections,
+    /// `--max-send-bytes`.
+    pub send_bytes_max: Option<usize>,
+    /// `--max-recv-bytes`.
+    pub receive_bytes_max: Option<usize>,
+    /// `--experimental-serializable-ordering`.
+    pub orders_reads: bool,
+    /// `--experimental-enable-grpc-logging`.
+    pub logs_calls: bool,
+    /// The least important level to log.
     pub log_level: LogLevel,
+    /// Logged at the start.
+    pub warnings: Vec<String>,
+}
+
+/// HTTP/2 settings of client connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClientConnections {
+    streams_max: u32,
+    keepalive_min_time: Duration,
+    keepalive_interval: Option<Duration>,
+    keepalive_timeout: Duration,
+}
+
+impl From<ClientConnections> for transport::http2::Settings {
+    fn from(it: ClientConnections) -> Self {
+        Self {
+            streams_max: it.streams_max,
+            keepalive_min_time: it.keepalive_min_time,
+            keepalive_interval: it.keepalive_interval,
+            keepalive_timeout: it.keepalive_timeout,
+        }
+    }
+}
+
+/// `--metrics-addr`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MetricsAddress {
+    /// `host:port`.
+    pub address: String,
+    /// Whether it has the TLS settings of the client listener.
+    pub uses_tls: bool,
+}
+
+/// TLS on the proxy's listeners.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListenerTls {
+    /// The server certificate.
+    pub shown: Shown,
+    /// With it, clients need a certificate.
+    pub client_ca: Option<PathBuf>,
+    /// Revoked client certificates.
+    pub crl: Option<PathBuf>,
+    /// Versions and cipher suites.
+    pub policy: Policy,
 }
 
 #[derive(Parser)]
@@ -62,64 +131,9 @@ enum Verb {
     Start(Box<Flags>),
 }
 
-#[derive(Args)]
-struct Flags {
-    #[command(flatten)]
-    ends: Ends,
-    /// Certificate shown to the members
-    #[arg(long, value_name = "path")]
-    cert: Option<PathBuf>,
-    /// Key of that certificate
-    #[arg(long, value_name = "path")]
-    key: Option<PathBuf>,
-    /// Authorities that may vouch for the members
-    #[arg(long, value_name = "path")]
-    cacert: Option<PathBuf>,
-    /// Accept any certificate of the members
-    #[arg(long, value_name = "bool", action = ArgAction::Set, num_args = 0..=1,
-          require_equals = true, default_value = "false", default_missing_value = "true",
-          value_parser = boolean)]
-    insecure_skip_tls_verify: bool,
-    /// Certificate shown to clients; with it they speak TLS
-    #[arg(long, value_name = "path")]
-    cert_file: Option<PathBuf>,
-    /// Key of that certificate
-    #[arg(long, value_name = "path")]
-    key_file: Option<PathBuf>,
-    /// Authorities that vouch for clients, which have to show a certificate then
-    #[arg(long, value_name = "path")]
-    trusted_ca_file: Option<PathBuf>,
-    /// Certificates of clients that were revoked
-    #[arg(long, value_name = "path")]
-    client_crl_file: Option<PathBuf>,
-    /// A client that pings more often is disconnected
-    #[arg(long, value_name = "duration", default_value = "5s", value_parser = read_duration)]
-    grpc_keepalive_min_time: Duration,
-    /// Log more
-    #[arg(long, value_name = "bool", action = ArgAction::Set, num_args = 0..=1,
-          require_equals = true, default_value = "false", default_missing_value = "true",
-          value_parser = boolean)]
-    debug: bool,
-    /// Prefix of all keys of its clients, which they do not see
-    #[arg(long, value_name = "text", default_value = "", hide_default_value = true)]
-    namespace: String,
-    /// Key below which the proxies of a cluster find one another; with --resolver-ttl
-    #[arg(long, value_name = "key", default_value = "", hide_default_value = true)]
-    resolver_prefix: String,
-    /// How long a proxy is listed there after it has gone
-    #[arg(long, value_name = "seconds", default_value = "0", hide_default_value = true)]
-    resolver_ttl: u32,
-    /// Where clients that ask for the members are sent; --listen-addr unless given
-    #[arg(long, value_name = "address", default_value = "", hide_default_value = true)]
-    advertise_client_url: String,
-    /// Accepted, without effect: nothing is stored
-    #[arg(long, value_name = "path", default_value = "", hide_default_value = true)]
-    data_dir: String,
-}
-
 const AFTER: &str = "\
-Clients that watch the same keys share one watch of a member, and serializable reads of the same that come
-together are one. All else is passed on as it is; tokens are the client's, certificates are the proxy's.
+Clients with the same credentials share identical watches and concurrent serializable reads. With
+authentication enabled, clients need their own tokens: the proxy's certificate does not identify them.
 
   quorate grpc-proxy start --endpoints=10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
   etcdctl --endpoints=127.0.0.1:23790 watch greeting";
@@ -139,48 +153,170 @@ pub fn parse(args: &[String]) -> Result<Parsed<Options>, ConfigError> {
         .and_then(|Line { verb: Verb::Start(flags) }| options(*flags))
 }
 
-fn options(flags: Flags) -> Result<Options, ConfigError> {
+fn options(mut flags: Flags) -> Result<Options, ConfigError> {
+    for path in [
+        &mut flags.cert,
+        &mut flags.key,
+        &mut flags.cacert,
+        &mut flags.cert_file,
+        &mut flags.key_file,
+        &mut flags.trusted_ca_file,
+        &mut flags.client_crl_file,
+    ] {
+        path.take_if(|path| path.as_os_str().is_empty());
+    }
+    let mut warnings = warnings(&flags);
+    let tls = listener_tls(&flags, &mut warnings)?;
+    let (http2, dial_keepalive) = (http2(&flags), dial_keepalive(&flags));
     let Ends { endpoints, listen_addr: listen, discovery } = flags.ends;
     addresses::list(&endpoints).map_err(|expected| invalid("endpoints", expected))?;
-    let directory = directory(flags.resolver_prefix, flags.resolver_ttl)?;
-    let advertised = match flags.advertise_client_url {
-        none if none.is_empty() => listen.clone(),
-        given => given,
-    };
     let pair = pair(flags.cert, flags.key, "cert", "key")?;
-    let shown = pair_of_server(flags.cert_file, flags.key_file)?;
-    check_effect("trusted-ca-file", flags.trusted_ca_file.is_some(), "cert-file", shown.is_some())?;
-    let has_ca = flags.trusted_ca_file.is_some();
-    check_effect("client-crl-file", flags.client_crl_file.is_some(), "trusted-ca-file", has_ca)?;
-    let speaks_tls = pair.is_some() || flags.cacert.is_some() || flags.insecure_skip_tls_verify;
     Ok(Options {
+        metrics: metrics_address(&flags.metrics_addr, tls.is_some())?,
+        advertised: match flags.advertise_client_url {
+            none if none.is_empty() => listen.clone(),
+            given => given,
+        },
         listen,
-        advertised,
-        directory,
+        directory: directory(flags.resolver_prefix, flags.resolver_ttl)?,
         namespace: flags.namespace,
         endpoints: endpoints.iter().map(|endpoint| endpoint.trim().to_owned()).collect(),
         discovery,
+        auto_sync: unless_zero(flags.endpoints_auto_sync_interval),
+        speaks_tls: pair.is_some() || flags.cacert.is_some() || flags.insecure_skip_tls_verify,
         outgoing: ClientFiles {
             ca: flags.cacert,
             cert_and_key: pair,
-            server_name: None,
             skip_verify: flags.insecure_skip_tls_verify,
-            crl: None,
+            ..ClientFiles::default()
         },
-        speaks_tls,
-        shown: shown.map(|(cert, key)| ServerFiles {
-            cert,
-            key,
-            client_auth: tls::ClientAuth::from_options(
-                flags.trusted_ca_file.is_some(),
-                flags.trusted_ca_file.is_some(),
-            ),
-            client_ca: flags.trusted_ca_file,
-            crl: flags.client_crl_file,
-        }),
-        keepalive_min_time: flags.grpc_keepalive_min_time,
+        dial_keepalive,
+        tls,
+        http2,
+        send_bytes_max: unless_zero(flags.max_send_bytes),
+        receive_bytes_max: unless_zero(flags.max_recv_bytes),
+        orders_reads: flags.experimental_serializable_ordering,
+        logs_calls: flags.experimental_enable_grpc_logging,
         log_level: if flags.debug { LogLevel::Debug } else { LogLevel::Info },
+        warnings,
     })
+}
+
+fn unless_zero<T: Default + PartialEq>(value: T) -> Option<T> {
+    (value != T::default()).then_some(value)
+}
+
+fn warnings(flags: &Flags) -> Vec<String> {
+    let is_plain = |endpoint: &String| endpoint.trim().starts_with("http://");
+    let has_outgoing_tls = flags.cert.is_some() || flags.cacert.is_some();
+    let all = [
+        (flags.enable_pprof, "--enable-pprof has no effect: there is no Go runtime; use perf"),
+        (
+            !flags.experimental_leasing_prefix.is_empty(),
+            "--experimental-leasing-prefix has no effect: every linearizable read goes to the \
+             cluster, and writes do not revoke the keys that etcd's leasing proxies have cached",
+        ),
+        (
+            flags.insecure_skip_tls_verify,
+            "--insecure-skip-tls-verify: the members' certificates are not verified",
+        ),
+        (
+            flags.auto_tls && flags.cert_file.is_some(),
+            "--auto-tls is ignored: --cert-file is given",
+        ),
+        (
+            has_outgoing_tls && flags.ends.endpoints.iter().any(is_plain),
+            "--cert and --cacert are not used for the http:// URLs in --endpoints; use https://",
+        ),
+    ];
+    all.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()).collect()
+}
+
+fn http2(flags: &Flags) -> ClientConnections {
+    ClientConnections {
+        streams_max: unless_zero(flags.max_concurrent_streams).unwrap_or(u32::MAX),
+        keepalive_min_time: flags.grpc_keepalive_min_time,
+        // As in etcd, either zero turns the pings off.
+        keepalive_interval: unless_zero(flags.grpc_keepalive_timeout)
+            .and(unless_zero(flags.grpc_keepalive_interval)),
+        keepalive_timeout: flags.grpc_keepalive_timeout,
+    }
+}
+
+fn dial_keepalive(flags: &Flags) -> KeepAlive {
+    KeepAlive {
+        interval: unless_zero(flags.dial_keepalive_time).map(|time| time.max(PING_INTERVAL_MIN)),
+        timeout: unless_zero(flags.dial_keepalive_timeout).unwrap_or(PING_TIMEOUT_FOR_ZERO),
+        while_idle: flags.permit_without_stream,
+    }
+}
+
+fn listener_tls(
+    flags: &Flags,
+    warnings: &mut Vec<String>,
+) -> Result<Option<ListenerTls>, ConfigError> {
+    let shown =
+        match pair(flags.cert_file.clone(), flags.key_file.clone(), "cert-file", "key-file")? {
+            Some((cert, key)) => Some(Shown::Files(KeyPair { cert, key })),
+            None => flags.auto_tls.then(|| self_signed(flags)).transpose()?,
+        };
+    let suites = flags.listen_cipher_suites.iter().filter(|name| !name.is_empty());
+    let suites: Vec<String> = suites.cloned().collect();
+    let has_ca = flags.trusted_ca_file.is_some();
+    for (flag, is_given) in [
+        ("trusted-ca-file", has_ca),
+        ("listen-cipher-suites", !suites.is_empty()),
+        ("tls-min-version", flags.tls_min_version.is_some()),
+        ("tls-max-version", flags.tls_max_version.is_some()),
+    ] {
+        check_effect(flag, is_given, "cert-file", shown.is_some())?;
+    }
+    check_effect("client-crl-file", flags.client_crl_file.is_some(), "trusted-ca-file", has_ca)?;
+    let (cipher_suites, skipped) = CipherSuite::parse_list(&suites)
+        .map_err(|error| invalid("listen-cipher-suites", error.to_string()))?;
+    warnings.extend(skipped);
+    let policy = Policy {
+        min: flags.tls_min_version.unwrap_or(Version::Tls12),
+        max: flags.tls_max_version,
+        cipher_suites,
+        alpn: vec![Alpn::H2, Alpn::Http11],
+        ..Policy::default()
+    };
+    policy.check().map_err(|error| {
+        let flags = "--tls-min-version, --tls-max-version, --listen-cipher-suites";
+        ConfigError::Usage(format!("{error} (see {flags})"))
+    })?;
+    let (client_ca, crl) = (flags.trusted_ca_file.clone(), flags.client_crl_file.clone());
+    Ok(shown.map(|shown| ListenerTls { shown, client_ca, crl, policy }))
+}
+
+/// In etcd's directory, for the host of `--listen-addr`.
+fn self_signed(flags: &Flags) -> Result<Shown, ConfigError> {
+    let years = flags.self_signed_cert_validity;
+    if !(1..=VALIDITY_YEARS_MAX).contains(&years) {
+        let expected = format!("expected 1 to {VALIDITY_YEARS_MAX} years");
+        return Err(invalid("self-signed-cert-validity", expected));
+    }
+    let host = flags.ends.listen_addr.rsplit_once(':').map(|(host, _)| host);
+    let host = host.filter(|host| !host.is_empty()).unwrap_or("localhost");
+    let hosts = vec![host.trim_matches(['[', ']']).to_owned()];
+    Ok(Shown::Made { directory: flags.data_dir.join("fixtures/proxy"), hosts, years })
+}
+
+fn metrics_address(url: &str, has_tls: bool) -> Result<Option<MetricsAddress>, ConfigError> {
+    let (uses_tls, address) = match url.split_once("://") {
+        None if url.is_empty() => return Ok(None),
+        Some(("http", address)) => (false, address),
+        Some(("https", address)) if has_tls => (true, address),
+        Some(("https", _)) => {
+            let remedy = "https:// needs --cert-file and --key-file, or --auto-tls";
+            return Err(invalid("metrics-addr", remedy.to_owned()));
+        }
+        _ => {
+            return Err(invalid("metrics-addr", format!("expected http://host:port, not {url:?}")));
+        }
+    };
+    Ok(Some(MetricsAddress { address: address.trim_end_matches('/').to_owned(), uses_tls }))
 }
 
 /// Rejects a flag that is given without the flag that makes it work.
@@ -204,10 +340,6 @@ fn directory(prefix: String, ttl_s: u32) -> Result<Option<Directory>, ConfigErro
 }
 
 type Pair = Option<(PathBuf, PathBuf)>;
-
-fn pair_of_server(cert: Option<PathBuf>, key: Option<PathBuf>) -> Result<Pair, ConfigError> {
-    pair(cert, key, "cert-file", "key-file")
-}
 
 /// Both or none.
 fn pair(
@@ -237,17 +369,42 @@ mod tests {
         let Ok(Parsed::Start(options)) = parsed("start") else { panic!("it is right") };
         assert_eq!(options.listen, "127.0.0.1:23790");
         assert_eq!(options.endpoints, ["127.0.0.1:2379"]);
-        assert!(options.shown.is_none() && !options.speaks_tls);
+        assert!(options.tls.is_none() && !options.speaks_tls);
         let line = "start --endpoints=https://a:1,b:2 --cacert /ca --cert-file /c --key-file /k";
         let Ok(Parsed::Start(options)) = parsed(line) else { panic!("it is right") };
         assert_eq!(options.endpoints, ["https://a:1", "b:2"]);
-        assert!(options.speaks_tls && options.shown.is_some());
+        assert!(options.speaks_tls && options.tls.is_some());
+    }
+
+    #[test]
+    fn zero_disables_pings_and_limits_and_an_empty_path_is_none() {
+        let line = "start --grpc-keepalive-timeout=0 --dial-keepalive-time=0 --max-send-bytes=0 \
+                    --max-concurrent-streams=0 --trusted-ca-file= --listen-cipher-suites=";
+        let Ok(Parsed::Start(options)) = parsed(line) else { panic!("it is right") };
+        assert_eq!((options.http2.keepalive_interval, options.http2.streams_max), (None, u32::MAX));
+        assert_eq!((options.dial_keepalive.interval, options.send_bytes_max), (None, None));
     }
 
     #[test]
     fn each_mistake_gets_one_line() {
         for (line, expected) in [
             ("start --endpoints=foo", "flag --endpoints: expected host:port or a URL, not \"foo\""),
+            (
+                "start --tls-min-version=TLS1.3",
+                "flag --tls-min-version: has no effect without --cert-file; add that flag",
+            ),
+            (
+                "start --auto-tls --client-crl-file=/crl",
+                "flag --client-crl-file: has no effect without --trusted-ca-file; add that flag",
+            ),
+            (
+                "start --auto-tls --self-signed-cert-validity=0",
+                "flag --self-signed-cert-validity: expected 1 to 7000 years",
+            ),
+            (
+                "start --metrics-addr=https://a:1",
+                "flag --metrics-addr: https:// needs --cert-file and --key-file, or --auto-tls",
+            ),
             ("start --cert=/c", "flag --cert: it belongs to --key: give both"),
             (
                 "start --resolver-prefix=/a",

@@ -31,13 +31,13 @@ use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{self, Answer};
 use transport::rpc::status::Failure;
 
-use super::messages::{ANSWER_BYTES_MAX, Messages, REQUEST_BYTES_MAX};
+use super::messages::{Messages, REQUEST_BYTES_MAX};
 
 /// Rewritten requests that wait for the member.
 const REQUESTS_MAX: usize = 2;
 
 /// Stands in for the members' `--max-txn-ops`, which the proxy does not know.
-const TXN_OPS_MAX: usize = 32_768;
+pub const TXN_OPS_MAX: usize = 32_768;
 
 /// As the end of a range it stands for the end of all keys.
 const END_OF_KEYS: &[u8] = b"\0";
@@ -52,7 +52,7 @@ trait NamesKeys: Message + Default {
     fn rewrite(&mut self, namespace: &Namespace);
 }
 
-type Rewrite = fn(&Namespace, &[u8]) -> Result<Bytes, Failure>;
+type Rewrite = fn(&Namespace, Bytes) -> Result<Bytes, Failure>;
 
 /// The calls that name keys, with what becomes of requests and answers.
 const CALLS: [(&str, Rewrite, Rewrite); 13] = [
@@ -79,7 +79,7 @@ const CALLS: [(&str, Rewrite, Rewrite); 13] = [
 const OBSERVE: &str = "/v3electionpb.Election/Observe";
 const LEADER: &str = "/v3electionpb.Election/Leader";
 
-fn rewrite<M: NamesKeys>(namespace: &Namespace, message: &[u8]) -> Result<Bytes, Failure> {
+fn rewrite<M: NamesKeys>(namespace: &Namespace, message: Bytes) -> Result<Bytes, Failure> {
     let decoded = M::decode(message);
     let mut message =
         decoded.map_err(|error| Failure::new(Code::Internal, format!("grpc: {error}")))?;
@@ -88,8 +88,8 @@ fn rewrite<M: NamesKeys>(namespace: &Namespace, message: &[u8]) -> Result<Bytes,
 }
 
 /// As [`rewrite`], but refuses a transaction that would take too much memory to decode.
-fn rewrite_txn(namespace: &Namespace, message: &[u8]) -> Result<Bytes, Failure> {
-    store::check_txn_size(message, TXN_OPS_MAX)?;
+fn rewrite_txn(namespace: &Namespace, message: Bytes) -> Result<Bytes, Failure> {
+    store::check_txn_size(&message, TXN_OPS_MAX)?;
     rewrite::<TxnRequest>(namespace, message)
 }
 
@@ -152,10 +152,10 @@ impl Namespace {
         let (requests, rewritten) = mpsc::channel(REQUESTS_MAX);
         let namespace = self.clone();
         tokio::spawn(async move {
-            let mut messages = Messages::new(body, REQUEST_BYTES_MAX);
+            let mut messages = Messages::requests(body, REQUEST_BYTES_MAX);
             // One that cannot be read ends the request, and whoever reads the rest says so.
             while let Ok(Some(message)) = messages.next().await {
-                let Ok(message) = rewrite(&namespace, &message) else { return };
+                let Ok(message) = rewrite(&namespace, message) else { return };
                 if requests.send(Frame::message(message).into_bytes()).await.is_err() {
                     return;
                 }
@@ -170,14 +170,16 @@ impl Namespace {
             return Response::from_parts(head, body);
         }
         let namespace = self.clone();
-        let messages = Some(Messages::new(body, ANSWER_BYTES_MAX));
+        let messages = Some(Messages::responses(body));
         let rewritten = stream::unfold(messages, move |messages| {
             let namespace = namespace.clone();
             async move {
                 let mut messages = messages?;
                 match messages.next().await {
                     Ok(Some(message)) => {
-                        Some((rewrite(&namespace, &message).map(Frame::message), Some(messages)))
+                        let rewritten = rewrite(&namespace, message);
+                        let frame = rewritten.map(|bytes| Frame::message(messages.charge(bytes)));
+                        Some((frame, Some(messages)))
                     }
                     Ok(None) => Some((Err(end(&messages)?), None)),
                     Err(failure) => Some((Err(failure), None)),

@@ -1,7 +1,7 @@
-//! Serializable reads of the same that come together are one for the members.
+//! Coalesces identical serializable reads that are in flight together into one upstream read.
 //!
-//! Such a read is answered with what some member has. To be no older than it would be alone, it joins only one
-//! that was begun after the last write here was answered.
+//! A read joins only one that has the same credentials and that began after the last write through this
+//! proxy was answered, so it is no staler than it would be alone.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -10,136 +10,107 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use api::etcdserverpb::RangeRequest;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt, Shared, WeakShared};
-use futures::stream;
-use http::{HeaderMap, HeaderValue, Request, Response};
-use http_body::Frame as BodyFrame;
-use http_body_util::{BodyExt, StreamBody};
+use http::request::Parts;
+use http::{Request, Response};
 use parking_lot::Mutex;
 use prost::Message;
-use tonic::{Code, Status};
 use transport::rpc::frame::Frame;
-use transport::rpc::read_message;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::Answer;
-use transport::rpc::status;
+use transport::rpc::{metadata, read_message, status};
 
+use super::credentials::Credentials;
 use super::messages::REQUEST_BYTES_MAX;
+use super::metrics::Metrics;
+use super::reply::Reply;
 use crate::roles::proxy::forward;
 use crate::roles::proxy::members::Members;
 use crate::roles::proxy::upstream::Upstream;
 
-/// Reads that were given up are looked for when there are as many.
+/// Abandoned reads are swept from the table when it has this many entries.
 const SWEEP_AT: usize = 1024;
 
-/// What makes two reads the same.
+/// What makes two reads identical.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Question {
-    request: Bytes,
-    token: Option<HeaderValue>,
-    /// The writes that were answered before it.
+struct ReadKey {
+    message: Bytes,
+    credentials: Credentials,
+    requires_leader: bool,
+    /// The number of writes that were answered before the read began.
     writes: u64,
 }
 
 type Reading = BoxFuture<'static, Arc<Reply>>;
 
-/// A whole answer.
-struct Reply {
-    headers: HeaderMap,
-    body: Bytes,
-    trailers: Option<HeaderMap>,
-}
-
-/// Reads under way.
-#[derive(Default)]
+/// The reads in flight.
 pub struct Reads {
+    members: Arc<Members<Upstream>>,
+    metrics: Arc<Metrics>,
     writes: AtomicU64,
-    under_way: Mutex<HashMap<Question, WeakShared<Reading>>>,
+    in_flight: Mutex<HashMap<ReadKey, WeakShared<Reading>>>,
 }
 
 impl Reads {
-    /// Something was answered that may have been a write.
+    /// An empty table.
+    pub fn new(members: Arc<Members<Upstream>>, metrics: Arc<Metrics>) -> Arc<Self> {
+        Arc::new(Self { members, metrics, writes: AtomicU64::new(0), in_flight: Mutex::default() })
+    }
+
+    /// Notes that a call was answered that may have been a write.
     pub fn written(&self) {
         self.writes.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// Answers a read.
-    pub async fn range(
-        self: &Arc<Self>,
-        members: &Arc<Members<Upstream>>,
-        request: Request<RequestBody>,
-    ) -> Response<Answer> {
+    /// Answers a `Range` call.
+    pub async fn range(self: &Arc<Self>, request: Request<RequestBody>) -> Response<Answer> {
         let (head, mut body) = request.into_parts();
         let message = match read_message::read(&mut body, REQUEST_BYTES_MAX).await {
             Ok(message) => message,
             Err(failure) => return status::failure(failure.code, &failure.text),
         };
-        let is_serializable =
-            RangeRequest::decode(message.clone()).is_ok_and(|range| range.serializable);
-        let frame = Frame::message(message.clone()).into_bytes();
-        let token =
-            head.headers.get("token").or_else(|| head.headers.get("authorization")).cloned();
-        let request = Request::from_parts(head, RequestBody::Whole(frame));
-        if !is_serializable {
-            return forward::call(members, request).await;
+        if RangeRequest::decode(message.clone()).is_ok_and(|range| range.serializable)
+            && let Some(response) = self.join(&head, message.clone()).await.answer()
+        {
+            return response;
         }
-        let writes = self.writes.load(Ordering::Acquire);
-        let question = Question { request: message, token, writes };
-        let reply = self.join(question, members, request).await;
-        reply.answer()
+        // Linearizable, or too large to share and taken by another client.
+        forward::call(&self.members, unary(head, message)).await
     }
 
-    fn join(
-        self: &Arc<Self>,
-        question: Question,
-        members: &Arc<Members<Upstream>>,
-        request: Request<RequestBody>,
-    ) -> Shared<Reading> {
-        let mut under_way = self.under_way.lock();
-        if let Some(reading) = under_way.get(&question).and_then(WeakShared::upgrade) {
+    fn join(self: &Arc<Self>, head: &Parts, message: Bytes) -> Shared<Reading> {
+        let key = ReadKey {
+            message,
+            credentials: Credentials::of(&head.headers),
+            requires_leader: metadata::requires_leader(&head.headers),
+            writes: self.writes.load(Ordering::Acquire),
+        };
+        let mut in_flight = self.in_flight.lock();
+        if let Some(reading) = in_flight.get(&key).and_then(WeakShared::upgrade) {
+            self.metrics.reads_shared.inc();
             return reading;
         }
-        if under_way.len() >= SWEEP_AT {
-            under_way.retain(|_, reading| reading.upgrade().is_some());
+        self.metrics.reads_forwarded.inc();
+        if in_flight.len() >= SWEEP_AT {
+            in_flight.retain(|_, reading| reading.upgrade().is_some());
         }
-        let (this, members, asked) = (self.clone(), members.clone(), question.clone());
+        let mut request = unary(head.clone(), key.message.clone());
+        // The first client's deadline must not fail the others. The read ends when all have left.
+        request.headers_mut().remove("grpc-timeout");
+        let (this, finished) = (self.clone(), key.clone());
         let reading = async move {
-            let reply = Reply::of(forward::call(&members, request).await).await;
-            this.under_way.lock().remove(&asked);
+            let reply = Reply::of(forward::call(&this.members, request).await).await;
+            this.in_flight.lock().remove(&finished);
             Arc::new(reply)
         };
         let reading = reading.boxed().shared();
         if let Some(weak) = reading.downgrade() {
-            under_way.insert(question, weak);
+            in_flight.insert(key, weak);
         }
         reading
     }
 }
 
-impl Reply {
-    async fn of(response: Response<Answer>) -> Self {
-        let (head, body) = response.into_parts();
-        match body.collect().await {
-            Ok(whole) => {
-                let trailers = whole.trailers().cloned();
-                Self { headers: head.headers, body: whole.to_bytes(), trailers }
-            }
-            Err(status) => {
-                let trailers = Some(status::error_trailers(Code::Unavailable, status.message()));
-                Self { headers: head.headers, body: Bytes::new(), trailers }
-            }
-        }
-    }
-
-    fn answer(&self) -> Response<Answer> {
-        let data =
-            (!self.body.is_empty()).then(|| BodyFrame::data(Frame::plain(self.body.clone())));
-        let trailers = self.trailers.clone().map(BodyFrame::trailers);
-        let frames: Vec<_> = data.into_iter().chain(trailers).map(Ok::<_, Status>).collect();
-        let mut response = Response::new(match frames.is_empty() {
-            true => Answer::Empty,
-            false => Answer::Frames(Box::pin(StreamBody::new(stream::iter(frames)))),
-        });
-        *response.headers_mut() = self.headers.clone();
-        response
-    }
+/// A call with one encoded message.
+pub fn unary(head: Parts, message: Bytes) -> Request<RequestBody> {
+    Request::from_parts(head, RequestBody::Whole(Frame::message(message).into_bytes()))
 }

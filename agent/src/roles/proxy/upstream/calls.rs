@@ -27,10 +27,23 @@ const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 /// to this one, no call of any client is answered.
 const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 
-/// A connection with calls under way is asked whether the member is there. More often, or without calls, members
-/// take offence.
-const PING_EVERY: Duration = Duration::from_secs(10);
-const PING_ANSWER_MAX: Duration = Duration::from_secs(5);
+/// HTTP/2 pings that detect a member that has stopped responding.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeepAlive {
+    /// Time between pings; `None` sends none.
+    pub interval: Option<Duration>,
+    /// The connection is closed when a ping has no answer in this time.
+    pub timeout: Duration,
+    /// Also ping while no call is open. Members disconnect clients that keep doing so.
+    pub while_idle: bool,
+}
+
+impl Default for KeepAlive {
+    fn default() -> Self {
+        let (interval, timeout) = (Some(Duration::from_secs(10)), Duration::from_secs(5));
+        Self { interval, timeout, while_idle: false }
+    }
+}
 
 /// Bounds on reading a member's `/version` page.
 const VERSION_WAIT_MAX: Duration = Duration::from_secs(5);
@@ -64,7 +77,7 @@ impl Calls {
     ///
     /// # Errors
     /// When the other end does not speak HTTP/2.
-    pub async fn open<S>(stream: S) -> Result<Self, h2::Error>
+    pub async fn open<S>(stream: S, keepalive: KeepAlive) -> Result<Self, h2::Error>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
@@ -77,7 +90,7 @@ impl Calls {
             .await?;
         let state = Arc::<State>::default();
         let pings = connection.ping_pong().expect("nobody has taken them");
-        tokio::spawn(drive(stream, connection, pings, state.clone()));
+        tokio::spawn(drive(stream, connection, pings, keepalive, state.clone()));
         Ok(Self { requests, state, masking: Masking::Unneeded })
     }
 
@@ -152,6 +165,7 @@ async fn drive<S>(
     stream: WriteCoalescer<S>,
     connection: Connection<WriteCoalescer<S>, Bytes>,
     pings: PingPong,
+    keepalive: KeepAlive,
     state: Arc<State>,
 ) where
     S: AsyncRead + AsyncWrite + Unpin,
@@ -160,18 +174,19 @@ async fn drive<S>(
     // What is wrong with it is told to the calls.
     tokio::select! {
         () = stream.drive(connection) => {}
-        () = silence(pings, &state) => {}
+        () = silence(pings, keepalive, &state) => {}
     }
     state.has_ended.store(true, Ordering::Release);
 }
 
 /// Returns when the member is silent while somebody waits for it.
-async fn silence(mut pings: PingPong, state: &State) {
+async fn silence(mut pings: PingPong, keepalive: KeepAlive, state: &State) {
+    let Some(interval) = keepalive.interval else { return std::future::pending().await };
     loop {
-        sleep(PING_EVERY).await;
-        let is_waited_for = Arc::strong_count(&state.under_way) > 1;
+        sleep(interval).await;
+        let is_waited_for = keepalive.while_idle || Arc::strong_count(&state.under_way) > 1;
         if is_waited_for
-            && !matches!(timeout(PING_ANSWER_MAX, pings.ping(Ping::opaque())).await, Ok(Ok(_)))
+            && !matches!(timeout(keepalive.timeout, pings.ping(Ping::opaque())).await, Ok(Ok(_)))
         {
             return;
         }
@@ -269,7 +284,7 @@ mod tests {
     async fn all_that_a_client_says_arrives_with_its_end_whenever_it_says_it() {
         let (near, far) = tokio::io::duplex(64 << 10);
         tokio::spawn(echo(far));
-        let calls = Calls::open(near).await.expect("HTTP/2");
+        let calls = Calls::open(near, KeepAlive::default()).await.expect("HTTP/2");
         for (before, after) in [(0, 0), (1, 0), (2, 0), (0, 2), (1, 1)] {
             let (sender, body) = mpsc::channel(4);
             let say = |count: usize| {

@@ -21,7 +21,7 @@ use tls::{Alpn, ClientFiles, Policy};
 use tokio::net::TcpStream;
 use transport::rpc::request_body::RequestBody;
 
-pub use self::calls::CallAnswer;
+pub use self::calls::{CallAnswer, KeepAlive};
 use self::calls::{Calls, Refused};
 pub use self::identity::OwnCall;
 use super::members::Endpoint;
@@ -79,6 +79,7 @@ pub struct Upstream {
     authority: Authority,
     scheme: Scheme,
     security: Option<Security>,
+    keepalive: KeepAlive,
     /// By the thread that serves them: a call and its answer that cross threads take half as long again.
     calls: Mutex<HashMap<ThreadId, Calls>>,
     /// Held while connecting, so that many calls make one connection.
@@ -103,8 +104,18 @@ impl Upstream {
             true => (Scheme::HTTPS, Some(security.clone())),
             false => (Scheme::HTTP, None),
         };
-        let (calls, connecting, spare) = Default::default();
-        Ok(Self { address, authority, scheme, security, calls, connecting, spare })
+        let (keepalive, calls, connecting, spare) = Default::default();
+        Ok(Self { address, authority, scheme, security, keepalive, calls, connecting, spare })
+    }
+
+    /// Replaces the default keepalive settings.
+    pub fn pinged(self, keepalive: KeepAlive) -> Self {
+        Self { keepalive, ..self }
+    }
+
+    /// Whether connections to this member use TLS.
+    pub fn uses_tls(&self) -> bool {
+        self.security.is_some()
     }
 
     /// Passes a call on, with whatever comes as its body.
@@ -217,7 +228,7 @@ impl Upstream {
     async fn open_for_calls(&self) -> io::Result<Calls> {
         let stream = socket::connect(&self.address).await?;
         let stream = self.secured(stream, |security| &security.http2).await?;
-        let calls = Calls::open(stream).await.map_err(io::Error::other)?;
+        let calls = Calls::open(stream, self.keepalive).await.map_err(io::Error::other)?;
         match self.has_common_name() {
             true => calls.masked(self.uri(&Uri::from_static("/version"))).await,
             false => Ok(calls),

@@ -19,8 +19,17 @@ use crate::member::Member;
 
 /// The page, in OpenMetrics' form or in the older one that Prometheus calls text.
 pub fn render(member: &Arc<Member>, openmetrics: bool) -> String {
+    encode(collectors(member), openmetrics)
+}
+
+/// The text page of a process that is no member: its own metrics and the `process_*` ones.
+pub fn render_with_process(own: Box<dyn Collector>) -> String {
+    encode(vec![own, Box::new(process::ProcessCollector)], false)
+}
+
+fn encode(collectors: Vec<Box<dyn Collector>>, openmetrics: bool) -> String {
     let mut registry = Registry::default();
-    for collector in collectors(member) {
+    for collector in collectors {
         registry.register_collector(collector);
     }
     let mut page = String::new();

@@ -5,20 +5,23 @@ use std::sync::Arc;
 
 use api::etcdserverpb::watch_request::RequestUnion;
 use api::etcdserverpb::{ResponseHeader, WatchCreateRequest, WatchRequest, WatchResponse};
+use bytes::Buf;
 use futures::stream::{self, AbortHandle, BoxStream, SelectAll, StreamExt, abortable};
-use http::{HeaderMap, Request, Response};
+use http::{Request, Response};
 use prost::Message;
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tonic::Code;
 use transport::rpc::frame::Frame;
+use transport::rpc::metadata;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{self, Answer};
 use transport::rpc::status::{self, Failure};
 
+use super::Watches;
 use super::feed::ASKED;
-use super::follower::{Follower, Told};
-use super::{Watches, identity};
-use crate::roles::proxy::grpc::messages::{Messages, REQUEST_BYTES_MAX};
+use super::follower::{Follower, NO_WATCHER, Told};
+use crate::roles::proxy::grpc::credentials::Credentials;
+use crate::roles::proxy::grpc::messages::Messages;
 
 /// Responses that wait for a client; then its watchers do.
 const RESPONSES_MAX: usize = 16;
@@ -26,18 +29,25 @@ const RESPONSES_MAX: usize = 16;
 /// Watchers of one client.
 const WATCHERS_MAX: usize = 100_000;
 
-/// The number that stands for none.
-const NO_WATCHER: i64 = -1;
+/// Bytes of the responses that wait for a client. A larger response waits alone.
+const RESPONSE_BYTES_MAX: u32 = 1 << 20;
+
+/// A response and its share of [`RESPONSE_BYTES_MAX`], or the error that ends the stream.
+type Queued = Result<(Frame, OwnedSemaphorePermit), Failure>;
 
 /// Serves a stream until the client ends it.
 pub fn open(watches: Arc<Watches>, request: Request<RequestBody>) -> Response<Answer> {
-    let identity = identity(request.headers());
-    let messages = Messages::new(request.into_body(), REQUEST_BYTES_MAX);
+    let credentials = Credentials::of(request.headers());
+    let requires_leader = metadata::requires_leader(request.headers());
+    let messages = Messages::requests(request.into_body(), watches.request_bytes_max);
     let (answers, told) = mpsc::channel(RESPONSES_MAX);
     let client = Client {
         watches,
-        identity,
+        credentials,
+        requires_leader,
         answers,
+        space: Arc::new(Semaphore::new(RESPONSE_BYTES_MAX as usize)),
+        creating: None,
         told: SelectAll::new(),
         watchers: HashMap::new(),
         next_id: 0,
@@ -47,13 +57,19 @@ pub fn open(watches: Arc<Watches>, request: Request<RequestBody>) -> Response<An
     tokio::spawn(client.run(messages));
     let frames =
         stream::unfold(told, async |mut told| told.recv().await.map(|answer| (answer, told)));
+    let frames = frames.map(|queued| queued.map(|(frame, _space)| frame));
     status::with_body(Answer::Frames(response_body::frames(frames)))
 }
 
 struct Client {
     watches: Arc<Watches>,
-    identity: HeaderMap,
-    answers: mpsc::Sender<Result<Frame, Failure>>,
+    credentials: Credentials,
+    requires_leader: bool,
+    answers: mpsc::Sender<Queued>,
+    space: Arc<Semaphore>,
+    /// The watcher whose `created` response is due. Further requests wait, because clients match these
+    /// responses to their requests by order.
+    creating: Option<i64>,
     told: SelectAll<BoxStream<'static, Told>>,
     watchers: HashMap<i64, Watcher>,
     next_id: i64,
@@ -77,17 +93,24 @@ struct Asked {
 
 impl Client {
     async fn run(mut self, mut messages: Messages<RequestBody>) {
-        let answers = self.answers.clone();
+        let (answers, watches) = (self.answers.clone(), self.watches.clone());
+        let mut has_requests = true;
         loop {
             let outcome = tokio::select! {
-                message = messages.next() => match message {
-                    Ok(Some(message)) => self.asked_for(&message).await,
-                    Ok(None) => return,
-                    Err(failure) => Err(failure),
-                },
-                Some(told) = self.told.next() => {
-                    self.tell(told).await;
-                    Ok(())
+                message = messages.next(), if has_requests && self.creating.is_none() => {
+                    match message {
+                        Ok(Some(message)) => self.asked_for(&message).await,
+                        // Watchers outlive the client's last request, as on a member.
+                        Ok(None) => {
+                            has_requests = false;
+                            Ok(())
+                        }
+                        Err(failure) => Err(failure),
+                    }
+                }
+                Some(told) = self.told.next() => self.tell(told).await,
+                () = watches.leaderless.notified(), if self.requires_leader => {
+                    Err(api::Error::NoLeader.into())
                 }
                 () = answers.closed() => return,
             };
@@ -147,8 +170,9 @@ impl Client {
             id => id,
         };
         let (asks, asked) = mpsc::channel(1);
-        let (watches, identity) = (self.watches.clone(), self.identity.clone());
-        let follower = Follower::new(watches, identity, request, id, asked);
+        self.creating = Some(id);
+        let follower =
+            Follower::new(self.watches.clone(), self.credentials.clone(), request, id, asked);
         let told = stream::unfold(follower, async |mut follower| {
             follower.next().await.map(|told| (told, follower))
         });
@@ -165,11 +189,14 @@ impl Client {
         self.next_id - 1
     }
 
-    async fn tell(&mut self, told: Told) {
+    async fn tell(&mut self, told: Told) -> Result<(), Failure> {
+        if let Some(failure) = told.failure {
+            return Err(failure);
+        }
         self.revision = self.revision.max(told.revision);
         if let Some(frame) = told.frame {
-            // The loop sees that nobody reads any more.
-            let _ = self.answers.send(Ok(frame)).await;
+            self.creating.take_if(|id| *id == told.id);
+            self.send(frame).await;
         }
         if told.is_last {
             self.watchers.remove(&told.id);
@@ -177,6 +204,7 @@ impl Client {
         if told.is_last || told.progress.is_some() {
             self.answered(told.id, told.progress).await;
         }
+        Ok(())
     }
 
     /// Asks all watchers how far they are; the answer is what all have told.
@@ -216,6 +244,14 @@ impl Client {
             .header
             .unwrap_or(ResponseHeader { revision: self.revision, ..Default::default() });
         let response = WatchResponse { header: Some(header), watch_id: id, ..response };
-        let _ = self.answers.send(Ok(Frame::encode(&response))).await;
+        self.send(Frame::encode(&response)).await;
+    }
+
+    /// Waits while the client is behind. The main loop notices when the client has gone.
+    async fn send(&mut self, frame: Frame) {
+        let bytes = u32::try_from(frame.remaining()).unwrap_or(u32::MAX).min(RESPONSE_BYTES_MAX);
+        if let Ok(space) = self.space.clone().acquire_many_owned(bytes).await {
+            let _ = self.answers.send(Ok((frame, space))).await;
+        }
     }
 }

@@ -7,18 +7,21 @@ use std::time::Duration;
 use api::etcdserverpb::watch_request::RequestUnion;
 use api::etcdserverpb::{WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse};
 use bytes::Bytes;
-use http::{HeaderMap, HeaderValue};
+use http::HeaderValue;
 use prost::Message;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::sleep;
+use tonic::{Code, Status};
 use transport::rpc::frame::Frame;
 use transport::rpc::request_body::RequestBody;
+use transport::rpc::status::Failure;
 
+use super::Watches;
+use super::backlog::{Backlog, Slot};
 use crate::roles::proxy::forward;
 use crate::roles::proxy::grpc::WATCH;
-use crate::roles::proxy::grpc::messages::{ANSWER_BYTES_MAX, Messages};
-use crate::roles::proxy::members::Members;
-use crate::roles::proxy::upstream::Upstream;
+use crate::roles::proxy::grpc::credentials::Credentials;
+use crate::roles::proxy::grpc::messages::Messages;
 
 /// The pause before another member is asked.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -29,111 +32,149 @@ const REQUESTS_MAX: usize = 2;
 /// The number under which members answer a question for progress.
 pub const ASKED: i64 = -1;
 
-/// What a member has said of the watch.
-#[derive(Debug)]
+/// Errors of a stream that another member would return too.
+const PERMANENT: [Code; 6] = [
+    Code::InvalidArgument,
+    Code::PermissionDenied,
+    Code::Unauthenticated,
+    Code::ResourceExhausted,
+    Code::OutOfRange,
+    Code::Unimplemented,
+];
+
+/// One response of a member to the watch.
+#[derive(Debug, Default)]
 pub struct Update {
-    /// All of it, without a number.
+    /// The response, without its watch ID.
     pub response: WatchResponse,
-    /// The same as it is sent.
+    /// `response`, encoded.
     pub encoded: Bytes,
-    /// It answers a question for progress.
+    /// It answers a progress request.
     pub is_asked: bool,
+    /// Instead of a response: the member ended the stream with a permanent error.
+    pub failure: Option<Failure>,
 }
 
 impl Update {
     fn new(mut response: WatchResponse) -> Self {
         // A refusal has the same ID as the answer to a progress request.
         let is_asked = std::mem::take(&mut response.watch_id) == ASKED && !response.canceled;
-        Self { encoded: response.encode_to_vec().into(), response, is_asked }
+        Self { encoded: response.encode_to_vec().into(), response, is_asked, failure: None }
     }
 }
 
-/// Who is told.
+/// The receivers of a feed.
 pub enum Audience {
-    /// Whoever follows; those that are too slow find out by themselves. `begun` says that the watch stands.
-    Shared { updates: broadcast::Sender<Arc<Update>>, begun: watch::Sender<bool> },
+    /// Any number, none of which is waited for. `begun` turns true once the member has created the watch.
+    Shared { updates: broadcast::Sender<Arc<Slot>>, begun: watch::Sender<bool>, backlog: Backlog },
     /// One, which is waited for.
     One(mpsc::Sender<Arc<Update>>),
 }
 
 impl Audience {
-    async fn tell(&self, update: Update) {
+    /// Returns the number of receivers.
+    async fn tell(&mut self, update: Update) -> usize {
         match self {
-            // The others were there before it, and know from a read where they stand.
+            // Each watcher makes its own `created` response, from a read.
             Self::Shared { begun, .. } if update.response.created && !update.response.canceled => {
                 begun.send_replace(true);
+                0
             }
-            // Who has left needs not to be told.
-            Self::Shared { updates, .. } => drop(updates.send(Arc::new(update))),
-            Self::One(updates) => drop(updates.send(Arc::new(update)).await),
+            Self::Shared { updates, backlog, .. } => {
+                updates.send(backlog.push(update)).unwrap_or(0)
+            }
+            Self::One(updates) => updates.send(Arc::new(update)).await.is_ok().into(),
         }
     }
 }
 
-/// A watch and how far it has come.
+/// An upstream watch and its position.
 pub struct Feed {
-    members: Arc<Members<Upstream>>,
-    identity: HeaderMap,
+    watches: Arc<Watches>,
+    credentials: Credentials,
     request: WatchCreateRequest,
     has_begun: bool,
-}
-
-/// Why no more comes from a member.
-enum Broken {
-    /// The watch is over.
-    Canceled,
-    /// The member is gone, or does not serve it.
-    Lost,
+    /// Attempts since a member last responded.
+    attempts: usize,
 }
 
 impl Feed {
-    /// Nothing is asked yet.
+    /// Sends nothing yet.
     pub fn new(
-        members: Arc<Members<Upstream>>,
-        identity: HeaderMap,
+        watches: Arc<Watches>,
+        credentials: Credentials,
         request: &WatchCreateRequest,
     ) -> Self {
-        // In pieces a response could break off in the middle, and nobody could take it up.
+        // A fragmented response could break off within a revision, where no watch can resume.
         let request = WatchCreateRequest { watch_id: 0, fragment: false, ..request.clone() };
-        Self { members, identity, request, has_begun: false }
+        Self { watches, credentials, request, has_begun: false, attempts: 0 }
     }
 
-    /// Tells what comes until the watch is canceled. `asked` is a question for progress.
-    pub async fn run(&mut self, audience: &Audience, asked: &mut mpsc::Receiver<()>) {
-        while let Broken::Lost = self.follow(audience, asked).await {
+    /// Delivers updates until the watch is canceled or fails permanently. `asked` carries progress requests.
+    pub async fn run(&mut self, audience: &mut Audience, asked: &mut mpsc::Receiver<()>) {
+        while let Err(failure) = self.follow(audience, asked).await {
+            if PERMANENT.contains(&failure.code) {
+                audience.tell(Update { failure: Some(failure), ..Update::default() }).await;
+                return;
+            }
+            self.attempts += 1;
+            if failure.text == api::Error::NoLeader.text()
+                && self.attempts > self.watches.members.all().len()
+            {
+                self.watches.leaderless.notify_waiters();
+            }
             sleep(PAUSE).await;
         }
     }
 
-    async fn follow(&mut self, audience: &Audience, asked: &mut mpsc::Receiver<()>) -> Broken {
+    /// Follows one member. Returns `Ok` when that member cancels the watch.
+    async fn follow(
+        &mut self,
+        audience: &mut Audience,
+        asked: &mut mpsc::Receiver<()>,
+    ) -> Result<(), Failure> {
+        let lost = |reason: String| Failure::new(Code::Unavailable, reason);
         let (requests, body) = mpsc::channel(REQUESTS_MAX);
         let create = RequestUnion::CreateRequest(self.request.clone());
         let _ = requests.try_send(frame(create));
-        let mut request = forward::request(WATCH, self.identity.clone(), RequestBody::Made(body));
-        // A member that has lost its cluster is to say so: another one may have it.
+        let mut request =
+            forward::request(WATCH, self.credentials.headers(), RequestBody::Made(body));
+        // A member without a leader must end the stream: another member may have one.
         request.headers_mut().insert("hasleader", HeaderValue::from_static("true"));
-        let Ok(answer) = forward::open(&self.members, request).await else { return Broken::Lost };
-        let mut messages = Messages::new(answer.into_body(), ANSWER_BYTES_MAX);
+        let answer = forward::open(&self.watches.members, request).await.map_err(lost)?;
+        let (head, body) = answer.into_parts();
+        let mut messages = Messages::responses(body);
         loop {
             tokio::select! {
                 message = messages.next() => {
-                    let Ok(Some(message)) = message else { return Broken::Lost };
-                    let Ok(response) = WatchResponse::decode(message) else { return Broken::Lost };
-                    let is_canceled = response.canceled;
+                    let Some(message) = message? else { break };
+                    let response =
+                        WatchResponse::decode(message).map_err(|error| lost(error.to_string()))?;
+                    self.attempts = 0;
+                    let (is_canceled, events) = (response.canceled, response.events.len());
                     if self.is_news(&response) {
-                        audience.tell(Update::new(response)).await;
+                        let mut update = Update::new(response);
+                        update.encoded = messages.charge(update.encoded);
+                        let saved = events * audience.tell(update).await.saturating_sub(1);
+                        self.watches.metrics.events_coalesced.inc_by(saved as u64);
                     }
                     if is_canceled {
-                        return Broken::Canceled;
+                        return Ok(());
                     }
                 }
                 Some(()) = asked.recv() => {
                     let progress = RequestUnion::ProgressRequest(WatchProgressRequest {});
-                    // One that is under way already answers this question too.
+                    // A request that is already queued answers this one too.
                     let _ = requests.try_send(frame(progress));
                 }
             }
         }
+        let status =
+            [&messages.trailers, &head.headers].into_iter().find_map(Status::from_header_map);
+        Err(match status {
+            Some(status) => Failure::new(status.code(), status.message().to_owned()),
+            None => lost("the stream broke off".to_owned()),
+        })
     }
 
     /// Notes how far it has come. That another member has taken it up is nobody's business.

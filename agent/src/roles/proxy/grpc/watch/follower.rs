@@ -5,12 +5,11 @@ use std::sync::Arc;
 use api::etcdserverpb::{
     RangeRequest, RangeResponse, ResponseHeader, WatchCreateRequest, WatchResponse,
 };
-use bytes::Bytes;
-use http::HeaderMap;
+use bytes::{Bytes, BytesMut};
 use prost::Message;
-use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::mpsc;
-use transport::rpc::frame::Frame;
+use tonic::Code;
+use transport::rpc::frame::{self, Frame};
 use transport::rpc::status::Failure;
 
 use super::Watches;
@@ -18,14 +17,22 @@ use super::feed::{Audience, Feed, Update};
 use super::shared::Subscription;
 use crate::roles::proxy::forward;
 use crate::roles::proxy::grpc::RANGE;
+use crate::roles::proxy::grpc::credentials::Credentials;
 
 /// Updates that wait for a watcher with a feed of its own; then the member waits.
-const OWN_UPDATES_MAX: usize = 8;
+const OWN_UPDATES_MAX: usize = 1;
+
+/// The size of a fragment's events: a member's default request limit, at which members split too.
+const FRAGMENT_BYTES_MAX: usize = 3 << 19;
+
+/// The watch ID of a refusal.
+pub const NO_WATCHER: i64 = -1;
 
 /// The field of a response with the number of its watcher.
 const WATCH_ID: u32 = 2;
 
 /// What a watcher has to say to its client.
+#[derive(Default)]
 pub struct Told {
     /// The watcher's number.
     pub id: i64,
@@ -37,19 +44,23 @@ pub struct Told {
     pub revision: i64,
     /// It says no more.
     pub is_last: bool,
+    /// Ends the client's whole stream.
+    pub failure: Option<Failure>,
 }
 
 /// A watcher.
 pub struct Follower {
     id: i64,
     watches: Arc<Watches>,
-    identity: HeaderMap,
+    credentials: Credentials,
     request: WatchCreateRequest,
     source: Source,
     /// The last revision that it was told, or does not want.
     after: i64,
     /// Its client asks for progress.
     asked: mpsc::Receiver<()>,
+    /// The client has received the `created` response.
+    is_created: bool,
     is_over: bool,
 }
 
@@ -60,7 +71,6 @@ enum Source {
     Own {
         updates: mpsc::Receiver<Arc<Update>>,
         asks: mpsc::Sender<()>,
-        is_resumed: bool,
     },
 }
 
@@ -68,14 +78,24 @@ impl Follower {
     /// Begins to watch; `asked` are questions for progress.
     pub fn new(
         watches: Arc<Watches>,
-        identity: HeaderMap,
+        credentials: Credentials,
         request: WatchCreateRequest,
         id: i64,
         asked: mpsc::Receiver<()>,
     ) -> Self {
-        let subscription = watches.feeds.join(&watches.members, &identity, &request);
+        let subscription = watches.feeds.join(&watches, &credentials, &request);
         let (source, after) = (Source::Joining(subscription), request.start_revision - 1);
-        Self { id, watches, identity, request, source, after, asked, is_over: false }
+        Self {
+            id,
+            watches,
+            credentials,
+            request,
+            source,
+            after,
+            asked,
+            is_created: false,
+            is_over: false,
+        }
     }
 
     /// What comes next; `None` when the watch is over.
@@ -84,26 +104,17 @@ impl Follower {
             let told = match &mut self.source {
                 Source::Joining(_) => self.join().await,
                 Source::Shared(feed) => tokio::select! {
-                    update = feed.updates.recv() => match update {
-                        Ok(update) => self.told(&update),
-                        Err(RecvError::Lagged(_) | RecvError::Closed) => {
-                            self.go_alone(true);
-                            None
-                        }
-                    },
+                    slot = feed.updates.recv() => {
+                        self.told_or_alone(slot.ok().and_then(|slot| slot.lock().clone()))
+                    }
                     Some(()) = self.asked.recv() => {
                         // A question that is under way already will do.
                         let _ = feed.asks.try_send(());
                         None
                     }
                 },
-                Source::Own { updates, asks, is_resumed } => tokio::select! {
-                    update = updates.recv() => {
-                        let update = update?;
-                        // Its client knows that it watches.
-                        let is_hidden = *is_resumed && update.response.created && !update.response.canceled;
-                        if is_hidden { None } else { self.told(&update) }
-                    }
+                Source::Own { updates, asks } => tokio::select! {
+                    update = updates.recv() => self.told(&*update?),
                     Some(()) = self.asked.recv() => {
                         let _ = asks.try_send(());
                         None
@@ -122,47 +133,33 @@ impl Follower {
     async fn join(&mut self) -> Option<Told> {
         let Source::Joining(feed) = &mut self.source else { return None };
         if feed.begun.wait_for(|begun| *begun).await.is_err() {
-            // It was refused, and everybody who was there is told.
-            return match feed.updates.recv().await {
-                Ok(update) => self.told(&update),
-                Err(_) => {
-                    self.go_alone(false);
-                    None
-                }
-            };
+            // The member refused the watch.
+            let slot = feed.updates.recv().await;
+            return self.told_or_alone(slot.ok().and_then(|slot| slot.lock().clone()));
         }
-        let header = match self.stands_at().await {
-            Ok(header) => header,
-            Err(failure) => {
-                self.is_over = true;
-                let cancel_reason = failure.text.into_owned();
-                let response = WatchResponse {
-                    created: true,
-                    canceled: true,
-                    cancel_reason,
-                    ..Default::default()
-                };
-                return Some(self.say(&response, response.encode_to_vec().into()));
-            }
+        // When the read fails, a member decides on this watch itself and words the refusal.
+        let header = self.stands_at().await.ok();
+        let start = self.request.start_revision;
+        let Some(header) = header.filter(|header| !(1..=header.revision).contains(&start)) else {
+            return self.told_or_alone(None);
         };
-        if (1..=header.revision).contains(&self.request.start_revision) {
-            self.go_alone(false);
-            return None;
-        }
         self.after = self.after.max(header.revision);
-        let source = std::mem::replace(
-            &mut self.source,
-            Source::Own {
-                updates: mpsc::channel(1).1,
-                asks: mpsc::channel(1).0,
-                is_resumed: false,
-            },
-        );
-        if let Source::Joining(feed) = source {
+        let placeholder = Source::Own { updates: mpsc::channel(1).1, asks: mpsc::channel(1).0 };
+        if let Source::Joining(feed) = std::mem::replace(&mut self.source, placeholder) {
             self.source = Source::Shared(feed);
         }
+        self.is_created = true;
         let response = WatchResponse { header: Some(header), created: true, ..Default::default() };
         Some(self.say(&response, response.encode_to_vec().into()))
+    }
+
+    /// Handles an update of the shared feed; without one, leaves that feed.
+    fn told_or_alone(&mut self, update: Option<Arc<Update>>) -> Option<Told> {
+        let Some(update) = update else {
+            self.go_alone();
+            return None;
+        };
+        self.told(&update)
     }
 
     /// A read that is as new as any write that was answered, and that only those may make who may watch.
@@ -173,39 +170,52 @@ impl Follower {
         };
         let range_end = self.request.range_end.clone();
         let request = RangeRequest { key, range_end, count_only: true, ..Default::default() };
-        let identity = self.identity.clone();
+        let identity = self.credentials.headers();
         let answer: RangeResponse =
             forward::ask(&self.watches.members, RANGE, identity, &request).await?;
         Ok(answer.header.unwrap_or_default())
     }
 
     /// Watches alone from where it stands: because it begins in the past, or was too slow for the others.
-    fn go_alone(&mut self, is_resumed: bool) {
-        let start_revision = match is_resumed {
+    fn go_alone(&mut self) {
+        let start_revision = match self.is_created {
             true => self.after + 1,
             false => self.request.start_revision,
         };
         let request = WatchCreateRequest { start_revision, ..self.request.clone() };
-        let mut feed = Feed::new(self.watches.members.clone(), self.identity.clone(), &request);
+        let mut feed = Feed::new(self.watches.clone(), self.credentials.clone(), &request);
         let (sender, updates) = mpsc::channel(OWN_UPDATES_MAX);
         let (asks, mut asked) = mpsc::channel(1);
-        let audience = Audience::One(sender.clone());
+        let mut audience = Audience::One(sender.clone());
         tokio::spawn(async move {
             tokio::select! {
-                () = feed.run(&audience, &mut asked) => {}
+                () = feed.run(&mut audience, &mut asked) => {}
                 () = sender.closed() => {}
             }
         });
-        self.source = Source::Own { updates, asks, is_resumed };
+        self.source = Source::Own { updates, asks };
     }
 
     /// What this watcher makes of an update.
     fn told(&mut self, update: &Update) -> Option<Told> {
         let response = &update.response;
+        if let Some(failure) = &update.failure {
+            return Some(self.fail(failure.clone()));
+        }
         if update.is_asked {
             let revision = response.header.as_ref()?.revision;
-            let progress = Some(revision);
-            return Some(Told { id: self.id, frame: None, progress, revision, is_last: false });
+            return Some(Told {
+                id: self.id,
+                progress: Some(revision),
+                revision,
+                ..Told::default()
+            });
+        }
+        if response.created && std::mem::replace(&mut self.is_created, true) {
+            // A member refuses to resume, usually because a restart voided the token. Ending the stream
+            // makes the client log in again and resume, as after a lost connection to that member.
+            let text = format!("grpc-proxy: cannot resume the watch: {}", response.cancel_reason);
+            return response.canceled.then(|| self.fail(Failure::new(Code::Unavailable, text)));
         }
         if response.canceled || response.created {
             self.is_over = response.canceled;
@@ -229,13 +239,42 @@ impl Follower {
         (!rest.events.is_empty()).then(|| self.say(&rest, rest.encode_to_vec().into()))
     }
 
+    fn fail(&mut self, failure: Failure) -> Told {
+        self.is_over = true;
+        Told { id: self.id, failure: Some(failure), ..Told::default() }
+    }
+
     fn say(&self, response: &WatchResponse, encoded: Bytes) -> Told {
+        let id = if response.created && response.canceled { NO_WATCHER } else { self.id };
+        let frame = match self.request.fragment && encoded.len() > FRAGMENT_BYTES_MAX {
+            true => fragments(id, response),
+            false => Frame::numbered(WATCH_ID, id.cast_unsigned(), encoded),
+        };
         Told {
             id: self.id,
-            frame: Some(Frame::numbered(WATCH_ID, self.id.cast_unsigned(), encoded)),
-            progress: None,
+            frame: Some(frame),
             revision: response.header.as_ref().map_or(0, |header| header.revision),
             is_last: response.canceled,
+            ..Told::default()
         }
     }
+}
+
+/// The response's events as several messages; all but the last are marked as fragments.
+fn fragments(watch_id: i64, response: &WatchResponse) -> Frame {
+    let mut buffer = BytesMut::new();
+    let mut part =
+        WatchResponse { header: response.header, watch_id, fragment: true, ..Default::default() };
+    let mut bytes = 0;
+    for event in &response.events {
+        if bytes > 0 && bytes + event.encoded_len() > FRAGMENT_BYTES_MAX {
+            frame::encode_into(&part, &mut buffer);
+            part.events.clear();
+            bytes = 0;
+        }
+        bytes += event.encoded_len();
+        part.events.push(event.clone());
+    }
+    frame::encode_into(&WatchResponse { fragment: false, ..part }, &mut buffer);
+    Frame::plain(buffer.freeze())
 }

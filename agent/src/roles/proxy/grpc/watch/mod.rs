@@ -2,9 +2,11 @@
 //!
 //! - [`mod@feed`]: a watch of some member, taken up by another one where it broke off
 //! - [`mod@shared`]: those that several may follow, and who follows them
+//! - [`mod@backlog`]: the updates of a shared watch that slow watchers have not read
 //! - [`mod@follower`]: what one watcher hears
 //! - [`mod@client`]: the stream of one client, with all its watchers
 
+mod backlog;
 mod client;
 mod feed;
 mod follower;
@@ -12,41 +14,41 @@ mod shared;
 
 use std::sync::Arc;
 
-use http::{HeaderMap, HeaderName, Request, Response};
+use http::{Request, Response};
+use tokio::sync::Notify;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::Answer;
 
 use self::shared::SharedFeeds;
+use super::messages::REQUEST_BYTES_MAX;
+use super::metrics::Metrics;
 use crate::roles::proxy::members::Members;
 use crate::roles::proxy::upstream::Upstream;
 
-/// Headers by which members know who a client is.
-const IDENTITY: [HeaderName; 2] =
-    [HeaderName::from_static("token"), HeaderName::from_static("authorization")];
-
-/// What every watcher needs.
+/// State shared by all watchers.
 pub struct Watches {
     members: Arc<Members<Upstream>>,
+    metrics: Arc<Metrics>,
     feeds: SharedFeeds,
+    request_bytes_max: usize,
+    /// Notified again and again while no member has a leader.
+    leaderless: Notify,
 }
 
 impl Watches {
-    /// Nobody watches yet.
-    pub fn new(members: Arc<Members<Upstream>>) -> Arc<Self> {
-        Arc::new(Self { members, feeds: SharedFeeds::default() })
+    /// No watchers yet.
+    pub fn new(
+        members: Arc<Members<Upstream>>,
+        metrics: Arc<Metrics>,
+        send_bytes_max: Option<usize>,
+    ) -> Arc<Self> {
+        let request_bytes_max = send_bytes_max.unwrap_or(usize::MAX).min(REQUEST_BYTES_MAX);
+        let (feeds, leaderless) = Default::default();
+        Arc::new(Self { members, metrics, feeds, request_bytes_max, leaderless })
     }
 
     /// Answers a client that opens a stream.
     pub fn open(self: &Arc<Self>, request: Request<RequestBody>) -> Response<Answer> {
         client::open(self.clone(), request)
     }
-}
-
-/// The headers that say who asks.
-pub fn identity(headers: &HeaderMap) -> HeaderMap {
-    let found = IDENTITY.into_iter().filter_map(|name| {
-        let value = headers.get(&name)?.clone();
-        Some((name, value))
-    });
-    found.collect()
 }

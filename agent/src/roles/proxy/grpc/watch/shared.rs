@@ -4,23 +4,23 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use api::etcdserverpb::WatchCreateRequest;
-use http::HeaderMap;
 use parking_lot::Mutex;
+use prometheus_client::metrics::gauge::Gauge;
 use tokio::sync::{broadcast, mpsc, watch};
 
-use super::IDENTITY;
-use super::feed::{Audience, Feed, Update};
-use crate::roles::proxy::members::Members;
-use crate::roles::proxy::upstream::Upstream;
+use super::Watches;
+use super::backlog::{Backlog, Slot};
+use super::feed::{Audience, Feed};
+use crate::roles::proxy::grpc::credentials::Credentials;
 
 /// Updates that wait for the slowest of those that follow; it goes its own way behind them.
 const UPDATES_MAX: usize = 256;
 
 /// What makes two watches the same, but for their start.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 struct Subject {
     request: WatchCreateRequest,
-    identity: Vec<Vec<u8>>,
+    credentials: Credentials,
 }
 
 /// The feeds that somebody follows.
@@ -29,7 +29,7 @@ pub struct SharedFeeds(Arc<Mutex<HashMap<Subject, Subscribing>>>);
 
 /// How to follow a feed.
 struct Subscribing {
-    updates: broadcast::Sender<Arc<Update>>,
+    updates: broadcast::Sender<Arc<Slot>>,
     begun: watch::Receiver<bool>,
     asks: mpsc::Sender<()>,
 }
@@ -37,17 +37,25 @@ struct Subscribing {
 /// A part in a feed.
 pub struct Subscription {
     /// What comes from now on.
-    pub updates: broadcast::Receiver<Arc<Update>>,
+    pub updates: broadcast::Receiver<Arc<Slot>>,
     /// Whether the watch stands; the other end is gone when it was refused.
     pub begun: watch::Receiver<bool>,
     /// Asks for progress.
     pub asks: mpsc::Sender<()>,
+    coalesced: Gauge,
+}
+
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        self.coalesced.dec();
+    }
 }
 
 impl Subscribing {
-    fn subscribe(&self) -> Subscription {
-        let (begun, asks) = (self.begun.clone(), self.asks.clone());
-        Subscription { updates: self.updates.subscribe(), begun, asks }
+    fn subscribe(&self, coalesced: &Gauge) -> Subscription {
+        coalesced.inc();
+        let (begun, asks, coalesced) = (self.begun.clone(), self.asks.clone(), coalesced.clone());
+        Subscription { updates: self.updates.subscribe(), begun, asks, coalesced }
     }
 }
 
@@ -55,8 +63,8 @@ impl SharedFeeds {
     /// Follows the feed of these keys, which is begun when nobody follows it yet.
     pub fn join(
         &self,
-        members: &Arc<Members<Upstream>>,
-        identity: &HeaderMap,
+        watches: &Arc<Watches>,
+        credentials: &Credentials,
         request: &WatchCreateRequest,
     ) -> Subscription {
         let request = WatchCreateRequest {
@@ -67,21 +75,26 @@ impl SharedFeeds {
             progress_notify: true,
             ..request.clone()
         };
-        let who = IDENTITY.into_iter().filter_map(|name| identity.get(name));
-        let who = who.map(|value| value.as_bytes().to_vec()).collect();
-        let subject = Subject { request, identity: who };
+        let subject = Subject { request, credentials: credentials.clone() };
+        let coalesced = watches.metrics.watchers_coalesced.clone();
         let mut feeds = self.0.lock();
         if let Some(feed) = feeds.get(&subject) {
-            return feed.subscribe();
+            return feed.subscribe(&coalesced);
         }
-        let (updates, first) = broadcast::channel(UPDATES_MAX);
+        let updates = broadcast::Sender::new(UPDATES_MAX);
         let (begins, begun) = watch::channel(false);
         let (asks, asked) = mpsc::channel(1);
         let feed = Subscribing { updates: updates.clone(), begun, asks };
-        let subscription = Subscription { updates: first, ..feed.subscribe() };
+        let subscription = feed.subscribe(&coalesced);
         feeds.insert(subject.clone(), feed);
-        let feed = Feed::new(members.clone(), identity.clone(), &subject.request);
-        tokio::spawn(self.clone().run(subject, feed, updates, begins, asked));
+        let feed = Feed::new(watches.clone(), credentials.clone(), &subject.request);
+        let running = self.clone().run(subject, feed, updates, begins, asked);
+        // The first subscriber of a feed saves nothing.
+        coalesced.dec();
+        tokio::spawn(async move {
+            running.await;
+            coalesced.inc();
+        });
         subscription
     }
 
@@ -90,14 +103,15 @@ impl SharedFeeds {
         self,
         subject: Subject,
         mut feed: Feed,
-        updates: broadcast::Sender<Arc<Update>>,
+        updates: broadcast::Sender<Arc<Slot>>,
         begun: watch::Sender<bool>,
         mut asked: mpsc::Receiver<()>,
     ) {
-        let audience = Audience::Shared { updates: updates.clone(), begun };
+        let mut audience =
+            Audience::Shared { updates: updates.clone(), begun, backlog: Backlog::default() };
         loop {
             let is_over = tokio::select! {
-                () = feed.run(&audience, &mut asked) => true,
+                () = feed.run(&mut audience, &mut asked) => true,
                 () = updates.closed() => false,
             };
             let mut feeds = self.0.lock();
