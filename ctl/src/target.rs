@@ -132,6 +132,8 @@ impl Target {
                 })?);
         }
         let channel = Channel::new(endpoint, &credentials)?;
+        // By this name a gRPC proxy knows to list the members instead of itself.
+        channel.add_metadata("user-agent", "quoratectl".parse().expect("a header value"));
         Ok(channel.connecting_within(self.dial_max).kept_alive(self.keepalive))
     }
 }

@@ -1,7 +1,10 @@
 //! `move-leader`
 
+use std::collections::HashSet;
+
 use api::etcdserverpb::{MoveLeaderRequest, StatusRequest};
 use clap::Args;
+use client::CallError;
 
 use super::wrong;
 use crate::cli::unsigned_hex;
@@ -9,6 +12,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::BARE;
 use crate::program::usage;
+
+/// Connections to one endpoint. Behind a gateway each reaches another member.
+const CONNECTIONS_MAX: usize = 16;
 
 /// Hands the leadership to the member with this id. One of the endpoints must be the leader's.
 #[derive(Args, Debug)]
@@ -28,17 +34,35 @@ impl MoveLeader {
         context.printer.takes(BARE)?;
         let target = context.target().await?;
         for endpoint in &target.endpoints {
-            let session = target.at(endpoint).open().await?;
-            let status = session.ask(&StatusRequest {}).await?.message;
-            let leader = status.leader;
-            if status.header.is_some_and(|header| header.member_id == leader) {
-                let answer = session.ask(&MoveLeaderRequest { target_id }).await?;
-                let text = format!("Leadership transferred from {leader:x} to {target_id:x}");
-                return Ok(context.printer.done(&answer, &text)?);
+            let mut reached = HashSet::new();
+            for _ in 0..CONNECTIONS_MAX {
+                let session = target.at(endpoint).open().await?;
+                let status = session.ask(&StatusRequest {}).await?.message;
+                let member = status.header.map(|header| header.member_id);
+                if !reached.insert(member) {
+                    break;
+                }
+                // Sent even if a follower gave the status: a gRPC proxy routes this call to the leader.
+                match session.ask(&MoveLeaderRequest { target_id }).await {
+                    Ok(answer) => {
+                        let leader = status.leader;
+                        let text =
+                            format!("Leadership transferred from {leader:x} to {target_id:x}");
+                        return Ok(context.printer.done(&answer, &text)?);
+                    }
+                    Err(error) if is_wrong_member(&error) => {}
+                    Err(error) => return Err(error.into()),
+                }
             }
         }
         let endpoints = target.endpoints.join(" ");
         let remedy = "name all members with --endpoints";
         Err(wrong(format!("no leader endpoint given at [{endpoints}] ({remedy})")))
     }
+}
+
+/// Whether a follower or a learner refused the call.
+fn is_wrong_member(error: &CallError) -> bool {
+    matches!(error, CallError::Status { message, .. }
+        if message == api::Error::NotLeader.text() || message.ends_with("for learner"))
 }
