@@ -33,8 +33,8 @@ pub use backend::{
     FailureObserver, FlushDone, Health, StoredState, WholeDatabase, WholeRow,
 };
 pub use data_dir::{
-    ARCHIVES_KEPT, BootRecord, DataDir, DataDirError, Identity, Incarnation, KnownCluster, Note,
-    Past, PinMismatch, Replacement, StagedDir, Standing,
+    ARCHIVES_KEPT, BootRecord, DataDir, DataDirError, DiskSpace, Identity, Incarnation,
+    KnownCluster, Note, Past, PinMismatch, Replacement, StagedDir, Standing,
 };
 pub use export::{Export, ExportedAuth, ExportedRow};
 pub use log::{

@@ -1,4 +1,4 @@
-//! What a removed member leaves: kept beside the new one until that is safe, never deleted before.
+//! What a removed member leaves: kept beside the new one until that votes, or needs the disk space.
 //!
 //! An archive is the folder `member` under another name, `member.old-<unix seconds>-<member id>`,
 //! inside the data directory: a rename there works on a mount point as well.
@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 
 use super::claim::{self, Purpose};
 use super::{
-    DataDir, DataDirError, IDENTITY, Identity, LOG, MEMBER, log_place, replacement, sealed,
+    DataDir, DataDirError, IDENTITY, Identity, LOG, MEMBER, Note, kin, log_place, replacement,
+    sealed,
 };
 
 /// Archives that [`DataDir::prune_archives`] keeps, the newest ones.
@@ -62,6 +63,39 @@ impl DataDir {
         Ok(archive)
     }
 
+    /// The newest archive, if it holds the data from before a recovery and nothing has replaced them: the
+    /// directory has no member, or one of the recovered cluster that has never received its membership.
+    ///
+    /// # Errors
+    /// When the directory or the archive cannot be read.
+    pub fn unreplaced_archive(&self) -> Result<Option<PathBuf>, DataDirError> {
+        let Some(newest) = self.archives()?.pop() else { return Ok(None) };
+        let Some(heir) = kin::read(&newest, kin::HEIR)? else { return Ok(None) };
+        let has_data = |member: &Path| member.join(Note::Peers.file()).exists();
+        let is_replaced = self.identity().is_some_and(|identity| {
+            identity.cluster_id != heir.cluster || has_data(&self.path.join(MEMBER))
+        });
+        Ok(Some(newest).filter(|newest| !is_replaced && has_data(newest)))
+    }
+
+    /// Makes `archive` the member again and gives the directory up. A member that is there becomes the oldest
+    /// archive, so a crash in between leaves `archive` the newest.
+    ///
+    /// # Errors
+    /// When a folder cannot be renamed.
+    pub fn restore_archive(self, archive: &Path) -> Result<(), DataDirError> {
+        let (path, member) = (self.path.clone(), self.path.join(MEMBER));
+        if self.identity().is_some() {
+            self.archive(0)?;
+        } else {
+            fs::remove_dir_all(&member)
+                .map_err(|error| DataDirError::io("deleting", &member, &error))?;
+        }
+        fs::rename(archive, &member)
+            .map_err(|error| DataDirError::io("restoring", archive, &error))?;
+        sealed::sync_directory(&path)
+    }
+
     /// The archives, oldest first.
     ///
     /// # Errors
@@ -111,12 +145,12 @@ impl DataDir {
     }
 }
 
-fn identity_in(archive: &Path) -> Result<Option<Identity>, DataDirError> {
+pub(super) fn identity_in(archive: &Path) -> Result<Option<Identity>, DataDirError> {
     let path = archive.join(IDENTITY);
     sealed::read(&path)?.map(|text| Identity::parse(&text, &path)).transpose()
 }
 
-fn listed(path: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn listed(path: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(path)?.take(ARCHIVES_MAX) {
         let entry = entry?;

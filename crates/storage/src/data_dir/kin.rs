@@ -49,7 +49,7 @@ pub(super) fn write(member: &Path, file: &str, known: &KnownCluster) -> Result<(
     sealed::write(&member.join(file), &text)
 }
 
-fn read(member: &Path, file: &str) -> Result<Option<KnownCluster>, DataDirError> {
+pub(super) fn read(member: &Path, file: &str) -> Result<Option<KnownCluster>, DataDirError> {
     let path = member.join(file);
     let Some(text) = sealed::read(&path)? else { return Ok(None) };
     if text.lines().next() != Some(&title(file)) {

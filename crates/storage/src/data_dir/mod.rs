@@ -18,6 +18,7 @@
 //! ```
 
 mod archive;
+mod archive_space;
 mod claim;
 mod error;
 mod foreign;
@@ -28,6 +29,7 @@ mod log_place;
 mod notes;
 mod pins;
 mod record;
+mod refused;
 mod replacement;
 mod sealed;
 mod staged;
@@ -44,6 +46,7 @@ use rustix::fs::FlockOperation;
 use store::MemberId;
 
 pub use archive::{ARCHIVES_KEPT, Past};
+pub use archive_space::DiskSpace;
 use claim::Purpose;
 pub use error::{DataDirError, PinMismatch};
 pub use identity::{Identity, Incarnation, Standing};

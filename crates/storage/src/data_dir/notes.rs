@@ -14,7 +14,7 @@ pub enum Note {
 }
 
 impl Note {
-    fn file(self) -> &'static str {
+    pub(super) fn file(self) -> &'static str {
         match self {
             Self::Acknowledged => "acknowledged",
             Self::Addresses => "addresses",

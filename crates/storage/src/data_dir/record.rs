@@ -22,6 +22,10 @@ pub enum BootRecord {
     Quarantine,
     /// The member is marked as removed only because its disk is an older copy.
     RolledBack,
+    /// The directory is a copy: its member was found running at another address.
+    Copy,
+    /// No member of the cluster that superseded this one has answered for a while.
+    HeirSilent,
 }
 
 impl BootRecord {
@@ -39,6 +43,8 @@ impl BootRecord {
             Self::Reseed => "reseed",
             Self::Quarantine => "quarantine",
             Self::RolledBack => "rolled-back",
+            Self::Copy => "copy",
+            Self::HeirSilent => "heir-silent",
         }
     }
 }

@@ -330,6 +330,27 @@ fn an_archived_member_is_kept_beside_a_new_one_and_only_old_archives_go() {
 }
 
 #[test]
+fn data_from_before_a_recovery_are_restored_until_the_successor_has_its_own() {
+    let temporary = directory();
+    let open = || DataDir::open(temporary.path()).unwrap();
+    open().create_identity(7, MEMBER_ONE).unwrap();
+    open().write_note(Note::Peers, "http://b:1\n").unwrap();
+    open().leave_to(&KnownCluster { cluster: 8, peer_urls: Vec::new() }).unwrap();
+    for successor in [None, Some(MemberId(2))] {
+        let archive = open().archive(100).unwrap();
+        successor.inspect(|id| assert!(open().create_identity(8, *id).is_ok()));
+        assert_eq!(open().unreplaced_archive().unwrap().as_ref(), Some(&archive));
+        open().restore_archive(&archive).unwrap();
+        assert_eq!(open().identity().map(|it| it.member_id), Some(MEMBER_ONE));
+        assert_eq!(open().unreplaced_archive().unwrap(), None);
+    }
+    open().archive(100).unwrap();
+    open().create_identity(8, MemberId(3)).unwrap();
+    open().write_note(Note::Peers, "http://b:1\n").unwrap();
+    assert_eq!(open().unreplaced_archive().unwrap(), None);
+}
+
+#[test]
 fn a_name_that_only_looks_like_an_archive_is_foreign() {
     let temporary = directory();
     fs::create_dir(temporary.path().join("member.old-yesterday")).unwrap();

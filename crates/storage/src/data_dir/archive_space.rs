@@ -1,0 +1,114 @@
+//! Disk space that earlier members take, and giving it to a new member that would not fit otherwise.
+
+use std::fs;
+use std::io;
+use std::path::Path;
+
+use super::archive::{identity_in, listed};
+use super::{BootRecord, DATABASE, DataDir, DataDirError, LOG, MEMBER, log_place};
+use crate::files::free_bytes;
+
+/// The disk of a data directory, as a new member of one cluster would find it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DiskSpace {
+    /// Free bytes.
+    pub free_bytes: u64,
+    /// What [`DataDir::empty_archives`] could free, once the current member is archived too.
+    pub redundant_bytes: u64,
+    /// The size of the largest of those members.
+    pub former_bytes: u64,
+}
+
+impl DataDir {
+    /// Measures the disk for a new member of `cluster`.
+    ///
+    /// # Errors
+    /// When the directory cannot be listed.
+    pub fn disk_space(&self, cluster: u64) -> Result<DiskSpace, DataDirError> {
+        let members = self.archives()?.into_iter().chain([self.path.join(MEMBER)]);
+        let sizes: Vec<u64> =
+            members.filter(|it| is_redundant(it, cluster)).map(|it| data_bytes(&it)).collect();
+        Ok(DiskSpace {
+            free_bytes: free_bytes(&self.path),
+            redundant_bytes: sizes.iter().sum(),
+            former_bytes: sizes.iter().copied().max().unwrap_or_default(),
+        })
+    }
+
+    /// Deletes the log and the database of redundant archives in `path`, oldest first, until `wanted_bytes` are
+    /// free; returns the bytes deleted. To be called only when a quorum of `cluster` has admitted the new
+    /// member. An archive keeps its identity, so the directory still never bootstraps a cluster.
+    ///
+    /// # Errors
+    /// When an archive cannot be listed or deleted.
+    pub fn empty_archives(
+        path: &Path,
+        cluster: u64,
+        wanted_bytes: u64,
+    ) -> Result<u64, DataDirError> {
+        let archives = listed(path).map_err(|error| DataDirError::io("listing", path, &error))?;
+        let mut deleted = 0;
+        for archive in archives.iter().filter(|it| is_redundant(it, cluster)) {
+            if free_bytes(path) >= wanted_bytes {
+                break;
+            }
+            deleted += data_bytes(archive);
+            if let Some(identity) = identity_in(archive)? {
+                log_place::delete(&archive.join(LOG), &identity)?;
+            }
+            for folder in [DATABASE, LOG].map(|name| archive.join(name)) {
+                match fs::remove_dir_all(&folder) {
+                    Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                        return Err(DataDirError::io("deleting", &folder, &error));
+                    }
+                    _ => {}
+                }
+            }
+        }
+        Ok(deleted)
+    }
+}
+
+/// Whether a quorum of `cluster` has every acknowledged write of this member. A member of a cluster before a
+/// recovery may hold writes that nobody else has, and so may one whose disk was rolled back.
+fn is_redundant(member: &Path, cluster: u64) -> bool {
+    let is_ours = matches!(identity_in(member), Ok(Some(it)) if it.cluster_id == cluster);
+    is_ours && matches!(member.join(BootRecord::RolledBack.file()).try_exists(), Ok(false))
+}
+
+/// The size of the database and the log; a log on another disk does not count.
+fn data_bytes(member: &Path) -> u64 {
+    let folders = [DATABASE, LOG].map(|name| member.join(name));
+    let here = folders.iter().filter(|folder| !log_place::is_elsewhere(folder));
+    let files = here.flat_map(fs::read_dir).flatten().flatten();
+    files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use store::MemberId;
+
+    use super::*;
+
+    #[test]
+    fn only_archives_whose_data_the_cluster_has_are_emptied_and_only_when_space_is_short() {
+        let place = tempfile::tempdir().unwrap();
+        let open = || DataDir::open(place.path()).unwrap();
+        let archives =
+            [(1, 6, false), (2, 7, true), (3, 7, false)].map(|(id, cluster, is_older)| {
+                let directory = open();
+                directory.create_identity(cluster, MemberId(id)).unwrap();
+                fs::create_dir(directory.database_directory()).unwrap();
+                fs::write(directory.database_directory().join("1.db"), [0; 100]).unwrap();
+                if is_older {
+                    directory.set_boot_record(BootRecord::RolledBack, Some("1 1")).unwrap();
+                }
+                directory.archive(id).unwrap()
+            });
+        assert_eq!(open().disk_space(7).unwrap().redundant_bytes, 100);
+        assert_eq!(DataDir::empty_archives(place.path(), 7, 0).unwrap(), 0);
+        assert_eq!(DataDir::empty_archives(place.path(), 7, u64::MAX).unwrap(), 100);
+        assert_eq!(archives.map(|it| it.join(DATABASE).exists()), [true, true, false]);
+        assert_eq!(open().past().unwrap().and_then(|past| past.cluster), Some(7));
+    }
+}
