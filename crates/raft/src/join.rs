@@ -7,7 +7,8 @@
 //! - [`mod@decide`]: what to do, a pure function of that state and of the answers.
 //! - [`mod@probe`]: asking the seeds, and making the claim.
 //! - [`mod@facts`]: gathering what is decided on.
-//! - [`mod@claiming`], [`mod@witnessed`], [`mod@recovering`]: carrying decisions out.
+//! - [`mod@claiming`], [`mod@witnessed`], [`mod@recovering`], [`mod@superseded`]: carrying decisions out.
+//! - [`mod@space`]: whether the data fit on the disk; [`mod@long_wait`]: reporting a join that is stuck.
 //! - [`mod@monitor`], [`mod@loss`]: what makes a running member come here again.
 
 mod boot;
@@ -17,10 +18,13 @@ mod debounce;
 mod decide;
 mod directory;
 mod facts;
+mod long_wait;
 mod loss;
 mod monitor;
 mod probe;
 mod recovering;
+mod space;
+mod superseded;
 mod witnessed;
 
 use std::fmt;
@@ -38,8 +42,10 @@ use tokio::time::Instant;
 pub use self::boot::{Backup, Backups, BootSettings, Finding};
 use self::debounce::Debounce;
 use self::decide::{Action, decide};
+use self::long_wait::{DEFERRED_FOR, LongWait, STUCK_AFTER};
 pub(crate) use self::monitor::Monitor;
 use crate::config::Config;
+use crate::controller::STANDBY;
 use crate::fail_point::fail_point;
 use crate::founding::{Agreement, Founding};
 use crate::machine::blocking;
@@ -176,7 +182,6 @@ async fn join_by(
         reception,
         debounce: Debounce::default(),
         successor: None,
-        refused_since: None,
         started: Instant::now(),
     }
     .join()
@@ -203,10 +208,11 @@ async fn begin(
     blocking(|| check_may_found(config, &directory))?;
     let mut founding = Founding::new(config);
     let wait = |reason| drop(progress.send_replace(JoinProgress::Waiting { reason }));
+    let mut long_wait = LongWait::new(&config.upkeep);
     loop {
         match founding.agree(&directory, reception, FOUNDING_ROUND, wait).await? {
             Agreement::Reached => return Ok(false),
-            Agreement::Missing(_) => {}
+            Agreement::Missing(reason) => long_wait.note(&reason, STUCK_AFTER),
             Agreement::Recovered { cluster, at } => {
                 let heir = KnownCluster { cluster, peer_urls: vec![at.to_string()] };
                 blocking(|| directory.leave_to(&heir))?;
@@ -230,7 +236,15 @@ enum Round {
     Done,
     AtOnce,
     Idle,
-    After { reason: String, hint: Option<Duration> },
+    After {
+        reason: String,
+        hint: Option<Duration>,
+    },
+    /// The leader defers the join request.
+    Deferred {
+        reason: String,
+        pause: Duration,
+    },
 }
 
 impl Round {
@@ -249,8 +263,6 @@ struct Joiner<'a> {
     debounce: Debounce,
     /// The incarnation that takes the place of corrupt data.
     successor: Option<Incarnation>,
-    /// When a claim was first refused.
-    refused_since: Option<Instant>,
     started: Instant,
 }
 
@@ -264,7 +276,7 @@ impl Joiner<'_> {
             }
             None => (PAUSE_FIRST, PAUSE_MAX),
         };
-        let mut pause = first;
+        let (mut pause, mut long_wait) = (first, LongWait::new(&self.config.upkeep));
         loop {
             if self.settings.boot.iter().any(|it| it.is_outdated.swap(false, Ordering::AcqRel)) {
                 return Err(StartError::Outdated);
@@ -273,8 +285,21 @@ impl Joiner<'_> {
             match self.round(&mut founding).await? {
                 Round::Done => return Ok(()),
                 Round::AtOnce => pause = first,
-                Round::Idle => tokio::time::sleep(about(longest)).await,
+                Round::Idle => {
+                    long_wait.end();
+                    tokio::time::sleep(about(longest)).await;
+                }
+                Round::Deferred { reason, pause: asked } => {
+                    match reason.starts_with(STANDBY) {
+                        true => long_wait.end(),
+                        false => long_wait.note(&reason, DEFERRED_FOR),
+                    }
+                    self.wait(reason);
+                    tokio::time::sleep(about(asked.clamp(PAUSE_MIN, PAUSE_MAX))).await;
+                    pause = first;
+                }
                 Round::After { reason, hint } => {
+                    long_wait.note(&reason, STUCK_AFTER);
                     self.wait(reason);
                     let wait = hint.unwrap_or(pause).clamp(PAUSE_MIN, PAUSE_MAX);
                     tokio::time::sleep(about(wait)).await;
@@ -289,10 +314,20 @@ impl Joiner<'_> {
         if blocking(|| recovery::is_stand_in(&directory))? {
             return self.archive(directory);
         }
+        let has_member = directory.identity().is_some_and(|it| it.standing == Standing::Member);
+        if !has_member && let Some(archive) = blocking(|| directory.unreplaced_archive())? {
+            tracing::warn!(archive = %archive.display(), "restoring an archive that nothing has replaced");
+            blocking(|| directory.restore_archive(&archive))?;
+            return Ok(Round::AtOnce);
+        }
         let facts = self.gather(&directory).await?;
         // A cluster that no seed leads to shows only by its calls.
         let listens = facts.boot.is_some() && self.started.elapsed() < self.config.election_timeout;
-        match decide(&facts.situation(self.config)) {
+        let action = decide(&facts.situation(self.config));
+        if !matches!(action, Action::OutliveHeir { .. } | Action::Foreign(_)) {
+            superseded::note_heir(&directory, false)?;
+        }
+        match action {
             Action::Resume => Ok(Round::Done),
             Action::Found | Action::Reseed if listens => {
                 let reason = "listens for a cluster that has a member at this address".to_owned();
@@ -309,6 +344,14 @@ impl Joiner<'_> {
             Action::Retire => {
                 blocking(|| directory.retire(Standing::Removed))?;
                 Ok(Round::AtOnce)
+            }
+            Action::Supersede(heir) => {
+                blocking(|| directory.leave_to(&heir))?;
+                blocking(|| directory.retire(Standing::Removed))?;
+                Ok(Round::AtOnce)
+            }
+            Action::OutliveHeir { recovers } => {
+                self.outlive_heir(directory, &facts, recovers).await
             }
             Action::Archive => self.archive(directory),
             Action::Claim { cluster } => self.claim(directory, cluster, &facts.answers).await,
@@ -372,11 +415,11 @@ impl Joiner<'_> {
         }
     }
 
-    /// Puts what is there aside: the member it was has been removed, or has left.
+    /// Archives the member of this directory.
     fn archive(&self, directory: DataDir) -> Result<Round, StartError> {
         let archive = blocking(|| directory.archive(now_s()))?;
         let archive = archive.display();
-        tracing::warn!(%archive, "the data of a member that is no more are put aside");
+        tracing::warn!(%archive, "archived the data of the former member");
         fail_point("claimant:archived");
         Ok(Round::AtOnce)
     }

@@ -37,6 +37,17 @@ impl StartError {
             _ => return None,
         })
     }
+
+    /// Whether the data directory is sound, and belongs to another member, token or cluster.
+    pub fn is_wrong_directory(&self) -> bool {
+        matches!(
+            self,
+            Self::DataDir(DataDirError::Foreign { .. })
+                | Self::OtherMember { .. }
+                | Self::OtherCluster { .. }
+                | Self::Disowned(_)
+        )
+    }
 }
 
 impl From<&DataDirError> for StartFault {

@@ -205,7 +205,12 @@ async fn refuse(
         return Err(restart.into());
     }
     lifecycle.enter(State::Refused, format!("{error:#}"));
-    if config.boot.is_on && !config.boot.exits_on_refusal {
+    // A supervisor's restart cannot mend a mixed-up directory, so only the first such start exits.
+    let is_repeated = || {
+        error.downcast_ref().is_some_and(StartError::is_wrong_directory)
+            && storage::DataDir::note_refusal(&config.data_dir)
+    };
+    if config.boot.is_on && (!config.boot.exits_on_refusal || is_repeated()) {
         tracing::error!("{error:#}");
         lifecycle.waits().report("refused", format!("{error:#}"));
         let _probes = Probes::reopen(config, lifecycle).await;

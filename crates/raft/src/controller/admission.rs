@@ -16,6 +16,11 @@ pub(super) mod tests;
 /// advice ends at seven.
 pub(crate) const VOTERS_MAX: usize = 7;
 
+/// Refuses a copy of a joining member's directory. A joining member recognizes this text and draws a new
+/// incarnation, so it is part of the peer protocol.
+pub(crate) const INCARNATION_TAKEN: &str =
+    "this data directory has already joined from another address; start with an empty one";
+
 /// What the leader knows of a member's life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Life {
@@ -126,7 +131,10 @@ pub(crate) fn decide(
     }
     let claimant = Some(claim.incarnation.0);
     if let Some(own) = now.members.iter().find(|member| member.incarnation == claimant) {
-        return Ok(Decision::Granted(own.id));
+        return Ok(match claim.is_at(&own.peer_urls) {
+            true => Decision::Granted(own.id),
+            false => Decision::Refuse(INCARNATION_TAKEN.to_owned()),
+        });
     }
     if let Some(newcomer) = silent_predecessor(claim, now)
         && reach(newcomer, probed)? != Reach::Reached
@@ -143,12 +151,32 @@ pub(crate) fn decide(
     match (matches.next(), matches.next()) {
         (None, _) => place(now, probed),
         (Some(one), None) => succeed(claim, one, probed),
-        (Some(one), Some(other)) => Ok(Decision::Refuse(format!(
-            "its name and peer URLs belong to two members, {:x} and {:x}; change the name or the \
-             URLs, or remove one of them",
-            one.id, other.id
-        ))),
+        (Some(_), Some(_)) => succeed_namesake(claim, now, probed),
     }
+}
+
+/// The name belongs to one member and an address to another, as after a restart with reassigned addresses. The
+/// name decides, once the others are silent: they announce their new addresses or are replaced in turn.
+fn succeed_namesake(
+    claim: &Claim,
+    now: &Circumstances,
+    probed: &Probed,
+) -> Result<Decision, Unprobed> {
+    let meant = now.members.iter().filter(|member| is_meant(claim, member));
+    let (named, others): (Vec<_>, Vec<_>) = meant.partition(|member| member.name == claim.name);
+    let mut is_in_use = false;
+    for other in &others {
+        is_in_use |= reach(other, probed)? == Reach::Reached;
+    }
+    if let ([namesake], false) = (&named[..], is_in_use) {
+        return succeed(claim, namesake, probed);
+    }
+    let ids: Vec<_> = named.iter().chain(&others).map(|it| format!("{:x}", it.id)).collect();
+    Ok(Decision::Refuse(format!(
+        "its name and peer URLs belong to several members, {}; change the name or the URLs, or \
+         remove one of them",
+        ids.join(" and ")
+    )))
 }
 
 /// The newcomer of the open operation, if it is silent and has the claimant's name or address.
@@ -163,7 +191,12 @@ fn silent_predecessor<'a>(claim: &Claim, now: &'a Circumstances) -> Option<&'a C
 /// One newcomer at a time, one change at a time.
 fn busy(claim: &Claim, now: &Circumstances) -> Option<Decision> {
     match &now.operation {
-        Some(open) if open.incarnation == Some(claim.incarnation.0) => return Some(Decision::GoOn),
+        Some(open) if open.incarnation == Some(claim.incarnation.0) => {
+            return Some(match claim.is_at(&open.peer_urls) {
+                true => Decision::GoOn,
+                false => Decision::Refuse(INCARNATION_TAKEN.to_owned()),
+            });
+        }
         Some(open) => {
             let (kind, name) = (open.kind.as_str(), &open.name);
             return Some(Decision::Wait(format!("the {kind} of member {name:?} is under way")));
@@ -171,7 +204,10 @@ fn busy(claim: &Claim, now: &Circumstances) -> Option<Decision> {
         None => {}
     }
     if now.is_paused {
-        return Some(Decision::Wait("upkeep is paused on the leader (--agent-pause)".to_owned()));
+        return Some(Decision::Wait(
+            "upkeep is paused on the leader (--agent-pause); restart it without that flag"
+                .to_owned(),
+        ));
     }
     if now.is_changing {
         return Some(Decision::Wait("the members are being changed".to_owned()));
@@ -188,7 +224,7 @@ fn busy(claim: &Claim, now: &Circumstances) -> Option<Decision> {
 }
 
 fn is_meant(claim: &Claim, member: &Candidate) -> bool {
-    member.name == claim.name || member.peer_urls.iter().any(|url| claim.peer_urls.contains(url))
+    member.name == claim.name || claim.is_at(&member.peer_urls)
 }
 
 fn voters(now: &Circumstances) -> usize {

@@ -11,6 +11,9 @@ const NAME_BYTES_MAX: usize = 256;
 pub(super) const URLS_MAX: usize = 32;
 pub(super) const URL_BYTES_MAX: usize = 1024;
 
+/// Starts the reason of a [`ClaimAnswer::Wait`] to a member for which the cluster has no vacancy.
+pub(crate) const STANDBY: &str = "standby: ";
+
 /// What the claimant believes it asks for. The leader decides by what it knows; this is for its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClaimKind {
@@ -31,6 +34,11 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
+    /// Whether it names any of these peer URLs.
+    pub(crate) fn is_at(&self, peer_urls: &[String]) -> bool {
+        peer_urls.iter().any(|url| self.peer_urls.contains(url))
+    }
+
     /// What is wrong with it, apart from who else is there.
     pub(super) fn fault(&self) -> Option<&'static str> {
         let urls = || self.peer_urls.iter().chain(&self.client_urls);

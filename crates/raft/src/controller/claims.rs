@@ -7,7 +7,7 @@ use openraft::ChangeMembers;
 use store::MemberId;
 
 use super::admission::{Candidate, Circumstances, Decision, Life, Unprobed, decide};
-use super::claim::{Claim, ClaimAnswer, known_members};
+use super::claim::{Claim, ClaimAnswer, STANDBY, known_members};
 use super::drive::new_operation;
 use super::operation::{OpenOperation, OperationKind};
 use super::step::Step;
@@ -30,7 +30,7 @@ impl Shared {
             Decision::Evict(newcomer) => return self.evict(newcomer).await,
             Decision::Standby(why) => {
                 let after_ms = self.upkeep.timers.standby_pause().as_millis() as u64;
-                return ClaimAnswer::Wait { reason: format!("standby: {why}"), after_ms };
+                return ClaimAnswer::Wait { reason: format!("{STANDBY}{why}"), after_ms };
             }
             Decision::Wait(reason) => return wait(reason),
             Decision::Refuse(reason) => return ClaimAnswer::Refuse { reason },

@@ -11,6 +11,7 @@ use rand::RngExt;
 use store::{Command, Op};
 
 use super::admission::Life;
+use super::first_sync::SNAPSHOT_FAILURES_MAX;
 use super::operation::{OpenOperation, Operation, OperationKind, Record, RemovalReason};
 use super::quorum::{Clearance, clear_removal, clear_replacement};
 use super::step::{Facts, Step, Trouble, next_step};
@@ -142,8 +143,9 @@ impl Shared {
         if self.silence_of(newcomer) >= timers.newcomer_silence() {
             return Some(Trouble::Silent);
         }
-        // A snapshot has time limits of its own. Bytes go out for as long as one is under way.
+        // A snapshot under way is progress, unless it is one more attempt after several that failed.
         let stats = self.local.peer_stats().into_iter().find(|stats| stats.peer.0 == newcomer);
+        let stats = stats.filter(|it| it.snapshots_sent.failed < SNAPSHOT_FAILURES_MAX);
         let sent = stats.filter(|it| it.snapshots_sent.under_way > 0).map_or(0, |it| it.sent_bytes);
         let leadership = *self.leadership.borrow();
         let progress = [leadership.term, newcomer, self.progress_of(newcomer).0, sent];

@@ -21,8 +21,14 @@ pub(crate) async fn run_leader_loop(shared: Arc<Shared>) {
     }
     let (mut leadership, mut metrics) =
         (shared.leadership.subscribe(), shared.raft.server_metrics());
-    let (mut steady, mut held_back) = (Unchanged::default(), Vec::new());
-    while leadership.wait_for(|now| now.is_self).await.is_ok() {
+    let mut steady = Unchanged::default();
+    loop {
+        if !leadership.borrow().is_self || shared.membership().nodes().count() == 1 {
+            shared.upkeep.waits.clear(WAIT);
+        }
+        if leadership.wait_for(|now| now.is_self).await.is_err() {
+            return;
+        }
         if shared.membership().nodes().count() == 1 && metrics.changed().await.is_err() {
             return;
         }
@@ -37,17 +43,20 @@ pub(crate) async fn run_leader_loop(shared: Arc<Shared>) {
             shared.remove_unasked(removal, &now, steady_for).await;
             continue;
         }
-        for Removal { member, cause, .. } in removals.iter().filter(|it| !held_back.contains(*it)) {
-            let name = shared.name_of(*member);
-            tracing::warn!(name, ?cause, "{HELD_BACK}");
-        }
-        held_back = removals;
+        let blocked = removals.first().map(|Removal { member, cause, .. }| {
+            format!("member {} ({cause:?}) {HELD_BACK}", shared.name_of(*member))
+        });
+        shared.upkeep.waits.set(WAIT, blocked);
         shared.hand_over_if_slow().await;
     }
 }
 
-const HELD_BACK: &str = "a member is due to be removed and stays, for the other voters do not confirm it: \
-    one is paused, has another --cluster-size or reaches it, or it would not join again by itself";
+/// The kind of the wait for an operator.
+const WAIT: &str = "removal_blocked";
+
+const HELD_BACK: &str = "is due to be removed, but the other voters do not confirm it: one is paused, has \
+    another --cluster-size or reaches the member, or the member would not rejoin by itself; align their \
+    settings, or run quorate admin remove";
 
 impl Shared {
     async fn first_confirmed(&self, removals: &[Removal], now: &Circumstances) -> Option<Removal> {

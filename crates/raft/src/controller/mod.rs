@@ -5,6 +5,8 @@
 //! - [`admission`], [`quorum`]: whether a claim is granted and a removal allowed, pure functions.
 //! - [`removals`]: who goes unasked, pure; [`probe`], [`report`]: what the other voters say to that.
 //! - [`claims`], [`leader_loop`], [`slow_leader`]: gathering the facts for these, and acting.
+//! - [`relocation`]: whether a member at a new address is a copy, pure; [`hold`]: gathering the facts for it.
+//! - [`first_sync`]: a joining member that has no data yet.
 //! - [`voting`]: when a new voter gets its vote.
 //! - [`drive`]: carrying out the steps, [`farewell`]: telling who was taken out; [`leave`], [`moves`],
 //!   [`pinning`]: the occasions.
@@ -16,7 +18,9 @@ mod claims;
 mod crash_tests;
 mod drive;
 mod farewell;
+mod first_sync;
 mod forgotten;
+mod hold;
 mod leader_loop;
 mod leave;
 mod moves;
@@ -26,6 +30,7 @@ mod operation;
 mod pinning;
 mod probe;
 mod quorum;
+mod relocation;
 mod removals;
 mod report;
 mod slow_leader;
@@ -35,8 +40,9 @@ mod voting;
 #[cfg(test)]
 mod voting_tests;
 
-pub(crate) use admission::Life;
-pub(crate) use claim::{Claim, ClaimAnswer, ClaimKind};
+pub(crate) use admission::{INCARNATION_TAKEN, Life};
+pub(crate) use claim::{Claim, ClaimAnswer, ClaimKind, STANDBY};
+pub(crate) use first_sync::watch_first_sync;
 pub(crate) use forgotten::ask_seeds_when_forgotten;
 pub(crate) use leader_loop::run_leader_loop;
 pub(crate) use leave::Retirement;

@@ -1,5 +1,5 @@
-//! Members whose address has changed: they say so to everybody they can think of, everybody tries
-//! the new address, and the leader makes it part of the membership.
+//! Address changes. A member announces its new peer URLs to seeds and peers; each looks for the member at its old
+//! address and otherwise tries the new one, and the leader commits it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,25 +7,33 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::{Bytes, BytesMut};
+use futures::future::join_all;
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Incarnation;
 
 use super::claim::{URL_BYTES_MAX, URLS_MAX};
 use super::drive::new_operation;
 use super::operation::{OpenOperation, OperationKind};
+use super::relocation::OldAddress;
 use crate::codec::{DecodeError, Wire};
 use crate::join::SeedSource;
 use crate::node::Shared;
 use crate::peer::{Kind, ask};
 use crate::url::{PeerAddress, each_address};
 
+/// The kind of the wait for an operator.
+pub(super) const WAIT: &str = "address_change";
+
 /// Pause between two rounds of announcements.
 const ANNOUNCE_PAUSE: Duration = Duration::from_secs(1);
 
-/// How long one receiver may take.
-const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a process may take to say who it is.
+pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// Addresses told in one round: more than a cluster and its seeds have.
+/// How long one receiver may take, its own look at the old address included.
+const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Seed addresses used in one round: more than a cluster has.
 const ADDRESSES_MAX: usize = 64;
 
 /// A member says where it is reached now.
@@ -35,6 +43,31 @@ pub(crate) struct Announcement {
     pub(crate) member: u64,
     pub(crate) incarnation: Incarnation,
     pub(crate) peer_urls: Vec<String>,
+    /// The sending process; released versions end before it.
+    pub(crate) process: Option<u64>,
+    /// The sender takes no part in raft yet, so whoever does in its name is another process.
+    pub(crate) is_held: bool,
+}
+
+/// The reply to an announcement. Released versions always send the empty one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AnnounceReply {
+    /// The receiver has not found the member anywhere else.
+    Noted,
+    /// Another process runs as that member.
+    OriginalRuns,
+}
+
+impl Wire for AnnounceReply {
+    fn put(&self, buffer: &mut BytesMut) {
+        if *self == Self::OriginalRuns {
+            true.put(buffer);
+        }
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        let is_running = !bytes.is_empty() && bool::parse(bytes)?;
+        Ok(if is_running { Self::OriginalRuns } else { Self::Noted })
+    }
 }
 
 impl Announcement {
@@ -52,6 +85,8 @@ impl Wire for Announcement {
         self.member.put(buffer);
         self.incarnation.0.put(buffer);
         self.peer_urls.put(buffer);
+        self.process.put(buffer);
+        self.is_held.put(buffer);
     }
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
         Ok(Self {
@@ -59,77 +94,128 @@ impl Wire for Announcement {
             member: u64::parse(bytes)?,
             incarnation: Incarnation(Wire::parse(bytes)?),
             peer_urls: Vec::parse(bytes)?,
+            process: if bytes.is_empty() { None } else { Option::parse(bytes)? },
+            is_held: !bytes.is_empty() && bool::parse(bytes)?,
         })
     }
 }
 
-/// Tells the others as long as the membership shows other peer URLs than this member advertises.
+/// Waits until this member may take part from the `advertised` URLs. A member with `seeds` then announces them
+/// for as long as the membership lists others.
 pub(crate) async fn announce_addresses(
     shared: Arc<Shared>,
     advertised: Vec<String>,
-    seeds: SeedSource,
+    seeds: Option<SeedSource>,
 ) {
-    let mut metrics = shared.raft.server_metrics();
+    shared.wait_for_release(&advertised, seeds.as_ref()).await;
+    let Some(seeds) = seeds else { return };
+    let (mut metrics, announcement) =
+        (shared.raft.server_metrics(), shared.announcement(&advertised));
     loop {
         let known = metrics.borrow_watched().membership_config.clone();
         let own = known.get_node(&shared.local.member).map(|peer| &peer.peer_urls);
         // Before the first membership arrives there is nothing to compare with.
         if own.is_none_or(|urls| *urls == advertised) {
+            shared.upkeep.waits.clear(WAIT);
             if metrics.changed().await.is_err() {
                 return;
             }
             continue;
         }
-        let announcement = Announcement {
-            cluster: shared.local.cluster,
-            member: shared.local.member,
-            incarnation: shared.local.incarnation,
-            peer_urls: advertised.clone(),
-        };
+        let addresses = shared.with_members(&seed_addresses(&seeds).await);
+        let told = join_all(addresses.iter().map(|at| shared.announce_at(at, &announcement)));
         // When this member leads, it is the one that has to act.
-        shared.hear_announcement(&announcement).await;
-        let told = addresses(&shared, &seeds).await.into_iter().map(|address| {
-            let (payload, dialer) = (announcement.to_bytes(), &shared.local.dialer);
-            // Who cannot be told now is told in the next round.
-            async move {
-                drop(ask(dialer, &address, Kind::Announce, payload, ANNOUNCE_TIMEOUT).await);
-            }
+        let (own, replies) = tokio::join!(shared.hear_announcement(&announcement), told);
+        let is_duplicate =
+            replies.into_iter().flatten().chain([own]).any(|it| it == AnnounceReply::OriginalRuns);
+        let message = is_duplicate.then(|| {
+            let listed = shared.listed_urls(shared.local.member);
+            format!("another process runs as this member at {listed}, where the cluster lists it; stop this one")
         });
-        futures::future::join_all(told).await;
+        shared.upkeep.waits.set(WAIT, message);
         tokio::time::sleep(ANNOUNCE_PAUSE).await;
     }
 }
 
-/// The seeds, and wherever a member was reached or may be.
-async fn addresses(shared: &Shared, seeds: &SeedSource) -> BTreeSet<PeerAddress> {
+/// Every address of the seeds.
+pub(super) async fn seed_addresses(seeds: &SeedSource) -> BTreeSet<PeerAddress> {
     let seeds = tokio::task::block_in_place(|| seeds());
-    let seeds = futures::future::join_all(seeds.iter().map(|url| each_address(url))).await;
-    let mut addresses: BTreeSet<PeerAddress> =
-        seeds.iter().flatten().filter_map(|url| PeerAddress::parse(url)).collect();
-    for (id, _) in shared.membership().nodes().filter(|(id, _)| **id != shared.local.member) {
-        addresses.extend(shared.local.addresses(*id));
-    }
-    addresses.into_iter().take(ADDRESSES_MAX).collect()
+    let seeds = join_all(seeds.iter().map(|url| each_address(url))).await;
+    seeds.iter().flatten().filter_map(|url| PeerAddress::parse(url)).take(ADDRESSES_MAX).collect()
 }
 
 impl Shared {
-    /// Takes note of an announcement that is certain to come from the member it names: its data
-    /// directory is the one that is pinned. The leader commits it.
-    pub(crate) async fn hear_announcement(&self, announced: &Announcement) {
+    /// The `seeds`, and wherever another member was reached or may be.
+    pub(super) fn with_members(&self, seeds: &BTreeSet<PeerAddress>) -> BTreeSet<PeerAddress> {
         let membership = self.membership();
-        let Some(peer) = membership.get_node(&announced.member) else { return };
+        let others = membership.nodes().filter(|(id, _)| **id != self.local.member);
+        others.flat_map(|(id, _)| self.local.addresses(*id)).chain(seeds.iter().cloned()).collect()
+    }
+
+    pub(super) fn announcement(&self, advertised: &[String]) -> Announcement {
+        Announcement {
+            cluster: self.local.cluster,
+            member: self.local.member,
+            incarnation: self.local.incarnation,
+            peer_urls: advertised.to_vec(),
+            process: Some(self.local.process),
+            is_held: false,
+        }
+    }
+
+    /// `None` without a reply; the announcement is repeated in the next round.
+    pub(super) async fn announce_at(
+        &self,
+        address: &PeerAddress,
+        announcement: &Announcement,
+    ) -> Option<AnnounceReply> {
+        let (dialer, payload) = (&self.local.dialer, announcement.to_bytes());
+        let mut reply =
+            ask(dialer, address, Kind::Announce, payload, ANNOUNCE_TIMEOUT).await.ok()?;
+        AnnounceReply::parse(&mut reply).ok()
+    }
+
+    /// Takes note of an announcement with the incarnation that is pinned for its member, unless that member
+    /// still runs elsewhere. The leader commits it.
+    pub(crate) async fn hear_announcement(&self, announced: &Announcement) -> AnnounceReply {
+        let membership = self.membership();
+        let Some(peer) = membership.get_node(&announced.member) else {
+            return AnnounceReply::Noted;
+        };
         let pinned = self.local.incarnation_of(announced.member, peer);
         let is_genuine =
             announced.cluster == self.local.cluster && pinned == Some(announced.incarnation);
         if !is_genuine || !announced.is_sound() || peer.peer_urls == announced.peer_urls {
-            return;
+            return AnnounceReply::Noted;
         }
-        self.local.hint(announced.member, &announced.peer_urls);
+        if membership.nodes().count() > 1 && self.finds_original(announced).await {
+            return AnnounceReply::OriginalRuns;
+        }
+        // Until the sender is released, another voter may yet find the original.
+        if !announced.is_held {
+            self.local.hint(announced.member, &announced.peer_urls);
+            self.commit_move(announced).await;
+        }
+        AnnounceReply::Noted
+    }
+
+    /// The ping also finds an original whose port is closed to this member, over a connection that it opened.
+    async fn finds_original(&self, announced: &Announcement) -> bool {
+        let pinged = async { announced.is_held && self.ping(announced.member).await };
+        let probed = self.probe_old_address(announced.member, announced.process);
+        matches!(tokio::join!(pinged, probed), (true, _) | (_, OldAddress::Occupied))
+    }
+
+    async fn commit_move(&self, announced: &Announcement) {
         if !self.leads_for_certain() || self.upkeep.is_paused {
             return;
         }
         // Busy or refused: it is announced again in a second.
         let Ok(_one_at_a_time) = self.changing.try_lock() else { return };
+        // Another announcement may have been committed while the old address was probed.
+        if self.listed_urls(announced.member) == announced.peer_urls.join(",") {
+            return;
+        }
         let moving = tokio::time::timeout(self.request_timeout, self.move_member(announced));
         if let Ok(Err(error)) = moving.await {
             tracing::info!(%error, "the new address of a member is not recorded yet");
@@ -154,7 +240,8 @@ mod tests {
     use super::*;
 
     fn announcement(peer_urls: Vec<String>) -> Announcement {
-        Announcement { cluster: 1, member: 2, incarnation: Incarnation([3; 16]), peer_urls }
+        let (incarnation, process) = (Incarnation([3; 16]), Some(4));
+        Announcement { cluster: 1, member: 2, incarnation, peer_urls, process, is_held: true }
     }
 
     #[test]
@@ -170,6 +257,9 @@ mod tests {
     #[test]
     fn an_announcement_survives() {
         let announced = announcement(vec!["http://127.0.0.1:1".to_owned()]);
-        assert_eq!(Announcement::parse(&mut announced.to_bytes()), Ok(announced));
+        let bytes = announced.to_bytes();
+        assert_eq!(Announcement::parse(&mut bytes.clone()), Ok(announced.clone()));
+        let released = Announcement { process: None, is_held: false, ..announced };
+        assert_eq!(Announcement::parse(&mut bytes.slice(..bytes.len() - 10)), Ok(released));
     }
 }

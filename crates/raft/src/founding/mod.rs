@@ -165,7 +165,10 @@ impl<'a> Founding<'a> {
                 tell(format!("waits for founders: {missing}"));
             }
             if now >= deadline {
-                return Agreement::Missing(format!("waits for founders: {}", self.missing()));
+                return Agreement::Missing(format!(
+                    "waits for founders: {}; start them, or correct --initial-cluster",
+                    self.missing()
+                ));
             }
             tokio::time::sleep(PAUSE_MIN).await;
             match tokio::time::timeout(pause, reception.newcomer()).await {

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use storage::{DataDir, Incarnation};
+use storage::{DataDir, Incarnation, KnownCluster};
 use store::MemberId;
 
 use super::probe::{Answer, claim_at};
+use super::space::SpaceNeeded;
 use super::{JoinProgress, Joiner, Round};
-use crate::controller::{Claim, ClaimAnswer, ClaimKind};
+use crate::controller::{Claim, ClaimAnswer, ClaimKind, INCARNATION_TAKEN};
 use crate::fail_point::fail_point;
 use crate::machine::blocking;
 use crate::refusal::StartFault;
@@ -27,6 +28,15 @@ impl Joiner<'_> {
     ) -> Result<Round, StartError> {
         // Whoever claims founds nothing any more.
         self.reception.present(None);
+        let disk = blocking(|| directory.disk_space(cluster))?;
+        let space = SpaceNeeded::of(cluster, answers, disk.former_bytes);
+        if space.missing_bytes(disk.free_bytes, disk.redundant_bytes) > 0 {
+            return Ok(Round::after(format!(
+                "not enough disk space in {} for the data of cluster {cluster:x}; enlarge the disk, or \
+                 move old data (member, member.old-*) elsewhere",
+                directory.path().display()
+            )));
+        }
         let claim = Claim {
             name: self.settings.name.clone(),
             peer_urls: self.config.advertise_peer_urls.clone(),
@@ -42,15 +52,31 @@ impl Joiner<'_> {
             self.tell(JoinProgress::Claiming { reason });
             match claim_at(&self.dialer, &answer.address, &claim).await {
                 Ok(ClaimAnswer::Granted { cluster: granted, member, members }) => {
+                    // A leader of a released version grants by incarnation alone.
+                    let listed = members.iter().find(|it| it.id == member);
+                    if listed.is_some_and(|it| !claim.is_at(&it.peer_urls)) {
+                        return self.redraw(&directory);
+                    }
                     if granted == cluster {
                         tracing::info!(members = members.len(), "the claim is granted");
-                        return self.granted(directory, &claim, cluster, MemberId(member)).await;
+                        return self
+                            .granted(directory, &claim, cluster, MemberId(member), space)
+                            .await;
                     }
                     last = format!("the claim was granted by another cluster, {granted:x}");
                 }
                 Ok(ClaimAnswer::Wait { reason, after_ms }) => {
-                    let hint = Some(Duration::from_millis(after_ms));
-                    return Ok(Round::After { reason, hint });
+                    let pause = Duration::from_millis(after_ms);
+                    return Ok(match answer.has_quorum() {
+                        true => Round::Deferred { reason, pause },
+                        false => {
+                            let reason = format!("{reason}; start its other members");
+                            Round::After { reason, hint: Some(pause) }
+                        }
+                    });
+                }
+                Ok(ClaimAnswer::Refuse { reason }) if reason == INCARNATION_TAKEN => {
+                    return self.redraw(&directory);
                 }
                 Ok(ClaimAnswer::Refuse { reason }) => return self.refused(&reason),
                 Err(error) => {
@@ -86,11 +112,21 @@ impl Joiner<'_> {
         claim: &Claim,
         cluster: u64,
         member: MemberId,
+        space: SpaceNeeded,
     ) -> Result<Round, StartError> {
-        if directory.identity().is_some() {
+        if let Some(former) = directory.identity() {
+            // The archive has to name the cluster that replaces it, which may have been recovered once more.
+            if let Some(heir) =
+                blocking(|| directory.heir())?.filter(|_| former.cluster_id != cluster)
+            {
+                blocking(|| directory.leave_to(&KnownCluster { cluster, ..heir }))?;
+            }
             self.archive(directory)?;
+            self.free_space(cluster, space)?;
             directory = self.open().await?;
             blocking(|| directory.adopt_claim(claim.incarnation))?;
+        } else {
+            self.free_space(cluster, space)?;
         }
         fail_point("claimant:granted");
         self.identify(&directory, cluster, member)?;
@@ -98,14 +134,44 @@ impl Joiner<'_> {
         Ok(Round::Done)
     }
 
-    /// It may change: the namesake stops, or a place becomes free.
+    fn free_space(&self, cluster: u64, space: SpaceNeeded) -> Result<(), StartError> {
+        if space.may_empty_archives {
+            let path = &self.config.data_dir;
+            let bytes = blocking(|| DataDir::empty_archives(path, cluster, space.wanted_bytes))?;
+            if bytes > 0 {
+                tracing::warn!(
+                    bytes,
+                    "deleted archived data to free disk space; the quorum has them"
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Another directory, of which this one is a copy, has joined with this incarnation; or this one has, from an
+    /// earlier address. Nothing has run here, so it can join as a stranger.
+    fn redraw(&mut self, directory: &DataDir) -> Result<Round, StartError> {
+        self.successor = None;
+        if directory.identity().is_none() {
+            let incarnation = Incarnation::random()?;
+            blocking(|| directory.adopt_claim(incarnation))?;
+        }
+        let reason = "its incarnation has joined from another address; retries with a new one";
+        Ok(Round::after(reason.to_owned()))
+    }
+
+    /// A refusal may end: the namesake stops, or a member is removed. Under `boot` one that lasts ends the process,
+    /// but only once, so that a supervisor does not restart it in a loop.
     fn refused(&mut self, reason: &str) -> Result<Round, StartError> {
         let reason = format!("the claim is refused: {reason}");
-        let limit = REFUSED_FOR * self.config.election_timeout;
-        let since = self.refused_since.get_or_insert_with(tokio::time::Instant::now);
-        match self.settings.boot.is_some() && since.elapsed() >= limit {
-            true => Err(StartError::Refused { fault: StartFault::Settings, reason }),
-            false => Ok(Round::after(reason)),
+        let is_final =
+            self.debounce.has_lasted("refused", REFUSED_FOR * self.config.election_timeout);
+        if is_final
+            && self.settings.boot.is_some()
+            && !blocking(|| DataDir::note_refusal(&self.config.data_dir))
+        {
+            return Err(StartError::Refused { fault: StartFault::Settings, reason });
         }
+        Ok(Round::after(reason))
     }
 }

@@ -16,7 +16,7 @@ mod used;
 
 use std::collections::BTreeSet;
 
-use storage::Past;
+use storage::{KnownCluster, Past};
 use store::MemberId;
 
 use super::directory::DirectoryState;
@@ -134,6 +134,10 @@ pub(super) enum Action {
     Reseed,
     /// Note that the member was removed, then look again.
     Retire,
+    /// Note that this cluster goes on for the member's, then look again.
+    Supersede(KnownCluster),
+    /// No member of that cluster answers: keep the data. With `recovers`, all its disks are known to be lost.
+    OutliveHeir { recovers: bool },
     /// The directory is somebody else's; how that shows.
     Foreign(String),
     /// The token is that of a cluster which never had this member, and does not answer.
@@ -159,6 +163,7 @@ pub(super) fn decide(now: &Situation<'_>) -> Action {
             used::of_member(now)
         }
         DirectoryState::Removed | DirectoryState::Left => used::of_former_member(now),
+        DirectoryState::Superseded { heir } => used::of_superseded(now, heir),
         DirectoryState::New => begin(now),
     }
 }

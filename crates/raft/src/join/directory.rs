@@ -14,6 +14,8 @@ pub(super) enum DirectoryState {
     Corrupt,
     /// It is an older copy of a member's, whose log ends at this term and index.
     RolledBack { last: (u64, u64) },
+    /// Its cluster was recovered without it, and goes on as `heir`.
+    Superseded { heir: u64 },
     /// Its member has learnt that it was removed.
     Removed,
     /// Its member left by itself.
@@ -23,17 +25,24 @@ pub(super) enum DirectoryState {
 impl DirectoryState {
     /// Whether its next step is a claim, once there is a cluster to grant it.
     pub(super) fn needs_place(self) -> bool {
-        matches!(self, Self::New | Self::Corrupt | Self::RolledBack { .. })
+        matches!(
+            self,
+            Self::New | Self::Corrupt | Self::RolledBack { .. } | Self::Superseded { .. }
+        )
     }
 }
 
-/// Tells from the identity, the record of a rollback, and from what the last attempt to run has found.
+/// Tells from the identity, the records of a rollback and of an heir, and from what the last attempt to run has found.
 pub(super) fn state_of(
     identity: Option<&Identity>,
     rollback: Option<&str>,
+    heir: Option<u64>,
     is_corrupt: bool,
 ) -> DirectoryState {
     let Some(identity) = identity else { return DirectoryState::New };
+    if let Some(heir) = heir.filter(|_| identity.standing != Standing::Left) {
+        return DirectoryState::Superseded { heir };
+    }
     if let Some(line) = rollback {
         let last = line
             .split_once(' ')

@@ -79,7 +79,12 @@ impl Joiner<'_> {
         let heir = blocking(|| directory.heir())?;
         let rollback = blocking(|| directory.boot_record(BootRecord::RolledBack))?;
         let mut facts = Facts {
-            state: state_of(identity.as_ref(), rollback.as_deref(), is_corrupt),
+            state: state_of(
+                identity.as_ref(),
+                rollback.as_deref(),
+                heir.as_ref().map(|it| it.cluster),
+                is_corrupt,
+            ),
             identity,
             may_found: self.may_found() && heir.is_none(),
             has_seeds: false,
@@ -172,7 +177,8 @@ impl Joiner<'_> {
                 Holding::Empty { offer: boot.offer.filter(|_| boot.fault.is_none()) }
             }
             DirectoryState::Valid => Holding::Starting,
-            DirectoryState::Corrupt => Holding::Corrupt,
+            // Data that cannot run: nobody may begin an empty cluster beside them, and no recovery waits for them.
+            DirectoryState::Corrupt | DirectoryState::Superseded { .. } => Holding::Corrupt,
             DirectoryState::RolledBack { last } => Holding::RolledBack { last },
             DirectoryState::Removed | DirectoryState::Left => Holding::Retired,
         };

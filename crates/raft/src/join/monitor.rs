@@ -6,6 +6,7 @@ use std::time::Duration;
 use storage::{BootRecord, KnownCluster};
 
 use super::debounce::Debounce;
+use super::long_wait::{LongWait, STUCK_AFTER};
 use super::loss::Leaderless;
 use super::probe::{PROBE_TIMEOUT, probe};
 use super::{BootSettings, PAUSE_MIN, SeedSource};
@@ -187,7 +188,16 @@ impl Shared {
         let record = blocking(|| directory.boot_record(BootRecord::Quarantine)).ok().flatten();
         let Some(voters) = record.and_then(|line| line.parse::<usize>().ok()) else { return };
         tracing::info!(voters, "serves no clients until the recovered cluster has enough voters");
+        let mut long_wait = LongWait::new(&self.upkeep);
+        let reason = format!(
+            "the recovered cluster serves no clients until it has {voters} voters; start more members"
+        );
         while self.local.machine.membership.read().stored.voter_ids().count() < voters {
+            if self.open_operation().is_some() {
+                long_wait.end();
+            } else {
+                long_wait.note(&reason, STUCK_AFTER);
+            }
             tokio::time::sleep(PAUSE_MIN).await;
         }
         if let Err(error) = blocking(|| directory.set_boot_record(BootRecord::Quarantine, None)) {

@@ -54,6 +54,7 @@ impl Answer {
     pub(super) fn has_data(&self) -> bool {
         !self.found.members.is_empty()
             || self.holding() == Some(&Holding::Starting)
+            || self.running().is_some_and(|it| it.keeps_predecessor)
             || self.is_damaged()
     }
 

@@ -138,7 +138,7 @@ impl Joiner<'_> {
     }
 
     /// `reached` is a revision that the old cluster of `size` members is known to have had.
-    async fn go_on_from(
+    pub(super) async fn go_on_from(
         &self,
         mut survivor: Survivor,
         reached: i64,

@@ -14,7 +14,9 @@ use transport::scheduling::in_turn;
 
 use super::{Node, Shared};
 use crate::config::{Config, PeerListener};
-use crate::controller::{SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop};
+use crate::controller::{
+    SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop, watch_first_sync,
+};
 use crate::departure::Departure;
 use crate::failover::{Failover, succeed_ended_leaders};
 use crate::group_commit::GroupCommit;
@@ -62,6 +64,7 @@ impl Node {
             config.dialer(),
         ));
         // Before raft can open a connection.
+        local.is_held.store(true, Ordering::Release);
         let pause = config.upkeep.timers.note_pause();
         let notes = config.join.is_some().then(|| keep_notes(local.clone(), &opened.log, pause));
         let waiting = machine.clone();
@@ -111,18 +114,20 @@ impl Node {
             stopping: AtomicBool::new(false),
         });
         let (read_index, reads) = ReadIndex::new();
-        shared.learn_members().await?;
+        shared.learn_members(&config).await?;
+        shared.local.data_dir.forget_refusal();
         let monitor = crate::join::Monitor::new(&shared, &config);
         let mut tasks = spawn_tasks(&shared, leadership, reads, config.peer_listeners);
         tasks.spawn(in_turn(proposals.run(shared.clone())));
         tasks.spawn(answer_calls(shared.clone(), calls));
+        let seeds = config.join.as_ref().map(|join| join.seeds.clone());
+        tasks.spawn(announce_addresses(shared.clone(), config.advertise_peer_urls, seeds));
         if let Some((join, notes)) = config.join.zip(notes) {
             tasks.spawn(notes);
             tasks.spawn(note_peers(shared.clone()));
             tasks.spawn(run_leader_loop(shared.clone()));
-            let advertised = config.advertise_peer_urls;
             tasks.spawn(ask_seeds_when_forgotten(shared.clone(), join.seeds.clone()));
-            tasks.spawn(announce_addresses(shared.clone(), advertised, join.seeds));
+            tasks.spawn(watch_first_sync(shared.clone(), join.seeds));
         }
         if let Some(monitor) = monitor {
             tasks.spawn(monitor.run());
@@ -166,7 +171,7 @@ impl Shared {
     ///
     /// # Errors
     /// When it says that this directory must not run.
-    async fn learn_members(&self) -> Result<(), StartError> {
+    async fn learn_members(&self, config: &Config) -> Result<(), StartError> {
         let newest = self
             .raft
             .with_raft_state(|state| state.membership_state.effective().as_ref().clone())
@@ -175,10 +180,11 @@ impl Shared {
         for (id, peer) in newest.nodes() {
             self.pool.learn(*id, peer);
         }
-        match self.local.disowned(&newest) {
-            Some(reason) => Err(StartError::Disowned(reason)),
-            None => Ok(()),
+        if let Some(reason) = self.local.disowned(&newest) {
+            return Err(StartError::Disowned(reason));
         }
+        self.release_unless_moved(&newest, config);
+        Ok(())
     }
 }
 

@@ -75,6 +75,7 @@ impl Opener {
     /// Tries the peer's addresses in the order of its URLs. The first frame says what the connection is
     /// for: [`Kind::Hello`], or [`Kind::CalledBack`] with the number that the peer gave it.
     pub(super) async fn dial(&self, first: Kind, number: u64) -> io::Result<Opened> {
+        self.local.check_released()?;
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the peer has no known address");
         for address in self.local.addresses(self.target) {
             let attempt = self.open_at(&address, first, number);

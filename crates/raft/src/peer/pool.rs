@@ -52,6 +52,10 @@ pub(crate) struct Local {
     hints: Mutex<HashMap<u64, Vec<String>>>,
     /// This member is leaving by its own wish: its removal is no surprise.
     pub(crate) leaving: AtomicBool,
+    /// Tells this process from another one that runs on a copy of its data directory.
+    pub(crate) process: u64,
+    /// It may be such a copy, and neither opens nor accepts raft connections.
+    pub(crate) is_held: AtomicBool,
     /// It leads, and no majority answers: it sends no heartbeats.
     pub(super) is_cut_off: AtomicBool,
     /// A peer said that this member was taken out.
@@ -94,6 +98,8 @@ impl Local {
             members,
             hints,
             leaving,
+            process: rand::random(),
+            is_held: AtomicBool::new(false),
             is_cut_off: AtomicBool::new(false),
             is_dismissed,
             removal_learnt,
@@ -101,6 +107,14 @@ impl Local {
             traffic,
             paths,
             high_water: HighWater::default(),
+        }
+    }
+
+    /// Fails while this member [is held](Self::is_held).
+    pub(super) fn check_released(&self) -> std::io::Result<()> {
+        match self.is_held.load(Ordering::Acquire) {
+            true => Err(std::io::Error::other("this member's new address is not confirmed")),
+            false => Ok(()),
         }
     }
 

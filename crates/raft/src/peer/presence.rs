@@ -45,6 +45,7 @@ pub(crate) enum Holding {
 
 /// What a running member knows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct Running {
     pub(crate) has_quorum: bool,
     /// Term and index of the end of its log.
@@ -53,6 +54,16 @@ pub(crate) struct Running {
     pub(crate) scaled_in: Vec<u64>,
     /// Those that had served, and that an operator removed.
     pub(crate) dismissed: Vec<u64>,
+    /// A random number of the process.
+    pub(crate) process: Option<u64>,
+    /// It runs on a copy of another running member's data directory, and takes no part.
+    pub(crate) is_copy: bool,
+    /// It has no data yet, and an archive with those of the cluster before a recovery.
+    pub(crate) keeps_predecessor: bool,
+    /// The size of its database file.
+    pub(crate) database_bytes: u64,
+    /// The bytes that count towards the quota.
+    pub(crate) in_use_bytes: u64,
 }
 
 impl Presence {
@@ -73,6 +84,11 @@ impl Presence {
             last: last.map(|last| (last.leader_id.term, last.index)),
             scaled_in: removed(RemovalReason::ScaleIn),
             dismissed: removed(RemovalReason::Operator),
+            process: Some(shared.local.process),
+            is_copy: shared.is_known_copy(),
+            keeps_predecessor: shared.keeps_predecessor(),
+            database_bytes: shared.local.machine.backend.size_bytes(),
+            in_use_bytes: shared.local.machine.store.read(|store| store.bytes_in_use()),
         });
         Self { agent: Agent { name, peer_urls: listed.peer_urls }, token: owner.token, holding }
     }

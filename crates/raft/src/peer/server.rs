@@ -229,8 +229,7 @@ async fn answer_question(shared: &Shared, stream: &mut Stream, asked: Frame) -> 
         }
         Kind::Announce => {
             let announced = Announcement::parse(&mut payload).map_err(io::Error::other)?;
-            shared.hear_announcement(&announced).await;
-            Bytes::new()
+            shared.hear_announcement(&announced).await.to_bytes()
         }
         _ => discover::answer(shared, payload),
     };
@@ -269,6 +268,7 @@ pub(super) async fn first_frame(stream: &mut Stream) -> io::Result<Frame> {
 
 async fn welcome(shared: &Shared, stream: &mut Stream, mut payload: Bytes) -> io::Result<Hello> {
     let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
+    shared.local.check_released()?;
     // Pinning a peer seen for the first time writes a file.
     let checked = tokio::task::block_in_place(|| shared.local.check_peer(&hello));
     match checked.and_then(|()| shared.local.hear_marks(payload)) {

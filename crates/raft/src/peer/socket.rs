@@ -23,6 +23,17 @@ pub enum PeerSocket {
 }
 
 impl PeerSocket {
+    /// Whether connections to `address` arrive here without any forwarding.
+    pub(crate) fn is_at(&self, address: SocketAddr) -> bool {
+        let Self::Tcp(listener) = self else { return false };
+        // Only an address of this host can be bound.
+        let is_local = || std::net::UdpSocket::bind((address.ip(), 0)).is_ok();
+        listener.local_addr().is_ok_and(|own| {
+            own == address
+                || (own.port() == address.port() && own.ip().is_unspecified() && is_local())
+        })
+    }
+
     /// Waits for a connection; tells for a person where it comes from.
     pub(crate) async fn accept(&self) -> io::Result<(TcpStream, String)> {
         match self {

@@ -155,6 +155,7 @@ impl Survivor {
         made: &Replacement,
     ) -> Result<LogId, RecoverError> {
         let own = self.identity.member_id.0;
+        let heir = self.directory.heir()?;
         {
             let mut known = machine.membership.write();
             // What the leader had begun was with members that are lost.
@@ -162,6 +163,10 @@ impl Survivor {
             let stored = known.stored.clone();
             let lost = stored.nodes().filter(|(id, _)| **id != own).map(|(id, peer)| (*id, peer));
             known.lineage = known.lineage.after(self.identity.cluster_id, lost);
+            // An earlier recovery whose cluster was lost: whoever is left of that must not go on either.
+            if let Some(heir) = heir {
+                known.lineage = known.lineage.after(heir.cluster, std::iter::empty());
+            }
         }
         let known = self.membership.stored.get_node(&own).cloned().unwrap_or_default();
         let incarnation = Some(made.identity().incarnation.0);

@@ -65,10 +65,12 @@ impl Survivor {
         let found = DataDir::inspect(&path, config.disk.log_dir.as_deref())?;
         let found = found.and_then(|directory| Some((directory.identity()?, directory)));
         let Some((identity, directory)) = found else { return Err(RecoverError::Nobody { path }) };
-        if let Some(heir) = directory.heir()? {
+        let is_heir_silent = directory.boot_record(BootRecord::HeirSilent)?.is_some();
+        if let Some(heir) = directory.heir()?.filter(|_| !is_heir_silent) {
             return Err(RecoverError::HasHeir { cluster: heir.cluster });
         }
         if identity.standing != Standing::Member
+            && !is_heir_silent
             && directory.boot_record(BootRecord::RolledBack)?.is_none()
         {
             return Err(RecoverError::Removed { path });

@@ -3,6 +3,7 @@
 mod back_pressure;
 mod cluster;
 mod common;
+mod copies;
 mod cuts;
 mod joining;
 mod openraft_2116;

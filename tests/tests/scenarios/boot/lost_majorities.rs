@@ -195,11 +195,37 @@ pub async fn all_with_auto(kubelet: Kubelet) {
     pods.iter().for_each(Pod::kill);
     let new: Vec<_> = pods.iter().zip(lost).map(|(pod, old)| pod.set_volume(old)).collect();
     pods[1..].iter().for_each(Pod::start);
-    found_nothing(&pods[1..], "m0 at http://m0:2380").await;
-    assert_eq!(files::archives(&pods[1]), 1);
+    for pod in &pods[1..] {
+        waits(pod, "this member keeps its data").await;
+        assert_eq!(files::archives(pod), 0);
+    }
     pods.iter().for_each(Pod::kill);
     pods.iter().zip(new).for_each(|(pod, disk)| drop(pod.set_volume(disk)));
     kubelet.start(&pods).await;
+}
+
+/// The recovered cluster loses all disks between admitting an old survivor and sending it the data.
+pub async fn lost_again(kubelet: Kubelet) {
+    let pods = kubelet.founders(3);
+    with_witness(&pods);
+    with_auto(&pods);
+    kubelet.start(&pods).await;
+    let before = pods[2].header().await;
+    kubelet.expect_new_cluster(Kept::UpTo(before.revision));
+    let survivor = wipe(&pods[1..]).remove(1);
+    go_on(&kubelet, &pods, &before).await;
+
+    pods[2].kill();
+    pods[2].set_volume(survivor);
+    pods[2].set_env("QUORATE_FAILPOINT", "claimant:identified");
+    pods[2].start();
+    assert!(pods[2].exits().await > 128, "{}", pods[2].log());
+    pods[2].unset_env("QUORATE_FAILPOINT");
+    assert_eq!(files::archives(&pods[2]), 1);
+    kubelet.expect_new_cluster(Kept::UpTo(before.revision));
+    wipe(&pods[..2]);
+    go_on(&kubelet, &pods, &before).await;
+    pods[2].logs("recovered from the loss").await;
 }
 
 pub async fn one_of_two(kubelet: Kubelet) {

@@ -51,6 +51,7 @@ fn register_losses(list: &mut List) {
         extended(),
         lost_majorities::three_of_five,
     );
+    list.run(27, "a_survivor_returns_to_its_archive", lost_majorities::lost_again);
     list.run(28, "two_empty_disks_found_nothing", lost_majorities::survivor_away);
     list.run_unless(
         28,

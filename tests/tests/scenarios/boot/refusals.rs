@@ -35,6 +35,11 @@ pub async fn wrong_disks(kubelet: Kubelet) {
     pods[1].stop().await;
     pod.set_volume(pods[1].volume());
     refuses(pod, 65, "belongs to member m1").await;
+    // Restarted into the same refusal, it stays up and reports it.
+    pod.start();
+    pod.logs("operator needed: cannot join").await;
+    waits(pod, "belongs to member m1").await;
+    assert_eq!(pod.stop().await, 65);
     pod.set_volume(own);
     pod.set_env("ETCD_INITIAL_CLUSTER_TOKEN", "typo");
     refuses(pod, 65, "another --initial-cluster-token").await;

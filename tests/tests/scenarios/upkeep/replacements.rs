@@ -108,6 +108,10 @@ async fn is_refused(kubelet: &Kubelet, seeds: &[Pod], first: &Pod) {
     second.start();
     assert_eq!(second.exits().await, 78);
     second.logs("is alive").await;
+    // Restarted into the same refusal, it stays up past the five election timeouts.
+    second.start();
+    second.logs("operator needed: the claim is refused").await;
+    holds(6, "no exit loop", async || second.exit_code().is_none()).await;
 }
 
 pub async fn minority_is_replaced(kubelet: Kubelet) {

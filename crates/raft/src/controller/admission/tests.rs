@@ -88,7 +88,10 @@ fn a_stranger_joins_until_there_are_seven_voters() {
 fn a_claim_that_was_granted_is_granted_again_whatever_else_is_under_way() {
     let own = Candidate { incarnation: Some([7; 16]), votes: false, ..member(3, Life::Unknown) };
     let other = operation(OperationKind::Move);
-    assert_eq!(decided_with(&[member(1, Life::Alive), own], Some(&other)), Decision::Granted(3));
+    let members =
+        [member(1, Life::Alive), Candidate { peer_urls: claim().peer_urls, ..own.clone() }];
+    assert_eq!(decided_with(&members, Some(&other)), Decision::Granted(3));
+    assert_eq!(decided(&[own]), Decision::Refuse(INCARNATION_TAKEN.to_owned()), "a copy");
 }
 
 #[test]
@@ -98,7 +101,9 @@ fn a_member_that_is_alive_is_never_replaced_and_a_silent_one_is() {
     assert!(matches!(decided(&[namesake(Life::Unknown)]), Decision::Wait(_)));
     let same_address = Candidate { peer_urls: claim().peer_urls, ..member(4, Life::Silent) };
     assert_eq!(decided(std::slice::from_ref(&same_address)), Decision::Replace(4));
-    assert!(matches!(decided(&[same_address, namesake(Life::Silent)]), Decision::Refuse(_)));
+    assert_eq!(decided(&[same_address.clone(), namesake(Life::Silent)]), Decision::Replace(3));
+    let alive = Candidate { life: Life::Alive, ..same_address };
+    assert!(matches!(decided(&[alive, namesake(Life::Silent)]), Decision::Refuse(_)));
 }
 
 #[test]
@@ -128,8 +133,13 @@ fn one_newcomer_at_a_time() {
     assert_eq!(decided(&[member(1, Life::Alive), never_came]), Decision::Join);
     let other = operation(OperationKind::Join);
     assert!(matches!(decided_with(&[member(1, Life::Alive)], Some(&other)), Decision::Wait(_)));
-    let own = OpenOperation { incarnation: Some([7; 16]), ..other };
+    let own = OpenOperation { incarnation: Some([7; 16]), peer_urls: claim().peer_urls, ..other };
     assert_eq!(decided_with(&[member(1, Life::Alive)], Some(&own)), Decision::GoOn);
+    let elsewhere = OpenOperation { peer_urls: vec!["http://other:1".to_owned()], ..own };
+    assert!(matches!(
+        decided_with(&[member(1, Life::Alive)], Some(&elsewhere)),
+        Decision::Refuse(_)
+    ));
 }
 
 #[test]

@@ -21,7 +21,9 @@ pub(super) fn agreed_place(now: &Situation<'_>) -> Option<MemberId> {
 pub(super) fn decide(now: &Situation<'_>) -> Action {
     if let Some(holder) = now.answers.iter().find(|answer| answer.has_data()) {
         let (at, cluster) = (&holder.address, holder.found.cluster);
-        return Action::Wait(format!("{at} has data of cluster {cluster:x}, which has no quorum"));
+        return Action::Wait(format!(
+            "{at} has data of cluster {cluster:x}, which has no quorum; start its other members, or run quorate recover on the one with the newest data"
+        ));
     }
     if let Some((boot, marker)) = now.boot.zip(now.marker()) {
         return formed(now, boot, marker);
@@ -38,7 +40,7 @@ pub(super) fn decide(now: &Situation<'_>) -> Action {
     }
     if let Some(answer) = now.answers.iter().find(|answer| is_of_a_cluster(now, answer)) {
         return Action::Wait(format!(
-            "{} belongs to cluster {:x} and cannot tell its members yet, so no cluster is founded",
+            "{} belongs to cluster {:x} and cannot tell its members yet, so no cluster is founded; start that cluster, or empty that member's data directory",
             answer.address, answer.found.cluster
         ));
     }
@@ -74,7 +76,9 @@ fn formed(now: &Situation<'_>, boot: &Surroundings, marker: &Marker) -> Action {
     let founders = if is_forced && boot.fault.is_none() { &boot.founders[..] } else { &[] };
     let awaited = [&marker.members, founders].concat();
     if let Some(absent) = absentee(&awaited, &present, &boot.platform) {
-        return Action::Wait(format!("{used}; {absent} does not answer and may have them"));
+        return Action::Wait(format!(
+            "{used}; {absent} does not answer and may have them; start it, or restore a backup"
+        ));
     }
     let empty = now.answers.iter().filter(|it| it.is_empty()).filter_map(Answer::agent);
     match empty.map(|it| &it.name).min().filter(|first| **first <= boot.agent.name) {
@@ -86,7 +90,9 @@ fn formed(now: &Situation<'_>, boot: &Surroundings, marker: &Marker) -> Action {
 fn first_day(now: &Situation<'_>, boot: &Surroundings) -> Action {
     let by_witness = matches!(boot.policy, BootstrapPolicy::Witness | BootstrapPolicy::Force);
     match (&boot.memory, &boot.fault) {
-        (Memory::Unknown(reason), _) => Action::Wait(reason.clone()),
+        (Memory::Unknown(reason), _) => {
+            Action::Wait(format!("{reason}; check --witness and --restore-from"))
+        }
         (_, Some(fault)) => {
             Action::Wait(format!("no cluster answers, and it founds none: {fault}"))
         }
@@ -120,7 +126,10 @@ fn propose(now: &Situation<'_>, boot: &Surroundings, is_durable: bool) -> Action
     }
     let missing = boot.founders.iter().filter(|it| offer_of(it).is_none());
     let missing: Vec<&str> = missing.map(|it| it.name.as_str()).collect();
-    Action::Wait(format!("waits for founders: {}", missing.join(", ")))
+    Action::Wait(format!(
+        "waits for founders: {}; start them, or correct --initial-cluster",
+        missing.join(", ")
+    ))
 }
 
 fn nobody(now: &Situation<'_>) -> String {

@@ -4,6 +4,7 @@
 use super::tests::{FOUNDER, answer};
 use super::*;
 use crate::join::loss::Leaderless;
+use crate::join::space::SpaceNeeded;
 use crate::machine::Lineage;
 use crate::marker::{FirstMember, Id};
 use crate::peer::{Holding, Presence, Running, Speaker, Word};
@@ -129,12 +130,44 @@ fn rule_3_one_that_left_comes_back_only_when_it_is_named() {
 }
 
 #[test]
-fn rule_4_a_superseded_cluster_is_archived() {
-    let mut heir = answer(9, &[(2, true)]);
-    heir.found.lineage = Lineage::default().after(CLUSTER, std::iter::empty());
-    assert_eq!(plainly(Valid, &[quorate(), heir]), Action::Archive);
+fn rule_4_superseded_data_stay_until_the_recovered_cluster_grants_a_membership() {
+    let mut heir = quorate();
+    (heir.found.cluster, heir.found.lineage) =
+        (9, Lineage::default().after(CLUSTER, std::iter::empty()));
+    let noted = plainly(Valid, &[quorate(), heir.clone()]);
+    assert!(matches!(noted, Action::Supersede(KnownCluster { cluster: 9, .. })), "{noted:?}");
     let fence = Memory::Formed(Marker { superseded: vec![Id(CLUSTER)], ..marker() });
-    assert_eq!(decided(Valid, &[], |it| it.memory = fence), Action::Archive);
+    waits(&decided(Valid, &[], |it| it.memory = fence), "keeps its data");
+    let superseded = DirectoryState::Superseded { heir: 9 };
+    assert_eq!(plainly(superseded, &[quorate(), heir]), Action::Claim { cluster: 9 });
+    assert_eq!(plainly(superseded, &[quorate()]), Action::OutliveHeir { recovers: false });
+}
+
+#[test]
+fn rule_4_auto_goes_on_from_superseded_data_only_when_they_are_the_last() {
+    let recovers = |answers: &[Answer], has_backup| {
+        let action = decided(DirectoryState::Superseded { heir: 9 }, answers, |it| {
+            it.memory = Memory::Formed(Marker { cluster: Id(9), ..marker() });
+            (it.recovers, it.has_backup) = (true, has_backup);
+        });
+        action == Action::OutliveHeir { recovers: true }
+    };
+    assert!(recovers(&[empty("b"), empty("c")], false));
+    assert!(!recovers(&[empty("b"), empty("c")], true));
+    assert!(!recovers(&[empty("b")], false));
+    assert!(!recovers(&[empty("b"), holder("c", Holding::Corrupt)], false));
+}
+
+#[test]
+fn rule_9_archives_make_way_only_for_data_that_two_others_have() {
+    let sized = Running { database_bytes: 120, in_use_bytes: 100, ..quorum() };
+    let needed = |members| SpaceNeeded::of(CLUSTER, &[running(members, sized.clone())], 0);
+    assert_eq!(needed(&[2, 3]).wanted_bytes, 270);
+    assert_eq!(needed(&[2, 3]).missing_bytes(80, 110), 0);
+    assert_eq!(needed(&[2, 3]).missing_bytes(80, 0), 20);
+    assert_eq!(needed(&[2]).missing_bytes(80, 110), 20);
+    let of_released = SpaceNeeded::of(CLUSTER, &[quorate()], 100);
+    assert_eq!((of_released.least_bytes, of_released.wanted_bytes), (0, 225));
 }
 
 #[test]

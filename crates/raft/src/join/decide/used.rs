@@ -2,8 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{Action, Memory, Situation, Surroundings};
+use storage::KnownCluster;
+
+use super::{Action, Memory, Situation, Surroundings, no_quorum};
 use crate::join::directory::DirectoryState;
+use crate::join::loss::absentee;
 use crate::join::probe::Answer;
 use crate::owner::tokens_differ;
 
@@ -42,7 +45,7 @@ pub(super) fn of_former_member(now: &Situation<'_>) -> Action {
     }
     let Some(peer) = now.quorate(cluster) else {
         return Action::Wait(format!(
-            "is no member of cluster {cluster:x} any more, and waits for one with a quorum to answer"
+            "is no member of cluster {cluster:x} any more, and waits for one with a quorum to answer; start its members, or correct --join-seeds"
         ));
     };
     let told = || now.answers.iter().filter_map(Answer::running);
@@ -57,13 +60,73 @@ pub(super) fn of_former_member(now: &Situation<'_>) -> Action {
     if is_named.unwrap_or(is_wanted) { Action::Archive } else { Action::StayAway }
 }
 
+/// The data stay in place until the recovered cluster grants a membership: its only member may yet be lost.
+pub(super) fn of_superseded(now: &Situation<'_>, heir: u64) -> Action {
+    let Some((cluster, _)) = now.own else { return Action::Archive };
+    if let Some(boot) = now.boot {
+        if boot.platform.excludes(&boot.agent.name) {
+            return Action::StayAway;
+        }
+        if let Some(reason) = other_owner(boot) {
+            return Action::Foreign(reason);
+        }
+    }
+    let published = now.marker().filter(|it| it.supersedes(cluster)).map(|it| it.cluster.0);
+    let is_heir = |it: &&Answer| {
+        let found = &it.found;
+        let is_named = found.cluster == heir || Some(found.cluster) == published;
+        (is_named || found.lineage.goes_on_for(cluster))
+            && !found.members.is_empty()
+            && !now.is_over(found.cluster)
+    };
+    match now.answers.iter().filter(is_heir).max_by_key(|it| it.has_quorum()) {
+        Some(peer) if peer.has_quorum() => Action::Claim { cluster: peer.found.cluster },
+        Some(peer) => no_quorum(now, peer.found.cluster),
+        None => Action::OutliveHeir { recovers: is_last_copy(now, heir) },
+    }
+}
+
+/// Whether `auto` may go on from superseded data: every member of `heir` answers, and nobody has any data. Among
+/// several copies, or a copy and a backup, an operator chooses.
+fn is_last_copy(now: &Situation<'_>, heir: u64) -> bool {
+    let Some((boot, marker)) = now.boot.zip(now.marker()) else { return false };
+    let present: Vec<_> =
+        now.answers.iter().filter_map(Answer::agent).chain([&boot.agent]).collect();
+    boot.recovers
+        && !boot.has_backup
+        && marker.cluster.0 == heir
+        && !now.answers.iter().any(Answer::has_data)
+        && absentee(&marker.members, &present, &boot.platform).is_none()
+}
+
+/// The member's cluster is over.
+fn supersede(now: &Situation<'_>, cluster: u64) -> Action {
+    if now.state == DirectoryState::Left {
+        return Action::Archive;
+    }
+    let answered = now.answers.iter().find(|it| it.found.lineage.goes_on_for(cluster)).map(|it| {
+        KnownCluster { cluster: it.found.cluster, peer_urls: vec![it.address.to_string()] }
+    });
+    let published = now.marker().map(|marker| KnownCluster {
+        cluster: marker.cluster.0,
+        peer_urls: marker.peer_urls().collect(),
+    });
+    match answered.or(published).filter(|heir| heir.cluster != cluster) {
+        Some(heir) => Action::Supersede(heir),
+        None => Action::Wait(format!(
+            "the witness has fenced cluster {cluster:x} for a recovery that has not finished; this member \
+             keeps its data. If the recovering member is lost, stop this one and run quorate recover"
+        )),
+    }
+}
+
 /// The directory is not this member's, or its cluster is over.
 fn misplaced(now: &Situation<'_>, cluster: u64) -> Option<Action> {
     if let Some(reason) = now.boot.and_then(other_owner) {
         return Some(Action::Foreign(reason));
     }
     if now.is_over(cluster) {
-        return Some(Action::Archive);
+        return Some(supersede(now, cluster));
     }
     let boot = now.boot.filter(|_| now.answers.iter().all(|it| it.found.cluster != cluster))?;
     // An address alone may have gone to a stranger.
@@ -112,7 +175,7 @@ fn corrupt(now: &Situation<'_>, cluster: u64) -> Action {
     });
     if now.has_seeds || !now.is_lone || may_have_others {
         return Action::Wait(format!(
-            "its data are corrupt; keeps them until cluster {cluster:x} has a quorum to rebuild them from"
+            "its data are corrupt; keeps them until cluster {cluster:x} has a quorum to rebuild them from; start its other members, or restore a backup"
         ));
     }
     match now.may_found && now.boot.is_some_and(|boot| boot.recovers && boot.has_backup) {

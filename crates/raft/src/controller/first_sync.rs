@@ -1,0 +1,62 @@
+//! Watches over a joining member until it has received the cluster's data.
+
+use std::sync::Arc;
+
+use futures::future::join_all;
+
+use super::moves::seed_addresses;
+use crate::join::SeedSource;
+use crate::machine::blocking;
+use crate::node::Shared;
+use crate::peer::discover_at;
+use crate::stop_reason::StopReason;
+
+/// The kind of the wait for an operator.
+const WAIT: &str = "first_snapshot";
+
+/// Failed snapshot transfers after which further attempts no longer count as progress.
+pub(super) const SNAPSHOT_FAILURES_MAX: u64 = 3;
+
+/// Reports snapshots that keep failing. Gives the membership up when the cluster is gone before it has sent
+/// anything and the archived predecessor may be the last copy: the next start restores that archive.
+pub(crate) async fn watch_first_sync(shared: Arc<Shared>, seeds: SeedSource) {
+    let (local, upkeep) = (&shared.local, &shared.upkeep);
+    while shared.membership().nodes().next().is_none() {
+        let failures: u64 = local.peer_stats().iter().map(|it| it.snapshots_received.failed).sum();
+        if failures >= SNAPSHOT_FAILURES_MAX {
+            let path = local.data_dir.path().display();
+            upkeep.waits.report(
+                WAIT,
+                format!(
+                    "the leader's snapshot has failed repeatedly; check the network and the disk space of \
+                     {path}, where old member.old-* archives can be deleted"
+                ),
+            );
+        }
+        // A leader that heard nothing for as long has removed this member anyway.
+        let is_abandoned = local.silence() >= upkeep.timers.newcomer_silence();
+        if is_abandoned && shared.keeps_predecessor() && !cluster_answers(&shared, &seeds).await {
+            tracing::warn!(
+                "the cluster is gone before this member has its data; returning to the archive"
+            );
+            local.learn_of_removal();
+            return shared.stopped(StopReason::Removed);
+        }
+        tokio::time::sleep(upkeep.timers.tick()).await;
+    }
+    upkeep.waits.clear(WAIT);
+}
+
+async fn cluster_answers(shared: &Shared, seeds: &SeedSource) -> bool {
+    let addresses = seed_addresses(seeds).await;
+    let answers = join_all(addresses.iter().map(|at| discover_at(&shared.local.dialer, at))).await;
+    answers.iter().flatten().any(|it| it.cluster == shared.local.cluster && !it.members.is_empty())
+}
+
+impl Shared {
+    /// Whether this member has no data yet, and an archive with those of the cluster before a recovery.
+    pub(crate) fn keeps_predecessor(&self) -> bool {
+        self.membership().nodes().next().is_none()
+            && matches!(blocking(|| self.local.data_dir.unreplaced_archive()), Ok(Some(_)))
+    }
+}

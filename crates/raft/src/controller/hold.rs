@@ -1,0 +1,239 @@
+//! Holds a member that starts at a new address out of raft, until [`super::relocation`] releases it.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::atomic::Ordering;
+
+use futures::future::join_all;
+use storage::BootRecord;
+use tokio::time::Instant;
+
+use super::moves::{AnnounceReply, Announcement, SURVEY_TIMEOUT, WAIT, seed_addresses};
+use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
+use crate::config::Config;
+use crate::join::SeedSource;
+use crate::machine::blocking;
+use crate::node::Shared;
+use crate::peer::{Discovered, Holding, Presence, Running, survey};
+use crate::types::StoredMembership;
+use crate::url::PeerAddress;
+
+/// Election timeouts after which an unconfirmed move is reported.
+const REPORTED_AFTER: u32 = 10;
+
+/// A running member of this cluster, as it answered in one round.
+struct Sighting {
+    address: PeerAddress,
+    member: u64,
+    found: Discovered,
+    running: Running,
+}
+
+impl Shared {
+    /// Opens the peer connections, unless this member may run somewhere else than `membership` says: it advertises
+    /// other URLs, or only IP addresses that it does not listen on. A member without peers cannot disturb any.
+    /// Called once, before the peer port is served.
+    pub(crate) fn release_unless_moved(&self, membership: &StoredMembership, config: &Config) {
+        let advertised = &config.advertise_peer_urls;
+        let is_elsewhere = |url: &String| {
+            let address = PeerAddress::parse(url).and_then(|it| it.authority.parse().ok());
+            address.is_some_and(|at| !config.peer_listeners.iter().any(|it| it.socket.is_at(at)))
+        };
+        let may_have_moved = membership.get_node(&self.local.member).is_some_and(|listed| {
+            BTreeSet::from_iter(&listed.peer_urls) != BTreeSet::from_iter(advertised)
+                || advertised.iter().all(is_elsewhere)
+        });
+        if membership.nodes().count() < 2 || !may_have_moved {
+            self.release();
+        }
+    }
+
+    fn release(&self) {
+        if self.is_known_copy()
+            && let Err(error) =
+                blocking(|| self.local.data_dir.set_boot_record(BootRecord::Copy, None))
+        {
+            tracing::warn!(%error, "cannot clear the mark that this data directory is a copy");
+        }
+        self.local.is_held.store(false, Ordering::Release);
+        self.upkeep.waits.clear(WAIT);
+    }
+
+    /// Whether this data directory has found its original running. An unreadable record counts as one.
+    pub(crate) fn is_known_copy(&self) -> bool {
+        !matches!(blocking(|| self.local.data_dir.boot_record(BootRecord::Copy)), Ok(None))
+    }
+
+    /// Returns once this member takes part in raft. `seeds` is `None` without self-healing: such a member
+    /// announces nothing and, as in etcd, may run with stale flags, so only a running original holds it.
+    pub(super) async fn wait_for_release(&self, advertised: &[String], seeds: Option<&SeedSource>) {
+        let (began, mut is_copy) = (Instant::now(), self.is_known_copy());
+        while self.local.is_held.load(Ordering::Acquire) {
+            let listed = self.listed_urls(self.local.member);
+            // Behind a forwarded port the listed address is its own, and there is nothing to announce.
+            let seeds = seeds.filter(|_| listed != advertised.join(","));
+            let mut facts = MoveFacts {
+                member: self.local.member,
+                voters: self.membership().get_joint_config().clone(),
+                old_address: self
+                    .probe_old_address(self.local.member, Some(self.local.process))
+                    .await,
+                confirmed: BTreeSet::new(),
+                is_known_copy: is_copy,
+                is_among_copies: false,
+                is_decided: seeds.is_none(),
+            };
+            let is_open = !is_copy && facts.old_address <= OldAddress::Silent;
+            if let Some(seeds) = seeds.filter(|_| is_open) {
+                self.ask_peers(&mut facts, advertised, seeds).await;
+            }
+            let decision = decide(&facts);
+            match &decision {
+                MoveDecision::Release => return self.release(),
+                MoveDecision::Copy => {
+                    is_copy = true;
+                    self.record_copy(&listed);
+                }
+                MoveDecision::AmongCopies | MoveDecision::Unconfirmed(_) => {}
+            }
+            if is_copy || began.elapsed() >= REPORTED_AFTER * self.election_timeout {
+                self.upkeep.waits.set(WAIT, self.explain(&decision, &listed));
+            }
+            tokio::time::sleep(self.election_timeout / if is_copy { 1 } else { 4 }).await;
+        }
+    }
+
+    fn record_copy(&self, listed: &str) {
+        if !self.is_known_copy() {
+            let directory = &self.local.data_dir;
+            if let Err(error) =
+                blocking(|| directory.set_boot_record(BootRecord::Copy, Some(listed)))
+            {
+                tracing::debug!(%error, "the mark of a copy is written in the next round");
+            }
+        }
+    }
+
+    fn explain(&self, decision: &MoveDecision, listed: &str) -> Option<String> {
+        Some(match decision {
+            MoveDecision::Release => return None,
+            MoveDecision::Copy => format!(
+                "this data directory is a copy of the member that ran at {listed} at the same time, and stays \
+                 out of the cluster; stop this process. To move the member, stop it before copying its \
+                 directory; for a test cluster, restore a snapshot"
+            ),
+            MoveDecision::AmongCopies => format!(
+                "this member is listed at {listed}, and its seeds lead to copies of running members; stop the \
+                 copies, or name a real member in --join-seeds"
+            ),
+            MoveDecision::Unconfirmed(missing) => {
+                let names: Vec<_> = missing.iter().map(|id| self.name_of(*id)).collect();
+                format!(
+                    "this member may still run at its old address {listed}, and too few voters confirm the \
+                     move; make these reachable: {}. If they are lost for good, run quorate recover",
+                    if names.is_empty() { listed.to_owned() } else { names.join(", ") }
+                )
+            }
+        })
+    }
+
+    pub(super) fn listed_urls(&self, member: u64) -> String {
+        self.membership().get_node(&member).map(|peer| peer.peer_urls.join(",")).unwrap_or_default()
+    }
+
+    /// Asks who runs at the URLs that the membership lists for `member`. `mover` is the process that claims to
+    /// be that member now; released versions do not name theirs.
+    pub(super) async fn probe_old_address(&self, member: u64, mover: Option<u64>) -> OldAddress {
+        let membership = self.membership();
+        let urls = membership.get_node(&member).into_iter().flat_map(|peer| &peer.peer_urls);
+        let probes = urls.filter_map(|url| PeerAddress::parse(url)).map(async |address| {
+            classify(self.survey(&address).await, self.local.cluster, member, mover)
+        });
+        join_all(probes).await.into_iter().max().unwrap_or(OldAddress::Vacated)
+    }
+
+    async fn survey(&self, address: &PeerAddress) -> io::Result<(Discovered, Option<Presence>)> {
+        let asking =
+            tokio::time::timeout(SURVEY_TIMEOUT, survey(&self.local.dialer, address, None));
+        asking.await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+    }
+
+    /// Announces the move to the members that run, each of which looks for the original as well.
+    async fn ask_peers(&self, facts: &mut MoveFacts, advertised: &[String], seeds: &SeedSource) {
+        let seeds = seed_addresses(seeds).await;
+        let sightings =
+            join_all(self.with_members(&seeds).into_iter().map(|at| self.sight(at))).await;
+        let peers: Vec<_> =
+            sightings.into_iter().flatten().filter(|it| it.member != facts.member).collect();
+        let at_seeds = || peers.iter().filter(|it| seeds.contains(&it.address));
+        facts.is_among_copies =
+            at_seeds().any(|it| it.running.is_copy) && !at_seeds().any(|it| it.running.has_quorum);
+        if facts.is_among_copies {
+            return;
+        }
+        let announcement = Announcement { is_held: true, ..self.announcement(advertised) };
+        let peers = || peers.iter().filter(|it| !it.running.is_copy);
+        let replies =
+            join_all(peers().map(|it| self.announce_at(&it.address, &announcement))).await;
+        for (peer, reply) in peers().zip(replies) {
+            match reply {
+                Some(AnnounceReply::Noted) => drop(facts.confirmed.insert(peer.member)),
+                Some(AnnounceReply::OriginalRuns) => facts.old_address = OldAddress::Occupied,
+                None => {}
+            }
+            let mut listed = peer.found.members.iter().filter(|it| it.id == facts.member);
+            facts.is_decided |= peer.found.removed.contains(&facts.member)
+                || listed.any(|it| it.peer_urls == advertised);
+        }
+    }
+
+    async fn sight(&self, address: PeerAddress) -> Option<Sighting> {
+        let (found, presence) = self.survey(&address).await.ok()?;
+        let running = match presence.map(|it| it.holding) {
+            Some(Holding::Running(running)) => running,
+            Some(_) => return None,
+            None => Running::default(),
+        };
+        // The first release does not say who answers.
+        let is_there = |url: &String| PeerAddress::parse(url).as_ref() == Some(&address);
+        let listed = found.members.iter().find(|it| it.peer_urls.iter().any(is_there));
+        let member = found.speaker.map(|it| it.member).or(listed.map(|it| it.id))?;
+        (found.cluster == self.local.cluster).then_some(Sighting {
+            address,
+            member,
+            found,
+            running,
+        })
+    }
+}
+
+/// What an answer from the old address of `member` shows.
+fn classify(
+    answer: io::Result<(Discovered, Option<Presence>)>,
+    cluster: u64,
+    member: u64,
+    mover: Option<u64>,
+) -> OldAddress {
+    let (found, presence) = match answer {
+        Ok(answer) => answer,
+        Err(error) => {
+            // A failed TLS handshake has the same kind, and no error number.
+            let is_closed =
+                matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::NotFound);
+            let is_vacated = is_closed && error.raw_os_error().is_some();
+            return if is_vacated { OldAddress::Vacated } else { OldAddress::Silent };
+        }
+    };
+    let is_member = found.speaker.map(|it| it.member == member);
+    match (presence.map(|it| it.holding), is_member) {
+        _ if found.cluster != cluster => OldAddress::Vacated,
+        (Some(Holding::Starting), _) => OldAddress::Starting,
+        (Some(Holding::Running(it)), Some(true)) if mover.is_some() && it.process == mover => {
+            OldAddress::Own
+        }
+        (Some(Holding::Running(_)), Some(true)) => OldAddress::Occupied,
+        // The first release does not say which member answers; it is most likely the one listed there.
+        (None, None) if !found.members.is_empty() => OldAddress::Occupied,
+        _ => OldAddress::Vacated,
+    }
+}

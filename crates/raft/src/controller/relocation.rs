@@ -1,0 +1,129 @@
+//! Whether a member that starts at a new address has moved, or is a copy of one that still runs: pure functions.
+//!
+//! A copied data directory has the identity of its original, so peers cannot tell the two apart. If both took
+//! part, each could complete a quorum. A member at a new address is therefore held out of raft until
+//! [`decide`] releases it.
+
+use std::collections::BTreeSet;
+
+/// What is found at the address that the membership lists for the member. A later variant outweighs an earlier
+/// one when the member has several URLs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum OldAddress {
+    /// The connection is refused, or another member answers.
+    Vacated,
+    /// No answer: the host may be gone, or behind a partition.
+    Silent,
+    /// A process with data of this cluster is starting there, and does not say yet which member it is.
+    Starting,
+    /// The address leads to the moving process itself.
+    Own,
+    /// Another process runs there as this member.
+    Occupied,
+}
+
+/// What one round of questions has found.
+#[derive(Clone, Debug)]
+pub(super) struct MoveFacts {
+    pub(super) member: u64,
+    /// The voters; two sets during a membership change.
+    pub(super) voters: Vec<BTreeSet<u64>>,
+    pub(super) old_address: OldAddress,
+    /// The members that received the announcement and did not find the original.
+    pub(super) confirmed: BTreeSet<u64>,
+    /// An earlier round or process found the original running.
+    pub(super) is_known_copy: bool,
+    /// The seeds lead to a known copy, and to no member with a quorum.
+    pub(super) is_among_copies: bool,
+    /// A peer's membership already has the new address, or no longer has the member.
+    pub(super) is_decided: bool,
+}
+
+/// What a member at a new address does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum MoveDecision {
+    /// It takes part in raft.
+    Release,
+    /// It never takes part from this address: the original may only be restarting when it is absent later.
+    Copy,
+    /// It stays out while its seeds are copies.
+    AmongCopies,
+    /// It stays out until more of these voters answer.
+    Unconfirmed(BTreeSet<u64>),
+}
+
+/// Decides whether the member may take part.
+pub(super) fn decide(facts: &MoveFacts) -> MoveDecision {
+    match facts.old_address {
+        OldAddress::Occupied => MoveDecision::Copy,
+        OldAddress::Own => MoveDecision::Release,
+        _ if facts.is_known_copy => MoveDecision::Copy,
+        _ if facts.is_among_copies => MoveDecision::AmongCopies,
+        OldAddress::Vacated => MoveDecision::Release,
+        OldAddress::Silent if facts.is_decided || is_confirmed(facts) => MoveDecision::Release,
+        OldAddress::Silent | OldAddress::Starting => {
+            let is_missing = |id: &u64| *id != facts.member && !facts.confirmed.contains(id);
+            let voters = facts.voters.iter().flatten().copied();
+            MoveDecision::Unconfirmed(voters.filter(is_missing).collect())
+        }
+    }
+}
+
+/// Whether the original, if it runs behind a partition, is left without a quorum there. The moving member's own
+/// vote proves nothing: the original has it too.
+fn is_confirmed(facts: &MoveFacts) -> bool {
+    facts.voters.iter().all(|voters| {
+        let others = || voters.iter().filter(|id| **id != facts.member);
+        let confirmed = others().filter(|id| facts.confirmed.contains(id)).count();
+        confirmed > voters.len() / 2 || confirmed == others().count()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MoveDecision::*;
+    use super::*;
+
+    fn facts(voters: u64, old_address: OldAddress, confirmed: &[u64]) -> MoveFacts {
+        MoveFacts {
+            member: 1,
+            voters: vec![(1..=voters).collect()],
+            old_address,
+            confirmed: confirmed.iter().copied().collect(),
+            is_known_copy: false,
+            is_among_copies: false,
+            is_decided: false,
+        }
+    }
+
+    #[test]
+    fn a_silent_old_address_needs_a_quorum_without_the_moving_member_or_all_voters() {
+        let silent = |voters, confirmed| decide(&facts(voters, OldAddress::Silent, confirmed));
+        assert_eq!(silent(3, &[3]), Unconfirmed([2].into()));
+        assert_eq!(silent(5, &[4, 5, 9]), Unconfirmed([2, 3].into()));
+        assert_eq!(
+            [silent(2, &[2]), silent(3, &[2, 3]), silent(5, &[3, 4, 5])],
+            [const { Release }; 3]
+        );
+        let mut joint = facts(3, OldAddress::Silent, &[2, 3]);
+        joint.voters.push([1, 2, 4].into());
+        assert_eq!(decide(&joint), Unconfirmed([4].into()));
+        assert_eq!(decide(&MoveFacts { is_decided: true, ..joint }), Release);
+    }
+
+    #[test]
+    fn a_vacated_old_address_needs_nobody_and_one_where_a_member_starts_is_waited_for() {
+        assert_eq!(decide(&facts(3, OldAddress::Vacated, &[])), Release);
+        assert_eq!(decide(&facts(3, OldAddress::Starting, &[2, 3])), Unconfirmed([].into()));
+    }
+
+    #[test]
+    fn a_copy_stays_one_while_its_original_restarts() {
+        assert_eq!(decide(&facts(3, OldAddress::Occupied, &[2, 3])), Copy);
+        let later = |old| decide(&MoveFacts { is_known_copy: true, ..facts(3, old, &[2, 3]) });
+        assert_eq!([later(OldAddress::Vacated), later(OldAddress::Silent)], [Copy, Copy]);
+        assert_eq!(later(OldAddress::Own), Release, "it was restored in the original's place");
+        let among = MoveFacts { is_among_copies: true, ..facts(3, OldAddress::Vacated, &[2, 3]) };
+        assert_eq!(decide(&among), AmongCopies);
+    }
+}

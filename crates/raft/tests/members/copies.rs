@@ -1,0 +1,112 @@
+//! Copies of a data directory never become the member that they were copied from.
+
+use std::path::Path;
+
+use quorate_raft::{JoinProgress, join};
+use tempfile::TempDir;
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+
+use crate::common::{
+    Member, found, get, join_and_start, join_new, joining, listen_at, listeners, put, settled,
+    until,
+};
+
+async fn three() -> [Member; 3] {
+    let first = found("m0").await;
+    let seeds = [first.url.clone()];
+    let second = join_new("m1", &seeds).await;
+    settled(&first.node, 2).await;
+    let third = join_new("m2", &seeds).await;
+    for member in [&first, &second, &third] {
+        settled(&member.node, 3).await;
+    }
+    [first, second, third]
+}
+
+fn copy_of(directory: &Path) -> TempDir {
+    let copy = tempfile::tempdir().expect("a temporary directory");
+    let mut cp = std::process::Command::new("cp");
+    assert!(
+        cp.arg("-a").arg(directory.join("member")).arg(copy.path()).status().expect("cp").success()
+    );
+    copy
+}
+
+async fn stop(member: Member) -> (TempDir, String) {
+    member.node.shutdown().await;
+    (member.directory, member.url)
+}
+
+/// Starts `directory` as member m2 on `socket`.
+async fn start(directory: TempDir, socket: (TcpListener, String), seed: &Member) -> Member {
+    let (listener, url) = socket;
+    let config = joining(directory.path(), listener, &url, "m2", std::slice::from_ref(&seed.url));
+    join_and_start(config, "m2", directory, url).await
+}
+
+async fn reports(member: &Member, text: &str) {
+    until(text, || member.node.waits().messages().iter().any(|it| it.contains(text))).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_of_a_running_member_stays_out_also_once_the_original_has_stopped() {
+    let [first, second, third] = three().await;
+    let (directory, url) = stop(third).await;
+    let copied = copy_of(directory.path());
+    let original = start(directory, (listen_at(&url).await, url.clone()), &first).await;
+    // It listens elsewhere, and still advertises the original's address.
+    let copy = start(copied, (listeners(1).await.remove(0).0, url.clone()), &first).await;
+    reports(&copy, "is a copy").await;
+    let revision = put(&first.node, "k", "v").await;
+    assert_eq!(get(&original.node, "k").await.as_deref(), Some("v"));
+
+    stop(original).await;
+    let copy = start(stop(copy).await.0, listeners(1).await.remove(0), &first).await;
+    reports(&copy, "is a copy").await;
+    assert!(copy.node.store().current_revision() < revision);
+    assert!(first.node.members().iter().any(|member| member.peer_urls == [url.clone()]));
+    for member in [copy, first, second] {
+        stop(member).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_whose_old_address_is_silent_completes_no_quorum_until_all_voters_answer() {
+    let [first, second, third] = three().await;
+    let (directory, url) = stop(third).await;
+    let (away, away_url) = stop(second).await;
+    // Connections are accepted and never answered, as if the original were behind a partition.
+    let _silent = listen_at(&url).await;
+    let moved = start(directory, listeners(1).await.remove(0), &first).await;
+    reports(&moved, "make these reachable: m1").await;
+    assert!(!first.node.leads_undisputed() && !moved.node.leads_undisputed());
+
+    let seeds = [first.url.clone()];
+    let config = joining(away.path(), listen_at(&away_url).await, &away_url, "m1", &seeds);
+    let second = join_and_start(config, "m1", away, away_url).await;
+    put(&moved.node, "k", "v").await;
+    assert_eq!(moved.node.waits().list(), []);
+    for member in [moved, first, second] {
+        stop(member).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_of_a_joining_directory_becomes_a_member_of_its_own() {
+    let first = found("m0").await;
+    let seeds = [first.url.clone()];
+    let (listener, url) = listeners(1).await.remove(0);
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let config = joining(directory.path(), listener, &url, "m1", &seeds);
+    join(&config, &watch::channel(JoinProgress::Inspecting).0).await.expect("a granted request");
+    let copied = copy_of(directory.path());
+    std::fs::remove_file(copied.path().join("member/identity")).expect("it was written");
+    let second = join_and_start(config, "m1", directory, url).await;
+    let third = start(copied, listeners(1).await.remove(0), &first).await;
+    assert_ne!(second.node.member_id(), third.node.member_id());
+    settled(&first.node, 3).await;
+    for member in [third, second, first] {
+        stop(member).await;
+    }
+}
