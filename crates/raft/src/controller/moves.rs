@@ -27,6 +27,9 @@ pub(super) const WAIT: &str = "address_change";
 /// Pause between two rounds of announcements.
 const ANNOUNCE_PAUSE: Duration = Duration::from_secs(1);
 
+/// Rounds without a quorum after which an operator is asked for.
+const ROUNDS_UNREPORTED: u32 = 15;
+
 /// How long a process may take to say who it is.
 pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_millis(1500);
 
@@ -111,6 +114,7 @@ pub(crate) async fn announce_addresses(
     let Some(seeds) = seeds else { return };
     let (mut metrics, announcement) =
         (shared.raft.server_metrics(), shared.announcement(&advertised));
+    let mut rounds_alone = 0u32;
     loop {
         let known = metrics.borrow_watched().membership_config.clone();
         let own = known.get_node(&shared.local.member).map(|peer| &peer.peer_urls);
@@ -128,10 +132,18 @@ pub(crate) async fn announce_addresses(
         let (own, replies) = tokio::join!(shared.hear_announcement(&announcement), told);
         let is_duplicate =
             replies.into_iter().flatten().chain([own]).any(|it| it == AnnounceReply::OriginalRuns);
-        let message = is_duplicate.then(|| {
-            let listed = shared.listed_urls(shared.local.member);
-            format!("another process runs as this member at {listed}, where the cluster lists it; stop this one")
-        });
+        let listed = shared.listed_urls(shared.local.member);
+        rounds_alone = if shared.sees_quorum() { 0 } else { rounds_alone.saturating_add(1) };
+        let message = match (is_duplicate, rounds_alone >= ROUNDS_UNREPORTED) {
+            (true, _) => Some(format!(
+                "another process runs as this member at {listed}, where the cluster lists it; stop this one"
+            )),
+            (false, true) => Some(format!(
+                "this member has moved from {listed} and finds no quorum; start the other members, or name \
+                 their current peer URLs in --join-seeds"
+            )),
+            (false, false) => None,
+        };
         shared.upkeep.waits.set(WAIT, message);
         tokio::time::sleep(ANNOUNCE_PAUSE).await;
     }
