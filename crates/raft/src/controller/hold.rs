@@ -8,7 +8,9 @@ use futures::future::join_all;
 use storage::BootRecord;
 use tokio::time::Instant;
 
-use super::moves::{AnnounceReply, Announcement, SURVEY_TIMEOUT, WAIT, seed_addresses};
+use super::moves::{
+    ADDRESSES_MAX, AnnounceReply, Announcement, SURVEY_TIMEOUT, WAIT, seed_addresses,
+};
 use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
 use crate::config::Config;
 use crate::join::SeedSource;
@@ -161,10 +163,8 @@ impl Shared {
     /// Announces the move to the members that run, each of which looks for the original as well.
     async fn ask_peers(&self, facts: &mut MoveFacts, advertised: &[String], seeds: &SeedSource) {
         let seeds = seed_addresses(seeds).await;
-        let sightings =
-            join_all(self.with_members(&seeds).into_iter().map(|at| self.sight(at))).await;
-        let peers: Vec<_> =
-            sightings.into_iter().flatten().filter(|it| it.member != facts.member).collect();
+        self.local.held_hints.lock().insert(facts.member, advertised.to_vec());
+        let peers = self.find_peers(&seeds).await;
         let at_seeds = || peers.iter().filter(|it| seeds.contains(&it.address));
         facts.is_among_copies =
             at_seeds().any(|it| it.running.is_copy) && !at_seeds().any(|it| it.running.has_quorum);
@@ -185,6 +185,17 @@ impl Shared {
             facts.is_decided |= peer.found.removed.contains(&facts.member)
                 || listed.any(|it| it.peer_urls == advertised);
         }
+    }
+
+    /// The other members that run at the seeds, at known addresses, or where those say that somebody has moved.
+    async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Vec<Sighting> {
+        let known = self.with_members(seeds);
+        let mut sightings = join_all(known.iter().map(|at| self.sight(at.clone()))).await;
+        let relayed = sightings.iter().flatten().flat_map(|it| &it.running.announced);
+        let relayed: BTreeSet<_> = relayed.filter_map(|url| PeerAddress::parse(url)).collect();
+        let more = relayed.difference(&known).take(ADDRESSES_MAX).map(|at| self.sight(at.clone()));
+        sightings.extend(join_all(more).await);
+        sightings.into_iter().flatten().filter(|it| it.member != self.local.member).collect()
     }
 
     async fn sight(&self, address: PeerAddress) -> Option<Sighting> {

@@ -37,7 +37,7 @@ pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_millis(1500);
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Seed addresses used in one round: more than a cluster has.
-const ADDRESSES_MAX: usize = 64;
+pub(super) const ADDRESSES_MAX: usize = 64;
 
 /// A member says where it is reached now.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -157,11 +157,16 @@ pub(super) async fn seed_addresses(seeds: &SeedSource) -> BTreeSet<PeerAddress> 
 }
 
 impl Shared {
-    /// The `seeds`, and wherever another member was reached or may be.
+    /// The `seeds`, and wherever another member is listed or has announced itself.
     pub(super) fn with_members(&self, seeds: &BTreeSet<PeerAddress>) -> BTreeSet<PeerAddress> {
         let membership = self.membership();
         let others = membership.nodes().filter(|(id, _)| **id != self.local.member);
-        others.flat_map(|(id, _)| self.local.addresses(*id)).chain(seeds.iter().cloned()).collect()
+        let held = self.local.held_hints.lock().clone();
+        let of = |(id, _): (&u64, _)| {
+            let held = held.get(id).into_iter().flatten().filter_map(|url| PeerAddress::parse(url));
+            self.local.addresses(*id).into_iter().chain(held)
+        };
+        others.flat_map(of).chain(seeds.iter().cloned()).collect()
     }
 
     pub(super) fn announcement(&self, advertised: &[String]) -> Announcement {
@@ -201,10 +206,13 @@ impl Shared {
             return AnnounceReply::Noted;
         }
         if membership.nodes().count() > 1 && self.finds_original(announced).await {
+            self.local.held_hints.lock().remove(&announced.member);
             return AnnounceReply::OriginalRuns;
         }
         // Until the sender is released, another voter may yet find the original.
-        if !announced.is_held {
+        if announced.is_held {
+            self.local.held_hints.lock().insert(announced.member, announced.peer_urls.clone());
+        } else {
             self.local.hint(announced.member, &announced.peer_urls);
             self.commit_move(announced).await;
         }

@@ -14,6 +14,9 @@ pub(super) const STUCK_AFTER: Duration = Duration::from_secs(30);
 /// Unscaled: how long a leader may defer a join request, while other members catch up.
 pub(super) const DEFERRED_FOR: Duration = Duration::from_secs(30 * 60);
 
+/// Elections take their time at any time scale.
+const REPORTED_AFTER_MIN: Duration = Duration::from_secs(3);
+
 /// Time without progress. Dropping it clears the report.
 pub(super) struct LongWait<'a> {
     upkeep: &'a Upkeep,
@@ -28,7 +31,7 @@ impl<'a> LongWait<'a> {
     /// Notes a round that ended in a wait, and reports `reason` once waits have lasted `limit`, unscaled.
     pub(super) fn note(&mut self, reason: &str, limit: Duration) {
         let waited = self.since.get_or_insert_with(Instant::now).elapsed();
-        let is_long = waited >= self.upkeep.timers.scaled(limit);
+        let is_long = waited >= self.upkeep.timers.scaled(limit).max(REPORTED_AFTER_MIN);
         self.upkeep.waits.set(KIND, is_long.then(|| reason.to_owned()));
     }
 

@@ -50,6 +50,8 @@ pub(crate) struct Local {
     members: Mutex<HashMap<u64, Peer>>,
     /// Where members say they are reached, while the membership says otherwise.
     hints: Mutex<HashMap<u64, Vec<String>>>,
+    /// The same of members that are held. Raft never dials these; they let members that all move find each other.
+    pub(crate) held_hints: Mutex<HashMap<u64, Vec<String>>>,
     /// This member is leaving by its own wish: its removal is no surprise.
     pub(crate) leaving: AtomicBool,
     /// Tells this process from another one that runs on a copy of its data directory.
@@ -97,6 +99,7 @@ impl Local {
             complained,
             members,
             hints,
+            held_hints: Mutex::default(),
             leaving,
             process: rand::random(),
             is_held: AtomicBool::new(false),
@@ -131,17 +134,22 @@ impl Local {
     /// Learns what the membership says of a member.
     pub(crate) fn learn(&self, member: u64, peer: &Peer) {
         self.members.lock().insert(member, peer.clone());
+        self.held_hints.lock().retain(|id, urls| *id != member || *urls != peer.peer_urls);
         self.hints.lock().retain(|id, urls| *id != member || *urls != peer.peer_urls);
     }
 
     /// Takes note of where a member says it is reached; tried before what the membership says.
     pub(crate) fn hint(&self, member: u64, peer_urls: &[String]) {
+        self.held_hints.lock().remove(&member);
         self.hints.lock().insert(member, peer_urls.to_vec());
     }
 
     /// All of these URLs.
     pub(crate) fn hinted(&self) -> Vec<String> {
-        self.hints.lock().values().flatten().cloned().collect()
+        let of = |hints: &Mutex<HashMap<u64, Vec<String>>>| -> Vec<String> {
+            hints.lock().values().flatten().cloned().collect()
+        };
+        [of(&self.hints), of(&self.held_hints)].concat()
     }
 
     /// The data directory of a member: what the membership says, else what this member met first.
@@ -191,6 +199,7 @@ impl Local {
     /// Forgets the members that are gone.
     pub(crate) fn retain(&self, keep: impl Fn(u64) -> bool) {
         self.members.lock().retain(|id, _| keep(*id));
+        self.held_hints.lock().retain(|id, _| keep(*id));
         self.hints.lock().retain(|id, _| keep(*id));
         self.high_water.retain(&keep);
         self.complained.lock().retain(|id| keep(*id));

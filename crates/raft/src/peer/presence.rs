@@ -58,6 +58,8 @@ pub(crate) struct Running {
     pub(crate) process: Option<u64>,
     /// It runs on a copy of another running member's data directory, and takes no part.
     pub(crate) is_copy: bool,
+    /// Peer URLs that members have announced, and that its membership does not have yet.
+    pub(crate) announced: Vec<String>,
     /// It has no data yet, and an archive with those of the cluster before a recovery.
     pub(crate) keeps_predecessor: bool,
     /// The size of its database file.
@@ -86,6 +88,7 @@ impl Presence {
             dismissed: removed(RemovalReason::Operator),
             process: Some(shared.local.process),
             is_copy: shared.is_known_copy(),
+            announced: shared.local.hinted(),
             keeps_predecessor: shared.keeps_predecessor(),
             database_bytes: shared.local.machine.backend.size_bytes(),
             in_use_bytes: shared.local.machine.store.read(|store| store.bytes_in_use()),

@@ -93,6 +93,28 @@ async fn a_member_whose_old_address_is_silent_completes_no_quorum_until_all_vote
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_that_all_leave_silent_addresses_find_each_other_through_one_seed() {
+    let (mut directories, mut silent) = (Vec::new(), Vec::new());
+    for member in three().await {
+        let (directory, url) = stop(member).await;
+        directories.push(directory);
+        silent.push(listen_at(&url).await);
+    }
+    let sockets = listeners(3).await;
+    let (seeds, mut moved) = ([sockets[0].1.clone()], Vec::new());
+    for ((name, directory), (listener, url)) in
+        ["m0", "m1", "m2"].into_iter().zip(directories).zip(sockets)
+    {
+        let config = joining(directory.path(), listener, &url, name, &seeds);
+        moved.push(join_and_start(config, name, directory, url).await);
+    }
+    put(&moved[2].node, "k", "v").await;
+    for member in moved {
+        stop(member).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_of_a_joining_directory_becomes_a_member_of_its_own() {
     let first = found("m0").await;
     let seeds = [first.url.clone()];
