@@ -78,13 +78,17 @@ pub async fn run(member: Arc<Member>) {
     }
 }
 
-/// A process that was paused finds every lease expired although another leader has extended them:
-/// so the leadership is confirmed by a majority before anything is revoked.
+/// Revokes leases that this member found expired as the leader of `term`. A later leader may have renewed them,
+/// so the revocation enters the log in that term or not at all.
 async fn revoke(member: &Member, term: u64, expired: Vec<LeaseId>) -> Result<(), Error> {
-    member.node.read_index().await?;
+    let revoked = member.node.propose_as_leader(Op::LeaseRevoke(expired), term).await;
     if !leads_in(member, term) {
         member.lessor.demote_from(term);
         return Ok(());
     }
-    member.node.propose_op(Op::LeaseRevoke(expired)).await.map(drop)
+    match revoked {
+        // Its client revoked it first.
+        Err(Error::LeaseNotFound) => Ok(()),
+        revoked => revoked.map(drop),
+    }
 }

@@ -146,6 +146,16 @@ impl Node {
         self.propose_command(Command::new(self.next_command_id(), op)).await
     }
 
+    /// Proposes an operation that is valid only while this member leads in `term`, such as the expiry of a lease.
+    /// A later leader may know better, so the operation is never forwarded to it.
+    ///
+    /// # Errors
+    /// [`Error::NotLeader`] when that leadership has ended and nothing was proposed; otherwise as [`Self::propose`].
+    pub async fn propose_as_leader(&self, op: Op, term: u64) -> Outcome {
+        let _stays = self.shared.departure.stay(self.shared.request_timeout).await?;
+        self.shared.propose_as_leader(Command::new(self.next_command_id(), op), term).await
+    }
+
     /// Proposes an operation that a client wants; `user` is who it is, when it has said so.
     ///
     /// # Errors

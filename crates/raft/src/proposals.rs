@@ -64,6 +64,18 @@ impl Shared {
         }
     }
 
+    /// Proposes a decision that this member made as the leader of `term`. It is never forwarded or repeated, so
+    /// it enters the log in that term or not at all.
+    pub(crate) async fn propose_as_leader(&self, command: Command, term: u64) -> Outcome {
+        self.check_backlog()?;
+        let deadline = Instant::now() + self.request_timeout;
+        match self.send_and_wait(&command, &Way::Here, term, deadline).await? {
+            Some(Signal::Applied(outcome)) => outcome,
+            Some(Signal::TimedOut) => Err(self.timeout_since(term)),
+            Some(Signal::NotProposed) | None => Err(Error::NotLeader),
+        }
+    }
+
     /// The same command for another attempt. What is said of the last one, however late, must not be taken
     /// for the outcome of the next: it would be made a third time, and applied twice.
     fn renamed(&self, command: &Command) -> Command {
@@ -93,12 +105,23 @@ impl Shared {
         let Ok((Some(way), term)) = timeout_at(deadline, found).await else {
             return Ok(None);
         };
+        self.send_and_wait(command, &way, term, deadline).await
+    }
+
+    /// Sends a command to the leader of `term` and waits for its outcome; `None` if it was certainly not sent.
+    async fn send_and_wait(
+        &self,
+        command: &Command,
+        way: &Way,
+        term: u64,
+        deadline: Instant,
+    ) -> Result<Option<Signal>, Error> {
         let only_in = way.keeps_to_term().then_some(term);
         let waiters = &self.local.machine.waiters;
         let mut waiting =
             waiters.register(command.id(), command.memory_bytes(), deadline, only_in)?;
         // Neither of these waits, and so neither needs its timer, unless a queue is full.
-        match (&way, timeout_at(deadline, self.send(command, &way, term)).await) {
+        match (way, timeout_at(deadline, self.send(command, way, term)).await) {
             (_, Ok(Ok(true))) => {}
             (_, Ok(Err(error))) => return Err(error),
             // A queue to another member that had no room has not taken it.

@@ -2,7 +2,7 @@ use api::etcdserverpb::PutRequest;
 use store::Op;
 use tokio::task::JoinSet;
 
-use crate::harness::{Member, cluster, introduce, leader, put, until};
+use crate::harness::{Member, answered, cluster, get, introduce, leader, put, until};
 
 /// Writes at once.
 const WRITES: i64 = 200;
@@ -59,4 +59,27 @@ async fn bursts_of_every_size_are_written() {
         revisions.extend(futures::future::join_all(writes).await);
     }
     assert_eq!(revisions.len(), 352);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_decision_of_a_former_leader_is_not_forwarded_to_its_successor() {
+    let (_, members) = cluster(3, 100_000, 100_000).await;
+    introduce(&members).await;
+    let put = |key: &'static str| Op::Put(PutRequest { key: key.into(), ..Default::default() });
+    let (first, term) = answered(async || {
+        let node = &members[leader(&members).await].node;
+        let term = node.term();
+        node.propose_as_leader(put("in time"), term).await.map(|_| (node, term))
+    })
+    .await
+    .expect("the leader proposes in its own term");
+    let _ = first.resign(&[]).await;
+    until("the next term", || first.term() > term).await;
+
+    for member in &members {
+        let late = member.node.propose_as_leader(put("late"), term).await;
+        assert_eq!(late, Err(api::Error::NotLeader));
+    }
+    assert!(get(first, "in time").await.is_some());
+    assert_eq!(get(first, "late").await, None);
 }
