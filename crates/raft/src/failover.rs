@@ -8,7 +8,7 @@
 mod tests;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -40,7 +40,6 @@ pub(crate) struct Failover {
     allowed_in: AtomicU64,
     /// The last term whose leader was given up; 0 is none.
     released_in: AtomicU64,
-    abstains: AtomicBool,
 }
 
 /// Looks whenever the leader has been silent for long enough, until the node stops.
@@ -69,12 +68,6 @@ pub(crate) async fn succeed_ended_leaders(shared: Arc<Shared>) {
 }
 
 impl Shared {
-    /// Whether this member stands for elections; it votes either way.
-    pub(crate) fn stand_for_election(&self, stands: bool) {
-        self.failover.abstains.store(!stands, Ordering::Release);
-        self.raft.runtime_config().elect(stands);
-    }
-
     /// Whether a leader that was given up is back and counts on this voter. openraft no longer refuses others
     /// the vote in that term, so whoever asks it for one has to.
     pub(crate) fn is_bound_again(&self) -> bool {
@@ -131,7 +124,7 @@ impl Shared {
         for follower in followers {
             tokio::time::sleep(self.election_timeout / TURNS).await;
             if follower == self.local.member
-                && !self.failover.abstains.load(Ordering::Acquire)
+                && self.may_start_election()
                 && self.ended_leader() == Some(vote)
             {
                 let _ = self.raft.trigger().elect(true).await;

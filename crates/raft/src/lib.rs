@@ -10,6 +10,7 @@
 extern crate self as quorate_raft;
 
 mod calls;
+mod candidacy;
 mod check;
 mod codec;
 mod config;

@@ -21,6 +21,7 @@ use store::{AuthInfo, Command, CommandId, CommandKind, MemberId, Op, Outcome, Sh
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinSet;
 
+use crate::candidacy::Candidacy;
 use crate::codec::Wire;
 use crate::controller::{
     LeaveError, Operation, RemovalReason, RemoveError, Retirement, SlowSyncs, Tombstone, Unchanged,
@@ -56,6 +57,7 @@ pub(crate) struct Shared {
     /// The last term in which this member began to give leadership away; 0 is none.
     pub(crate) given_away: AtomicU64,
     pub(crate) failover: Failover,
+    pub(crate) candidacy: Candidacy,
     /// What [`Self::alone_since`] was when a read last caught up with all that was acknowledged; 0 is never.
     pub(crate) caught_up_alone: AtomicU64,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,

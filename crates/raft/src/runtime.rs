@@ -1,11 +1,16 @@
 //! What openraft runs on: tokio, with tasks that wait for their turn and so find whole batches.
 
+mod timeout;
+
 use std::time::Duration;
 
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime as Tokio};
 use transport::scheduling::in_turn;
 
-/// As [`Tokio`] in everything but [`AsyncRuntime::spawn`].
+use self::timeout::Timeout;
+pub(crate) use self::timeout::with_own_deadline;
+
+/// Like [`Tokio`], except for [`AsyncRuntime::spawn`] and timeouts.
 #[derive(Debug)]
 pub(crate) struct Runtime(Tokio);
 
@@ -15,7 +20,8 @@ impl AsyncRuntime for Runtime {
     type Sleep = <Tokio as AsyncRuntime>::Sleep;
     type Instant = <Tokio as AsyncRuntime>::Instant;
     type TimeoutError = <Tokio as AsyncRuntime>::TimeoutError;
-    type Timeout<R, T: Future<Output = R> + OptionalSend> = <Tokio as AsyncRuntime>::Timeout<R, T>;
+    type Timeout<R, T: Future<Output = R> + OptionalSend> =
+        Timeout<<Tokio as AsyncRuntime>::Timeout<R, T>>;
     type ThreadLocalRng = <Tokio as AsyncRuntime>::ThreadLocalRng;
     type Mpsc = <Tokio as AsyncRuntime>::Mpsc;
     type Watch = <Tokio as AsyncRuntime>::Watch;
@@ -42,14 +48,14 @@ impl AsyncRuntime for Runtime {
         limit: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        Tokio::timeout(limit, future)
+        Timeout::new(Tokio::timeout(limit, future))
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
         deadline: Self::Instant,
         future: F,
     ) -> Self::Timeout<R, F> {
-        Tokio::timeout_at(deadline, future)
+        Timeout::new(Tokio::timeout_at(deadline, future))
     }
 
     fn is_panic(error: &Self::JoinError) -> bool {

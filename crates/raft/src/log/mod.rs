@@ -5,6 +5,6 @@ mod reader;
 mod recent;
 mod store;
 
-pub(crate) use pulse::{Pulse, Stethoscope};
+pub(crate) use pulse::{Pulse, Stethoscope, VoteWrite};
 pub(crate) use reader::decode;
 pub(crate) use store::{LogStore, from_position, to_position};

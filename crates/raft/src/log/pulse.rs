@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use storage::Done;
+use tokio::sync::watch;
 
 /// Counters that the log's adapter keeps with relaxed additions; reading them takes no lock and
 /// never waits for the disk.
@@ -14,6 +15,17 @@ pub(crate) struct Pulse {
     handed: AtomicU64,
     done: AtomicU64,
     committed: AtomicU64,
+    /// The newest write of the vote. Votes are rare, so this one may take a lock.
+    pub(crate) vote_write: watch::Sender<VoteWrite>,
+}
+
+/// A write of this member's vote to the log.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct VoteWrite {
+    /// How long the write and its fsync took; `None` while they are in progress.
+    pub(crate) took: Option<Duration>,
+    /// The vote is for a candidate, not for a leader that has already won.
+    pub(crate) is_for_candidate: bool,
 }
 
 impl Pulse {

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Instant;
 
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
@@ -9,7 +10,7 @@ use parking_lot::Mutex;
 use storage::{Done, Log, LogPosition, LogRecord};
 use tokio::sync::oneshot;
 
-use super::pulse::Pulse;
+use super::pulse::{Pulse, VoteWrite};
 use super::reader::LogReader;
 use crate::codec::{Wire, encode_payload, log_id};
 use crate::snapshot_trigger::SnapshotTrigger;
@@ -124,9 +125,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
+        let (began, is_for_candidate) = (Instant::now(), !vote.is_committed());
+        self.pulse.vote_write.send_replace(VoteWrite { took: None, is_for_candidate });
         let (done, wait) = self.done();
         self.reader.log.save_vote(vote.to_bytes(), done);
         wait.await?;
+        let took = Some(began.elapsed());
+        self.pulse.vote_write.send_replace(VoteWrite { took, is_for_candidate });
         *self.reader.vote.lock() = Some(*vote);
         Ok(())
     }

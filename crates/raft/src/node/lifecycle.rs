@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use transport::scheduling::in_turn;
 
 use super::{Node, Shared};
+use crate::candidacy::{Candidacy, pause_after_votes};
 use crate::config::{Config, PeerListener};
 use crate::controller::{
     SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop, watch_first_sync,
@@ -96,6 +97,7 @@ impl Node {
             leadership: leadership.clone(),
             given_away: AtomicU64::new(0),
             failover: Failover::default(),
+            candidacy: Candidacy::default(),
             caught_up_alone: AtomicU64::new(0),
             snapshot_trigger,
             gate: Gate::default(),
@@ -197,8 +199,8 @@ fn spawn_tasks(
     let mut tasks = JoinSet::new();
     tasks.spawn(observe(shared.clone(), leadership));
     tasks.spawn(succeed_ended_leaders(shared.clone()));
+    tasks.spawn(pause_after_votes(shared.clone()));
     tasks.spawn(reads.run(shared.clone()));
-    tasks.spawn(crate::retention::make_snapshots(shared.clone()));
     tasks.spawn(tasks::expire_proposals(shared.clone()));
     tasks.spawn(tasks::tend_members(shared.clone()));
     tasks.spawn(tasks::follow_membership(shared.clone()));

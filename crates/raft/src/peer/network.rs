@@ -26,11 +26,15 @@ use super::message as wire;
 use super::pool::Pool;
 use crate::codec::DecodeError;
 use crate::machine::SnapshotData;
+use crate::runtime::with_own_deadline;
 use crate::types::{Peer, Snapshot, TypeConfig, Vote};
 
 /// How long a follower may take to sync one append. A slow disk must not make the leader send the
 /// same entries again and again; whether the leader still leads is the heartbeats' business.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A voter may take this multiple of openraft's limit to sync its vote and answer: four election timeouts.
+const VOTE_TIMEOUT_FACTOR: u32 = 10;
 
 /// Appends on their way to one follower. The follower queues as many.
 const APPENDS_IN_FLIGHT_MAX: usize = 64;
@@ -141,7 +145,8 @@ impl RaftNetworkV2<TypeConfig> for Network {
         option: RPCOption,
     ) -> RpcResult<VoteResponse<TypeConfig>> {
         let payload = wire::put_vote_request(&request);
-        let mut reply = self.small(Kind::Vote, payload, &option).await?;
+        let option = RPCOption::new(option.hard_ttl() * VOTE_TIMEOUT_FACTOR);
+        let mut reply = with_own_deadline(self.small(Kind::Vote, payload, &option)).await?;
         wire::take_vote_response(&mut reply).map_err(malformed)
     }
 

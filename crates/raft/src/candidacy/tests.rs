@@ -1,0 +1,48 @@
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use crate::harness::{Plan, config, get, introduce, leader, listeners, put, start_with};
+
+/// Half the election timeout of the harness, and longer than openraft waits for a vote.
+const SLOW_SYNC: Duration = Duration::from_millis(500);
+
+/// Slows down every fsync of both followers, kills the leader, and writes through a survivor.
+async fn slow_followers_elect_a_leader(pre_vote: bool) {
+    let sockets = listeners(3).await;
+    let founders = sockets.iter().map(|(_, url)| (url.clone(), vec![url.clone()])).collect();
+    let plan = Plan { founders, join: false, snapshot_count: 100_000, catchup: 100_000 };
+    let is_slow = Arc::new(AtomicBool::new(false));
+    let mut members = Vec::new();
+    for (listener, url) in sockets {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let mut config = config(&plan, directory.path(), listener, &url);
+        config.pre_vote = pre_vote;
+        let is_slow = is_slow.clone();
+        // The observer runs on the log's thread before the write is reported: this is the slow disk.
+        config.observers.log_synced = Some(Arc::new(move |_| {
+            if is_slow.load(Ordering::Relaxed) {
+                std::thread::sleep(SLOW_SYNC);
+            }
+        }));
+        members.push(start_with(config, directory, url).await);
+    }
+    introduce(&members).await;
+    let first = members.remove(leader(&members).await);
+    is_slow.store(true, Ordering::Relaxed);
+    first.node.kill().await;
+
+    put(&members[0].node, "a", "1").await;
+    assert_eq!(get(&members[1].node, "a").await.as_deref(), Some("1"));
+    is_slow.store(false, Ordering::Relaxed);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_with_slow_disks_elect_a_leader() {
+    slow_followers_elect_a_leader(true).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_with_slow_disks_elect_a_leader_without_pre_vote() {
+    slow_followers_elect_a_leader(false).await;
+}
