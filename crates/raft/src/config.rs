@@ -63,7 +63,7 @@ pub struct Config {
     pub snapshot_count: u64,
     /// Entries kept behind a snapshot for followers that lag.
     pub snapshot_catchup_entries: u64,
-    /// Bytes of log kept, whatever the number of entries.
+    /// Bytes of log kept, whatever the number of entries, unless a member that is catching up needs more.
     pub log_bytes_max: u64,
     /// Refuse changes of members after which too few of the voters would have started.
     pub strict_reconfig_check: bool,
@@ -120,7 +120,8 @@ impl Config {
             // has what it needs, however far behind it is (openraft issue 2116).
             snapshot_policy: openraft::SnapshotPolicy::Never,
             replication_lag_threshold: LAG_ENTRIES_MAX,
-            max_in_snapshot_log_to_keep: self.snapshot_catchup_entries,
+            // Purging is ours too (`retention`): openraft would purge what a follower is about to need.
+            max_in_snapshot_log_to_keep: u64::MAX,
             install_snapshot_timeout: INSTALL_TIMEOUT_MS,
             max_payload_entries: ENTRIES_PER_APPEND_MAX,
             backoff: "20ms 50ms 100ms ..500ms".to_owned(),

@@ -80,7 +80,7 @@ pub use machine::FrozenState;
 pub use members::MemberInfo;
 pub use node::{Node, Status};
 pub use observers::{Observer, Observers};
-pub use peer::{PeerSocket, PeerStats, TransferStats};
+pub use peer::{PeerSocket, PeerStats, TransferProgress, TransferStats};
 pub use recovery::{
     Findings, Other, RecoverError, Recovered, Situation, Survivor, Testimony, finish_interrupted,
 };

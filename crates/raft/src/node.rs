@@ -72,7 +72,6 @@ pub(crate) struct Shared {
     pub(crate) election_timeout: Duration,
     pub(crate) max_learners: usize,
     pub(crate) strict_reconfig_check: bool,
-    pub(crate) log_bytes_max: u64,
     pub(crate) upkeep: Upkeep,
     /// It comes to its membership by claims.
     pub(crate) operates_itself: bool,

@@ -1,16 +1,21 @@
-//! How much of the log is kept: snapshots, and what goes after each.
+//! How much of the raft log is kept: when a snapshot is made, and what is purged after it.
 //!
-//! openraft keeps `--snapshot-catchup-entries` before a snapshot; the rules here give up more than that.
+//! The log is purged up to what every member has. While a member is down, it is kept up to [`LogLimits`]. A member
+//! that is catching up overrides those limits as far as disk space allows: otherwise the entries that follow its
+//! snapshot would be gone by the time the snapshot is installed, and it would need another one, for ever.
 
+mod catch_up;
 #[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Health;
 
+use self::catch_up::{CatchUps, Follower};
+use crate::config::Config;
 use crate::node::Shared;
 
 /// Snapshots are at least this far apart: each is a commit of the database.
@@ -22,8 +27,27 @@ const SNAPSHOT_LIMIT: Duration = Duration::from_secs(4);
 /// What a follower keeps while everybody is there, in case it comes to lead: etcd's number.
 const FOLLOWER_ENTRIES: u64 = 5_000;
 
-/// Makes a snapshot whenever one is due, which lets the log before it go.
-pub(crate) async fn make_snapshots(shared: Arc<Shared>) {
+/// Free space that a log beyond its limits must leave, in addition to as much as it takes itself.
+const FREE_BYTES_MIN: u64 = 256 << 20;
+
+/// How much log is kept for a member that is down.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LogLimits {
+    /// Entries before the newest snapshot.
+    entries: u64,
+    /// Bytes on disk.
+    bytes: u64,
+}
+
+impl LogLimits {
+    pub(crate) fn of(config: &Config) -> Self {
+        Self { entries: config.snapshot_catchup_entries, bytes: config.log_bytes_max }
+    }
+}
+
+/// Makes a snapshot whenever one is due and purges the log behind it, until the node stops.
+pub(crate) async fn make_snapshots(shared: Arc<Shared>, limits: LogLimits) {
+    let mut catch_ups = CatchUps::default();
     loop {
         shared.snapshot_trigger.wait().await;
         let applied = shared.local.machine.applied_index();
@@ -38,7 +62,8 @@ pub(crate) async fn make_snapshots(shared: Arc<Shared>) {
             let _ =
                 newer.metrics(|now| now.snapshot.map(|id| id.index) > before, "a snapshot").await;
         }
-        let wanted = for_room(&shared).max(by_bytes(&shared)).max(needed_by_nobody(&shared));
+        let beyond_limits = beyond_limits(&shared, limits, &mut catch_ups);
+        let wanted = for_disk_space(&shared).max(beyond_limits).max(needed_by_nobody(&shared));
         if let Some(upto) = wanted.min(snapshot_index(&shared))
             && shared.raft.trigger().purge_log(upto).await.is_err()
         {
@@ -52,17 +77,55 @@ fn snapshot_index(shared: &Shared) -> Option<u64> {
     shared.raft.metrics().borrow_watched().snapshot.map(|id| id.index)
 }
 
-/// All of the log on a disk that is short of room; a follower that still needs it gets a snapshot.
-fn for_room(shared: &Shared) -> Option<u64> {
+/// The whole log when disk space is low; a follower that still needs it gets a snapshot.
+fn for_disk_space(shared: &Shared) -> Option<u64> {
     let health = shared.local.machine.backend.health();
     (shared.log.is_short_of_room() || health != Health::Good).then_some(u64::MAX)
 }
 
-/// The older half of a log that holds more bytes than allowed.
-fn by_bytes(shared: &Shared) -> Option<u64> {
+/// The last index that the limits give up and no member that is catching up needs.
+fn beyond_limits(shared: &Shared, limits: LogLimits, catch_ups: &mut CatchUps) -> Option<u64> {
+    let slowest = catch_ups.slowest(&followers(shared), Instant::now());
+    let by_entries = snapshot_index(shared).and_then(|index| index.checked_sub(limits.entries));
+    let upto = by_entries.max(by_bytes(shared, limits.bytes))?;
+    let Some(slowest) = slowest.filter(|slowest| slowest.has() < Some(upto)) else {
+        return Some(upto);
+    };
+    let (log_bytes, free_bytes) = (shared.log.bytes_on_disk(), shared.log.free_bytes());
+    if log_bytes <= limits.bytes.min(free_bytes) || free_bytes >= log_bytes + FREE_BYTES_MIN {
+        return slowest.has();
+    }
+    if catch_ups.give_up(slowest.member) {
+        tracing::warn!(
+            member = %slowest.member, log_bytes, free_bytes,
+            "not enough disk space to keep the raft log that a member needs to catch up, so it needs \
+             another snapshot; free disk space on the leader or reduce the write rate"
+        );
+    }
+    Some(upto)
+}
+
+/// The older half of a log that takes more than `bytes_max`.
+fn by_bytes(shared: &Shared, bytes_max: u64) -> Option<u64> {
     let (purged, last) = shared.log.state();
     let middle = purged.map_or(0, |position| position.index).midpoint(last?.index);
-    (shared.log.bytes_on_disk() > shared.log_bytes_max).then_some(middle)
+    (shared.log.bytes_on_disk() > bytes_max).then_some(middle)
+}
+
+/// The connected followers of this member; none unless it leads.
+fn followers(shared: &Shared) -> Vec<Follower> {
+    let matched = shared.raft.metrics().borrow_watched().replication.clone().unwrap_or_default();
+    let connected = shared.local.peer_stats().into_iter().filter(|peer| peer.connections > 0);
+    let follower = |peer: crate::PeerStats| {
+        let sent = peer.snapshots_sent;
+        Some(Follower {
+            member: peer.peer,
+            matched: matched.get(&peer.peer.0)?.map(|id| id.index),
+            snapshot: sent.newest,
+            is_installing: sent.under_way > 0 && sent.newest.is_some_and(|it| it.is_installing),
+        })
+    };
+    connected.filter_map(follower).collect()
 }
 
 /// What every member has. The leader knows; a follower only knows whether everybody is there.

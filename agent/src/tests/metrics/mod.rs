@@ -187,8 +187,15 @@ fn samples_of_a_peer() -> String {
         round_trips: counts(),
         connections: 2,
         disconnections: 5,
-        snapshots_sent: TransferStats { succeeded: 6, failed: 7, under_way: 8, took: counts() },
+        snapshots_sent: TransferStats {
+            succeeded: 6,
+            failed: 7,
+            under_way: 8,
+            took: counts(),
+            newest: None,
+        },
         snapshots_received: TransferStats {
+            newest: None,
             succeeded: 9,
             failed: 10,
             under_way: 11,

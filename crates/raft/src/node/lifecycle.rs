@@ -30,6 +30,7 @@ use crate::peer::{
     note_peers, serve,
 };
 use crate::read_index::{ReadIndex, ReadIndexTask};
+use crate::retention::{LogLimits, make_snapshots};
 use crate::start::{Opened, StartError};
 use crate::tasks;
 use crate::types::{Peer, Raft};
@@ -108,7 +109,6 @@ impl Node {
             election_timeout: config.election_timeout,
             max_learners: config.max_learners,
             strict_reconfig_check: config.strict_reconfig_check,
-            log_bytes_max: config.log_bytes_max,
             upkeep: config.upkeep.clone(),
             operates_itself: config.join.is_some(),
             slow_syncs,
@@ -119,8 +119,10 @@ impl Node {
         shared.learn_members(&config).await?;
         shared.local.data_dir.forget_refusal();
         let monitor = crate::join::Monitor::new(&shared, &config);
+        let log_limits = LogLimits::of(&config);
         let mut tasks = spawn_tasks(&shared, leadership, reads, config.peer_listeners);
         tasks.spawn(in_turn(proposals.run(shared.clone())));
+        tasks.spawn(make_snapshots(shared.clone(), log_limits));
         tasks.spawn(answer_calls(shared.clone(), calls));
         let seeds = config.join.as_ref().map(|join| join.seeds.clone());
         tasks.spawn(announce_addresses(shared.clone(), config.advertise_peer_urls, seeds));

@@ -251,19 +251,21 @@ pub(super) fn take_transfer(bytes: &mut Bytes) -> Result<TransferLeaderRequest<T
     Ok(TransferLeaderRequest::new(Vote::parse(bytes)?, u64::parse(bytes)?, Option::parse(bytes)?))
 }
 
-pub(super) fn put_snapshot_begin(vote: &Vote, meta: &SnapshotMeta) -> Bytes {
+/// Earlier releases ignore `bytes_expected`, which comes last.
+pub(super) fn put_snapshot_begin(vote: &Vote, meta: &SnapshotMeta, bytes_expected: u64) -> Bytes {
     let mut buffer = BytesMut::new();
     vote.put(&mut buffer);
     meta.last_log_id.put(&mut buffer);
     meta.last_membership.put(&mut buffer);
+    bytes_expected.put(&mut buffer);
     buffer.freeze()
 }
 
-pub(super) fn take_snapshot_begin(bytes: &mut Bytes) -> Result<(Vote, SnapshotMeta)> {
+pub(super) fn take_snapshot_begin(bytes: &mut Bytes) -> Result<(Vote, SnapshotMeta, Option<u64>)> {
     let vote = Vote::parse(bytes)?;
     let last_log_id = Option::parse(bytes)?;
     let last_membership = StoredMembership::parse(bytes)?;
-    Ok((vote, SnapshotMeta { last_log_id, last_membership }))
+    Ok((vote, SnapshotMeta { last_log_id, last_membership }, u64::parse(bytes).ok()))
 }
 
 pub(super) fn take_snapshot_response(bytes: &mut Bytes) -> Result<SnapshotResponse<TypeConfig>> {

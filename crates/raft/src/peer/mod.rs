@@ -29,6 +29,7 @@ mod resolver;
 mod server;
 mod socket;
 mod traffic;
+mod transfer;
 mod web;
 
 pub(crate) use called::{CALLS_QUEUED_MAX, Call, answer_calls};
@@ -52,4 +53,5 @@ pub(crate) use presence::{Holding, Presence, Running};
 pub(crate) use reception::Reception;
 pub(crate) use server::serve;
 pub use socket::PeerSocket;
-pub use traffic::{PeerStats, TransferStats};
+pub use traffic::PeerStats;
+pub use transfer::{TransferProgress, TransferStats};

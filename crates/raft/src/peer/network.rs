@@ -16,6 +16,7 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
+use store::MemberId;
 use tokio::sync::{mpsc, oneshot};
 use transport::scheduling::in_turn;
 
@@ -173,14 +174,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         }
         tokio::select! {
             closed = cancel => Err(closed.into()),
-            sent = async {
-                let transfer = self.bulk.traffic().sends_snapshot();
-                let sent = send_snapshot(&self.bulk, vote, snapshot).await;
-                if sent.is_ok() {
-                    transfer.done();
-                }
-                sent
-            } => sent,
+            sent = self.send_snapshot(vote, snapshot) => sent,
         }
     }
 
@@ -238,35 +232,48 @@ async fn append_result(pending: PendingAppend) -> RpcResult<StreamAppendResult<T
     wire::take_append_result(&mut payload).map_err(malformed)
 }
 
-/// Streams a frozen view piece by piece; a few pieces are on their way at a time.
-async fn send_snapshot(
-    link: &Link,
-    vote: Vote,
-    snapshot: Snapshot,
-) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-    let SnapshotData::Outgoing(mut reader) = snapshot.snapshot else {
-        let error = io::Error::other("this snapshot has no bytes to send");
-        return Err(Unreachable::new(&error).into());
-    };
-    let begin = wire::put_snapshot_begin(&vote, &snapshot.meta);
-    let mut pending = VecDeque::from([snapshot_piece(link, Kind::SnapshotBegin, begin).await?]);
-    loop {
-        let chunk = tokio::task::block_in_place(|| reader.next_chunk(SNAPSHOT_CHUNK_BYTES))
-            .map_err(|error| NetworkError::new(&io::Error::other(error)))?;
-        let Some(chunk) = chunk else { break };
-        pending.push_back(snapshot_piece(link, Kind::SnapshotChunk, chunk).await?);
-        if pending.len() >= SNAPSHOT_CHUNKS_IN_FLIGHT {
+impl Network {
+    /// Streams a frozen view chunk by chunk, with a few chunks in flight.
+    async fn send_snapshot(
+        &self,
+        vote: Vote,
+        snapshot: Snapshot,
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        let SnapshotData::Outgoing(mut reader) = snapshot.snapshot else {
+            let error = io::Error::other("this snapshot has no bytes to send");
+            return Err(Unreachable::new(&error).into());
+        };
+        let link = &*self.bulk;
+        let index = snapshot.meta.last_log_id.map_or(0, |id| id.index);
+        let bytes_expected = self.pool.database_bytes();
+        let sent = &link.traffic().snapshots_sent;
+        let mut transfer = sent.begin(MemberId(self.target), index, Some(bytes_expected));
+        let begin = wire::put_snapshot_begin(&vote, &snapshot.meta, bytes_expected);
+        let mut pending = VecDeque::from([snapshot_piece(link, Kind::SnapshotBegin, begin).await?]);
+        loop {
+            let chunk = tokio::task::block_in_place(|| reader.next_chunk(SNAPSHOT_CHUNK_BYTES))
+                .map_err(|error| NetworkError::new(&io::Error::other(error)))?;
+            let Some(chunk) = chunk else { break };
+            transfer.advance(chunk.len());
+            pending.push_back(snapshot_piece(link, Kind::SnapshotChunk, chunk).await?);
+            if pending.len() >= SNAPSHOT_CHUNKS_IN_FLIGHT {
+                snapshot_stored(&mut pending).await?;
+            }
+        }
+        // SQLite's write-ahead log grows for as long as the view is open.
+        drop(reader);
+        while !pending.is_empty() {
             snapshot_stored(&mut pending).await?;
         }
+        transfer.installing();
+        let mut answer = link
+            .request(Kind::SnapshotEnd, Bytes::new(), SNAPSHOT_INSTALL_TIMEOUT)
+            .await
+            .map_err(rpc_error)?;
+        let response = wire::take_snapshot_response(&mut answer).map_err(malformed)?;
+        transfer.done();
+        Ok(response)
     }
-    while !pending.is_empty() {
-        snapshot_stored(&mut pending).await?;
-    }
-    let mut answer = link
-        .request(Kind::SnapshotEnd, Bytes::new(), SNAPSHOT_INSTALL_TIMEOUT)
-        .await
-        .map_err(rpc_error)?;
-    wire::take_snapshot_response(&mut answer).map_err(|error| malformed(error).into())
 }
 
 /// Pieces sent before the first is known to be stored.

@@ -401,6 +401,11 @@ impl Pool {
         self.local.is_cut_off.load(Ordering::Relaxed)
     }
 
+    /// The size of this member's database, from which a receiver estimates the size of a snapshot.
+    pub(super) fn database_bytes(&self) -> u64 {
+        self.local.machine.backend.size_bytes()
+    }
+
     /// A link of the caller's own.
     pub(crate) fn own(&self, target: u64) -> Link {
         let notices = self.notices.clone();

@@ -27,7 +27,8 @@ use super::message as wire;
 use super::message::{Hello, Method, Refusal};
 use super::opening::Opened;
 use super::recall::Tally;
-use super::traffic::{Traffic, Transfer};
+use super::traffic::Traffic;
+use super::transfer::Transfer;
 use super::{discover, origin, web};
 use crate::codec::{DecodeError, Wire};
 use crate::config::PeerListener;
@@ -455,12 +456,14 @@ impl Session {
         let mut payload = frame.payload;
         match frame.kind {
             Kind::SnapshotBegin => {
-                let (vote, meta) =
+                let (vote, meta, bytes_expected) =
                     wire::take_snapshot_begin(&mut payload).map_err(io::Error::other)?;
                 let backend = &self.shared.local.machine.backend;
                 let writer =
                     tokio::task::block_in_place(|| backend.receive()).map_err(io::Error::other)?;
-                let transfer = self.shared.local.traffic(self.from).receives_snapshot();
+                let index = meta.last_log_id.map_or(0, |id| id.index);
+                let received = &self.shared.local.traffic(self.from).snapshots_received;
+                let transfer = received.begin(store::MemberId(self.from), index, bytes_expected);
                 self.snapshot = Some(Incoming { vote, meta, writer, transfer });
                 Ok(Bytes::new())
             }
@@ -468,6 +471,7 @@ impl Session {
                 let incoming = self.snapshot.as_mut().ok_or_else(no_snapshot)?;
                 tokio::task::block_in_place(|| incoming.writer.write(&payload))
                     .map_err(io::Error::other)?;
+                incoming.transfer.advance(payload.len());
                 Ok(Bytes::new())
             }
             _ => self.finish_snapshot().await,
@@ -476,6 +480,7 @@ impl Session {
 
     async fn finish_snapshot(&mut self) -> io::Result<Bytes> {
         let mut incoming = self.snapshot.take().ok_or_else(no_snapshot)?;
+        incoming.transfer.installing();
         tokio::task::block_in_place(|| incoming.writer.finish()).map_err(io::Error::other)?;
         let data = SnapshotData::Incoming(Box::new(incoming.writer));
         let snapshot = Snapshot { meta: incoming.meta, snapshot: data };

@@ -6,15 +6,12 @@ use std::time::{Duration, Instant};
 
 use store::MemberId;
 
+use super::transfer::{TransferStats, Transfers};
 use crate::durations::{DurationCounts, DurationHistogram};
 
 /// Upper bound of the first bucket of round trips, as etcd has it; the longest is 3.3 s.
 const ROUND_TRIP_FIRST: Duration = Duration::from_micros(100);
 const ROUND_TRIP_BOUNDS: usize = 16;
-
-/// The same of snapshots; the longest is 51 s.
-const TRANSFER_FIRST: Duration = Duration::from_millis(100);
-const TRANSFER_BOUNDS: usize = 10;
 
 /// Counters of one peer since this member started; they outlive its connections.
 #[derive(Debug)]
@@ -26,8 +23,8 @@ pub(crate) struct Traffic {
     round_trips: DurationHistogram,
     opened: AtomicU64,
     closed: AtomicU64,
-    snapshots_sent: Transfers,
-    snapshots_received: Transfers,
+    pub(super) snapshots_sent: Arc<Transfers>,
+    pub(super) snapshots_received: Arc<Transfers>,
     born: Instant,
     /// Milliseconds from `born` to the last sign of the peer's raft, plus one; 0 before the first.
     heard_ms: AtomicU64,
@@ -45,8 +42,8 @@ impl Default for Traffic {
             round_trips: DurationHistogram::new(ROUND_TRIP_FIRST, ROUND_TRIP_BOUNDS),
             opened: AtomicU64::new(0),
             closed: AtomicU64::new(0),
-            snapshots_sent: Transfers::default(),
-            snapshots_received: Transfers::default(),
+            snapshots_sent: Transfers::new("sending"),
+            snapshots_received: Transfers::new("receiving"),
             born: Instant::now(),
             heard_ms: AtomicU64::new(0),
             answered_ms: AtomicU64::new(0),
@@ -125,16 +122,6 @@ impl Traffic {
         closed > 0 && closed == self.opened.load(Relaxed)
     }
 
-    /// A snapshot begins to go out.
-    pub(super) fn sends_snapshot(self: &Arc<Self>) -> Transfer {
-        Transfer::begin(self, |traffic| &traffic.snapshots_sent)
-    }
-
-    /// A snapshot begins to come in.
-    pub(super) fn receives_snapshot(self: &Arc<Self>) -> Transfer {
-        Transfer::begin(self, |traffic| &traffic.snapshots_received)
-    }
-
     pub(super) fn stats(&self, peer: MemberId) -> PeerStats {
         PeerStats {
             peer,
@@ -190,44 +177,6 @@ pub struct PeerStats {
     pub snapshots_received: TransferStats,
 }
 
-/// Snapshots that went in one direction.
-#[derive(Clone, Debug, PartialEq)]
-pub struct TransferStats {
-    /// Arrived whole and were taken over.
-    pub succeeded: u64,
-    /// Ended before.
-    pub failed: u64,
-    /// Under way now.
-    pub under_way: u64,
-    /// How long those that succeeded took.
-    pub took: DurationCounts,
-}
-
-/// Counts what a [`Transfer`] does.
-#[derive(Debug)]
-struct Transfers {
-    begun: AtomicU64,
-    failed: AtomicU64,
-    took: DurationHistogram,
-}
-
-impl Default for Transfers {
-    fn default() -> Self {
-        let took = DurationHistogram::new(TRANSFER_FIRST, TRANSFER_BOUNDS);
-        Self { begun: AtomicU64::new(0), failed: AtomicU64::new(0), took }
-    }
-}
-
-impl Transfers {
-    fn stats(&self) -> TransferStats {
-        // In this order: what ends meanwhile must not be under way less than never.
-        let (failed, took) = (self.failed.load(Relaxed), self.took.counts());
-        let succeeded = took.count();
-        let under_way = self.begun.load(Relaxed).saturating_sub(failed + succeeded);
-        TransferStats { succeeded, failed, under_way, took }
-    }
-}
-
 /// An open connection.
 pub(super) struct Open(Arc<Traffic>);
 
@@ -237,57 +186,9 @@ impl Drop for Open {
     }
 }
 
-/// A snapshot under way; dropped before it is done it has failed.
-pub(super) struct Transfer {
-    traffic: Arc<Traffic>,
-    of: fn(&Traffic) -> &Transfers,
-    since: Instant,
-    is_done: bool,
-}
-
-impl Transfer {
-    fn begin(traffic: &Arc<Traffic>, of: fn(&Traffic) -> &Transfers) -> Self {
-        of(traffic).begun.fetch_add(1, Relaxed);
-        Self { traffic: traffic.clone(), of, since: Instant::now(), is_done: false }
-    }
-
-    /// It arrived and was taken over.
-    pub(super) fn done(mut self) {
-        self.is_done = true;
-    }
-}
-
-impl Drop for Transfer {
-    fn drop(&mut self) {
-        let transfers = (self.of)(&self.traffic);
-        if self.is_done {
-            transfers.took.observe(self.since.elapsed());
-        } else {
-            transfers.failed.fetch_add(1, Relaxed);
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_snapshot_is_under_way_until_it_is_done_or_dropped() {
-        let traffic = Arc::new(Traffic::default());
-        let (first, second) = (traffic.sends_snapshot(), traffic.sends_snapshot());
-        let received = traffic.receives_snapshot();
-        first.done();
-        let stats = traffic.stats(MemberId(1));
-        let sent = &stats.snapshots_sent;
-        assert_eq!((sent.succeeded, sent.failed, sent.under_way), (1, 0, 1));
-        assert_eq!(stats.snapshots_received.under_way, 1);
-        drop((second, received));
-        let stats = traffic.stats(MemberId(1));
-        let sent = &stats.snapshots_sent;
-        assert_eq!((sent.succeeded, sent.failed, sent.under_way), (1, 1, 0));
-        assert_eq!(stats.snapshots_received.failed, 1);
-    }
 
     #[test]
     fn connections_are_counted_while_they_are_open_and_when_they_end() {

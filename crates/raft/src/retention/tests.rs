@@ -1,5 +1,32 @@
+use std::sync::{Arc, mpsc};
+
+use api::Error;
+use bytes::Bytes;
+use parking_lot::Mutex;
+use store::{Change, MemberId};
+
 use super::snapshot_index;
-use crate::harness::{cluster, get, introduce, leader, put, until};
+use crate::harness::{
+    Plan, answered, cluster, config, get, introduce, leader, listeners, put, until,
+};
+use crate::{Answer, Hooks, Node};
+
+/// Holds up the installation of a snapshot until the sender of the channel is dropped.
+struct SlowInstallation(Mutex<mpsc::Receiver<()>>);
+
+impl Hooks for SlowInstallation {
+    fn applied(&self, _: &[Change], _: i64) {}
+
+    fn replaced(&self) {
+        let _ = tokio::task::block_in_place(|| self.0.lock().recv());
+    }
+
+    fn call(&self, _: MemberId, _: u8, _: Bytes) -> Answer<'_> {
+        Box::pin(std::future::ready(Err(Error::NotCapable)))
+    }
+
+    fn fatal(&self, _: crate::StopReason) {}
+}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_gives_up_what_all_have_and_keeps_what_one_lacks() {
@@ -27,4 +54,48 @@ async fn a_leader_gives_up_what_all_have_and_keeps_what_one_lacks() {
     }
     assert!(purged() <= held);
     assert_eq!(get(&members[1].node, "a").await.as_deref(), Some("3"));
+}
+
+/// The leader purged by its limits while a snapshot was in transit, so the receiver needed the next one at once.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_needs_one_snapshot_however_much_is_written_during_the_transfer() {
+    let (plan, members) = cluster(1, 10, 5).await;
+    introduce(&members).await;
+    let node = &members[0].node;
+    let purged = || {
+        node.shared().snapshot_trigger.hurry();
+        node.log().state().0.map_or(0, |position| position.index)
+    };
+    until("the first purge", || purged() > 0).await;
+    let (listener, url) = listeners(1).await.pop().expect("one socket");
+    let mut founders = plan.founders.clone();
+    founders.push(("m1".to_owned(), vec![url.clone()]));
+    // Entries from before the learner existed are gone, so it needs a snapshot.
+    answered(async || node.member_add(vec![url.clone()], true).await).await.expect("added");
+    let joining = Plan { founders, join: true, ..plan };
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let (installation, held) = mpsc::channel();
+    let hooks = Arc::new(SlowInstallation(Mutex::new(held)));
+    let config = config(&joining, directory.path(), listener, &url);
+    let learner = Node::start(config, hooks).await.expect("a learner");
+    until("the learner's connection", || !node.peer_stats().is_empty()).await;
+    let sent = || node.peer_stats().pop().expect("one peer").snapshots_sent;
+    until("the transfer", || sent().newest.is_some_and(|it| it.is_installing)).await;
+    let index = sent().newest.expect("a transfer").index;
+
+    // Each snapshot begins only after the purge that follows the one before.
+    for round in 0..3 {
+        for key in 0..20 {
+            put(node, &format!("k{key}"), &round.to_string()).await;
+        }
+        let applied = node.status().applied_index;
+        until("a snapshot", || purged() > index || snapshot_index(node.shared()) >= Some(applied))
+            .await;
+    }
+    assert!(purged() <= index, "the entries after the snapshot are kept");
+
+    drop(installation);
+    assert_eq!(get(&learner, "k19").await.as_deref(), Some("2"));
+    assert_eq!(sent().succeeded, 1);
+    until("the purge after catching up", || purged() > index).await;
 }

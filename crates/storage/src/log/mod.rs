@@ -393,6 +393,11 @@ impl Log {
         self.0.shared.spares.is_short()
     }
 
+    /// Free space on the log's file system, in bytes.
+    pub fn free_bytes(&self) -> u64 {
+        Disk.free_bytes(self.directory())
+    }
+
     /// Bytes taken on disk, what is set aside included.
     pub fn bytes_on_disk(&self) -> u64 {
         let segments: u64 =

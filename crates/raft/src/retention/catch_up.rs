@@ -1,0 +1,108 @@
+//! Tells followers that are catching up from followers that are stuck.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use store::MemberId;
+
+use crate::peer::TransferProgress;
+
+/// A follower that takes neither entries nor snapshot chunks for this long is stuck: no extra log is kept for it.
+const STUCK_AFTER: Duration = Duration::from_secs(60);
+
+/// What the leader knows of a connected follower.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Follower {
+    pub member: MemberId,
+    /// The last log index that it has acknowledged.
+    pub matched: Option<u64>,
+    /// The newest snapshot sent to it.
+    pub snapshot: Option<TransferProgress>,
+    /// It is loading a snapshot. That shows no progress, and is bounded by the timeout of the transfer.
+    pub is_installing: bool,
+}
+
+impl Follower {
+    /// The last index that it has or gets by snapshot; it needs the log after that.
+    pub(super) fn has(&self) -> Option<u64> {
+        self.matched.max(self.snapshot.map(|snapshot| snapshot.index))
+    }
+}
+
+/// When each follower last made progress.
+#[derive(Default)]
+pub(super) struct CatchUps(BTreeMap<MemberId, Seen>);
+
+struct Seen {
+    follower: Follower,
+    changed: Instant,
+    /// Its log was purged for lack of disk space since its newest snapshot began.
+    is_given_up: bool,
+}
+
+impl CatchUps {
+    /// Records the state of all connected followers and returns the one furthest behind that is not stuck.
+    pub(super) fn slowest(&mut self, followers: &[Follower], now: Instant) -> Option<Follower> {
+        self.0.retain(|member, _| followers.iter().any(|follower| follower.member == *member));
+        for &follower in followers {
+            let new = Seen { follower, changed: now, is_given_up: false };
+            let seen = self.0.entry(follower.member).or_insert(new);
+            let snapshot_index = |follower: Follower| follower.snapshot.map(|it| it.index);
+            seen.is_given_up &= snapshot_index(seen.follower) == snapshot_index(follower);
+            if std::mem::replace(&mut seen.follower, follower) != follower {
+                seen.changed = now;
+            }
+        }
+        let advances = |seen: &&Seen| {
+            !seen.is_given_up && (seen.follower.is_installing || now - seen.changed < STUCK_AFTER)
+        };
+        self.0.values().filter(advances).map(|seen| seen.follower).min_by_key(Follower::has)
+    }
+
+    /// Keeps no extra log for a member until its next snapshot begins. Returns false if that was so already.
+    pub(super) fn give_up(&mut self, member: MemberId) -> bool {
+        self.0.get_mut(&member).is_some_and(|seen| !std::mem::replace(&mut seen.is_given_up, true))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn receiving(index: u64, bytes: u64) -> Follower {
+        let snapshot =
+            TransferProgress { index, bytes, bytes_expected: None, is_installing: false };
+        Follower {
+            member: MemberId(2),
+            matched: None,
+            snapshot: Some(snapshot),
+            is_installing: false,
+        }
+    }
+
+    fn needed_after(all: &mut CatchUps, follower: Follower, now: Instant) -> Option<u64> {
+        all.slowest(&[follower], now)?.has()
+    }
+
+    #[test]
+    fn the_log_is_kept_while_a_transfer_advances_or_is_installed_and_not_when_it_is_stuck() {
+        let (mut all, start) = (CatchUps::default(), Instant::now());
+        assert_eq!(needed_after(&mut all, receiving(7, 0), start), Some(7));
+        assert_eq!(needed_after(&mut all, receiving(7, 1), start + 2 * STUCK_AFTER), Some(7));
+        assert_eq!(needed_after(&mut all, receiving(7, 1), start + 3 * STUCK_AFTER), None);
+        let installing = Follower { is_installing: true, ..receiving(7, 2) };
+        assert_eq!(needed_after(&mut all, installing, start + 4 * STUCK_AFTER), Some(7));
+        assert_eq!(needed_after(&mut all, installing, start + 9 * STUCK_AFTER), Some(7));
+        let replicating = Follower { matched: Some(20), ..receiving(7, 2) };
+        assert_eq!(needed_after(&mut all, replicating, start + 9 * STUCK_AFTER), Some(20));
+    }
+
+    #[test]
+    fn a_follower_that_was_given_up_gets_another_chance_with_its_next_snapshot() {
+        let (mut all, now) = (CatchUps::default(), Instant::now());
+        all.slowest(&[receiving(7, 0)], now);
+        assert!(all.give_up(MemberId(2)) && !all.give_up(MemberId(2)));
+        assert_eq!(needed_after(&mut all, receiving(7, 1), now), None);
+        assert_eq!(needed_after(&mut all, receiving(90, 0), now), Some(90));
+    }
+}
