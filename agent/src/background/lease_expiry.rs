@@ -1,5 +1,6 @@
-//! The leader's tasks around leases: taking their deadlines over, and revoking what has expired.
+//! The leader's tasks around leases: taking their deadlines over, recording them, and revoking expired leases.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use client::MIGRATION_ROLE;
 use store::{LeaseId, Op};
 
 use crate::member::Member;
+use crate::member::lessor::CheckpointSettings;
 
 /// Leases revoked by one entry of the log: many that end together make few entries.
 const BATCH_MAX: usize = 1000;
@@ -15,8 +17,9 @@ const BATCH_MAX: usize = 1000;
 /// Pause after a revocation that could not be proposed.
 const RETRY: Duration = Duration::from_millis(500);
 
-/// Follows the leadership and takes the deadlines over with it, until the node stops.
-pub async fn run_takeover(member: Arc<Member>) {
+/// Follows the leadership and takes the deadlines over with it, until the node stops. `None` writes and uses no
+/// checkpoints.
+pub async fn run_takeover(member: Arc<Member>, checkpoints: Option<CheckpointSettings>) {
     let mut leadership = member.node.leadership();
     loop {
         let current = *leadership.borrow_and_update();
@@ -24,19 +27,43 @@ pub async fn run_takeover(member: Arc<Member>) {
             member.lessor.demote();
         } else if member.node.read_index().await.is_ok() {
             // Whatever earlier leaders committed has been applied: their leases count.
-            take_over(&member, current.term);
+            take_over(&member, current.term, checkpoints);
         } else {
             tokio::time::sleep(RETRY).await;
             continue;
         }
-        if leadership.changed().await.is_err() {
-            return;
+        let writing = async {
+            match checkpoints.filter(|_| current.is_self) {
+                Some(settings) => write_checkpoints(&member, current.term, settings).await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            changed = leadership.changed() => if changed.is_err() { return },
+            never = writing => match never {},
         }
     }
 }
 
-fn take_over(member: &Member, term: u64) {
-    member.lessor.promote(term, &member.store, member.limits.election_ms);
+/// The first round comes early and takes every lease that was inherited and not renewed since. Otherwise
+/// frequent elections could end each term before its leader has recorded anything.
+async fn write_checkpoints(member: &Member, term: u64, settings: CheckpointSettings) -> Infallible {
+    let mut idle_time = settings.tick() / 2;
+    let mut pause = idle_time;
+    loop {
+        if let Err(error) = member.lessor.tick(&member.node, term).await {
+            tracing::debug!(%error, "cannot advance the lease clock");
+        }
+        tokio::time::sleep(std::mem::replace(&mut pause, settings.tick())).await;
+        match member.lessor.checkpoint_idle(&member.node, term, idle_time, settings).await {
+            Ok(()) => idle_time = settings.idle_time(),
+            Err(error) => tracing::debug!(%error, "cannot write lease checkpoints"),
+        }
+    }
+}
+
+fn take_over(member: &Member, term: u64, checkpoints: Option<CheckpointSettings>) {
+    member.lessor.promote(term, &member.store, member.limits.election_ms, checkpoints);
     // The leadership may have gone while the lessor was filled.
     if !leads_in(member, term) {
         member.lessor.demote_from(term);

@@ -280,7 +280,19 @@ fn tuning(get: &Getter<'_>, read_file: ReadFile<'_>) -> Result<Tuning, ConfigErr
         compaction_rows_max: get.size("compaction-batch-limit")?,
         compaction_pause: get.duration("compaction-sleep-interval")?,
         value_cache_bytes,
+        lease_checkpoint_interval: lease_checkpoint_interval(get)?,
+        lease_checkpoints_persist: get.bool("experimental-enable-lease-checkpoint-persist")?,
     })
+}
+
+fn lease_checkpoint_interval(get: &Getter<'_>) -> Result<Option<Duration>, ConfigError> {
+    let interval = get.duration("lease-checkpoint-interval")?;
+    if interval < Duration::from_secs(1) {
+        let expected =
+            "expected at least 1s; --feature-gates LeaseCheckpoint=false turns checkpoints off";
+        return Err(get.settings.invalid("lease-checkpoint-interval", expected.to_owned()));
+    }
+    Ok(get.bool("experimental-enable-lease-checkpoint")?.then_some(interval))
 }
 
 /// A browser names the origin of a page as scheme, host and, if it is not the usual one, port:

@@ -53,7 +53,7 @@ const GATES: [Gate; 9] = [
         name: "FastLeaseKeepAlive",
         stage: BETA,
         default: true,
-        switch: Switch::Nothing("a keep-alive never waits for the log"),
+        switch: Switch::Nothing("a keep-alive waits for the log only to clear a lease checkpoint"),
     },
 ];
 

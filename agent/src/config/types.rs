@@ -271,6 +271,10 @@ pub struct Tuning {
     pub compaction_pause: Duration,
     /// Memory for the values of live keys, in bytes.
     pub value_cache_bytes: u64,
+    /// How late elections and restarts may make a lease expire; `None` turns lease checkpoints off.
+    pub lease_checkpoint_interval: Option<Duration>,
+    /// Lease checkpoints count after a restart too.
+    pub lease_checkpoints_persist: bool,
 }
 
 /// When slowness is logged.

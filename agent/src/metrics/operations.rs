@@ -52,7 +52,7 @@ impl Kind {
             Op::MemberAttributes(_) => Self::ClusterMemberAttrSet,
             Op::ClusterVersion(_) => Self::ClusterVersionSet,
             Op::Downgrade(_) => Self::DowngradeInfoSet,
-            Op::MembershipRecord(_) | Op::V2(_) => return None,
+            Op::MembershipRecord(_) | Op::LeaseCheckpoint(_) | Op::V2(_) => return None,
             Op::Auth(op) => match op {
                 AuthOp::Authenticate { .. } => Self::Authenticate,
                 AuthOp::Enable => Self::AuthEnable,

@@ -7,7 +7,7 @@ use api::Error;
 use bytes::Bytes;
 use raft::{Answer, Hooks, StopReason};
 use store::v2::Action;
-use store::{Change, MemberId, Op, Outcome, RowKind, SharedStore};
+use store::{Change, CheckpointChange, MemberId, Op, Outcome, RowKind, SharedStore};
 use tokio::sync::watch;
 
 use crate::background::corruption::Hashing;
@@ -78,7 +78,9 @@ impl Hooks for AgentHooks {
                     self.parts.metrics.store.lease(*ttl_s);
                     leases.push(change);
                 }
-                Change::LeaseRemoved(_) => leases.push(change),
+                Change::LeaseRemoved(_) | Change::LeaseCheckpoint(CheckpointChange::Clock(_)) => {
+                    leases.push(change)
+                }
                 Change::Compacted(revision) => {
                     let applied = &self.parts.applied;
                     applied.hashes.compacted(*applied.compacted.borrow(), *revision);
@@ -153,7 +155,10 @@ impl Hooks for AgentHooks {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
                     Ok(Report::of(&member).encode())
                 }
-                PeerRequest::RenewLeases => lease::peer::renew(lessor, &payload),
+                PeerRequest::RenewLeases => {
+                    let member = self.member.get().and_then(Weak::upgrade);
+                    lease::peer::renew(&*member.ok_or(Error::NotPrimaryLessor)?, &payload).await
+                }
                 PeerRequest::LeaseTimeToLive => {
                     lease::peer::time_to_live(lessor, store.as_ref(), payload)
                 }

@@ -65,6 +65,7 @@ impl Alarms {
                 | Op::ClusterVersion(_)
                 | Op::MembershipRecord(_)
                 | Op::Downgrade(_)
+                | Op::LeaseCheckpoint(_)
                 | Op::Auth(_)
         );
         if on_keys_or_leases {

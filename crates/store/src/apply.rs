@@ -148,6 +148,10 @@ impl Store {
             Op::Compact(request) => self.apply_compact(request, changes),
             Op::LeaseGrant(request) => self.apply_lease_grant(request, changes),
             Op::LeaseRevoke(leases) => self.apply_lease_revoke(leases, history, changes),
+            Op::LeaseCheckpoint(entry) => {
+                self.apply_lease_checkpoint(entry, changes);
+                Ok(Reply::Empty)
+            }
             Op::Alarm(request) => Ok(Reply::Alarm(self.apply_alarm(request, changes))),
             Op::MemberAttributes(attributes) => {
                 self.members.insert(attributes.member, attributes.clone());
@@ -268,6 +272,7 @@ impl Store {
                 transaction.delete(key);
             }
             transaction.end();
+            self.lease_checkpoints.clear(*id, changes);
             changes.push(Change::LeaseRemoved(*id));
         }
         Ok(Reply::LeaseRevoke(LeaseRevokeResponse { header: header(self.current) }))

@@ -7,6 +7,7 @@ use api::etcdserverpb::AlarmMember;
 
 use crate::auth::AuthChange;
 use crate::ids::{LeaseId, MemberId, Revision};
+use crate::lease_checkpoint::CheckpointChange;
 use crate::record::Record;
 use crate::v2;
 
@@ -62,6 +63,8 @@ pub enum Change {
     },
     /// A lease is gone; its keys went with rows of their own.
     LeaseRemoved(LeaseId),
+    /// The lease clock or the recorded deadline of a lease changed.
+    LeaseCheckpoint(CheckpointChange),
     /// An alarm was raised.
     AlarmRaised(AlarmMember),
     /// An alarm was cleared.

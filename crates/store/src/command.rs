@@ -28,6 +28,7 @@ use thiserror::Error;
 use crate::auth::{AuthInfo, AuthOp, Origin};
 use crate::change::MemberAttributes;
 use crate::ids::{LeaseId, MemberId};
+use crate::lease_checkpoint::LeaseCheckpoint;
 use crate::v2;
 
 /// The version this build writes, and the newest it reads.
@@ -38,6 +39,11 @@ const VERSION_WITHOUT_ORIGIN: u8 = 1;
 
 /// What comes before the origin.
 const HEADER_BYTES: usize = 18;
+
+/// The protobuf key of field 1000, length-delimited. A member's transaction that consists of this field is a
+/// [`LeaseCheckpoint`]. Earlier releases skip the unknown field and apply an empty transaction, so they can
+/// share a cluster with members that write checkpoints.
+const LEASE_CHECKPOINT_KEY: [u8; 2] = [0xc2, 0x3e];
 
 /// Names a proposal so that its outcome finds the client that waits for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -63,6 +69,8 @@ pub enum Op {
     LeaseGrant(LeaseGrantRequest),
     /// Revoke leases, each in a revision of its own; unknown ones are an error only when alone.
     LeaseRevoke(Vec<LeaseId>),
+    /// The leader records lease deadlines.
+    LeaseCheckpoint(LeaseCheckpoint),
     /// Raise or clear an alarm.
     Alarm(AlarmRequest),
     /// A member publishes its name and client URLs.
@@ -226,7 +234,15 @@ impl Command {
             VERSION_WITHOUT_ORIGIN => Origin::Member,
             _ => Origin::decode(&mut body)?,
         };
-        let op = decode_body(kind, body)?;
+        let op = match (kind, &origin, body.strip_prefix(&LEASE_CHECKPOINT_KEY)) {
+            (CommandKind::Txn, Origin::Member, Some(field))
+                if encoded[0] > VERSION_WITHOUT_ORIGIN =>
+            {
+                let entry = LeaseCheckpoint::decode_length_delimited(field);
+                Op::LeaseCheckpoint(entry.map_err(|error| CommandError::Body(error.to_string()))?)
+            }
+            _ => decode_body(kind, body)?,
+        };
         Ok(Self(Arc::new(Inner { encoded, id, origin, op })))
     }
 
@@ -296,6 +312,11 @@ fn encode(id: CommandId, origin: &Origin, op: &Op) -> Bytes {
             let mut buffer = header(id, CommandKind::LeaseRevoke, origin, leases.len() * 8);
             leases.iter().for_each(|lease| buffer.put_i64_le(lease.0));
             buffer.freeze()
+        }
+        Op::LeaseCheckpoint(entry) => {
+            let body =
+                [&LEASE_CHECKPOINT_KEY[..], &entry.encode_length_delimited_to_vec()].concat();
+            encode_body(id, origin, CommandKind::Txn, &body)
         }
         Op::MemberAttributes(attributes) => {
             let member = api::etcdserverpb::Member {
@@ -392,6 +413,20 @@ mod tests {
 
     fn put() -> PutRequest {
         PutRequest { key: "k".into(), value: "v".into(), ..Default::default() }
+    }
+
+    #[test]
+    fn a_lease_checkpoint_is_an_empty_transaction_to_earlier_releases_and_from_clients() {
+        let entry = LeaseCheckpoint { reset: true, cleared: vec![7], ..Default::default() };
+        let op = Op::LeaseCheckpoint(entry);
+        let encoded = Command::new(ID, op.clone()).encoded().clone();
+        assert_eq!(Command::decode(encoded.clone()).unwrap().op(), &op);
+        assert_eq!(encoded[1], CommandKind::Txn as u8);
+        let body = &encoded[HEADER_BYTES + Origin::Member.encoded_len()..];
+        assert_eq!(TxnRequest::decode(body), Ok(TxnRequest::default()));
+        let of_client = Command::from_request(ID, None, CommandKind::Txn, body).unwrap();
+        let logged = Command::decode(of_client.encoded().clone()).unwrap();
+        assert_eq!(logged.op(), &Op::Txn(TxnRequest::default()));
     }
 
     #[test]

@@ -1,8 +1,8 @@
-//! When leases end. Only the leader keeps this book, and only in memory: time is its own, and a new
-//! leader gives every lease its full time again.
+//! Lease deadlines in the leader's memory, and which of them need a checkpoint (see `lease_checkpoint`).
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::ops::Bound;
 
 use crate::ids::LeaseId;
 
@@ -15,6 +15,10 @@ pub struct Lessor {
     /// and the deadline has moved, the lease is queued again. Entries that do not agree with
     /// `Held::look_ms` are left over from removed leases.
     queue: BinaryHeap<Reverse<(u64, LeaseId)>>,
+    /// Leases whose deadline is in the log, or may get there.
+    checkpointed: BTreeSet<LeaseId>,
+    /// Those of `checkpointed` that were renewed since. Such a renewal must not be acknowledged yet.
+    stale: BTreeSet<LeaseId>,
     primary: bool,
 }
 
@@ -22,6 +26,8 @@ struct Held {
     ttl_s: i64,
     deadline_ms: u64,
     look_ms: u64,
+    /// When the lease was granted, last renewed, or taken over from another leader.
+    renewed_ms: u64,
 }
 
 /// An expired lease that is still there is named again after this long: its revocation may have
@@ -32,8 +38,8 @@ const RETRY_MS: u64 = 3_000;
 const QUEUE_SLACK: usize = 1024;
 
 impl Lessor {
-    /// This member leads from now on. Every lease, given as id and time to live in seconds, gets
-    /// its full time and `extend_ms` on top, for what clients could not do meanwhile.
+    /// This member leads from now on. Every lease, given as ID and TTL in seconds, gets its whole TTL plus
+    /// `extend_ms`, because clients could not renew during the election.
     pub fn promote(
         &mut self,
         now_ms: u64,
@@ -43,15 +49,22 @@ impl Lessor {
         self.demote();
         self.primary = true;
         for (id, ttl_s) in leases {
-            self.insert(id, ttl_s, end_of(ttl_s, now_ms).saturating_add(extend_ms));
+            self.insert(id, ttl_s, end_of(ttl_s, now_ms).saturating_add(extend_ms), now_ms);
+        }
+    }
+
+    /// After [`Self::promote`]: brings a lease's deadline forward to that of its checkpoint.
+    pub fn restore_checkpoint(&mut self, id: LeaseId, deadline_ms: u64) {
+        if let Some(&Held { ttl_s, deadline_ms: latest_ms, renewed_ms, .. }) = self.leases.get(&id)
+        {
+            self.insert(id, ttl_s, deadline_ms.min(latest_ms), renewed_ms);
+            self.checkpointed.insert(id);
         }
     }
 
     /// This member does not lead any more: it knows no deadlines.
     pub fn demote(&mut self) {
-        self.leases.clear();
-        self.queue.clear();
-        self.primary = false;
+        *self = Self::default();
     }
 
     /// Whether this member leads.
@@ -62,12 +75,13 @@ impl Lessor {
     /// A lease was granted.
     pub fn granted(&mut self, id: LeaseId, ttl_s: i64, now_ms: u64) {
         if self.primary {
-            self.insert(id, ttl_s, end_of(ttl_s, now_ms));
+            self.insert(id, ttl_s, end_of(ttl_s, now_ms), now_ms);
+            self.mark_stale(id);
         }
     }
 
-    fn insert(&mut self, id: LeaseId, ttl_s: i64, deadline_ms: u64) {
-        self.leases.insert(id, Held { ttl_s, deadline_ms, look_ms: deadline_ms });
+    fn insert(&mut self, id: LeaseId, ttl_s: i64, deadline_ms: u64, renewed_ms: u64) {
+        self.leases.insert(id, Held { ttl_s, deadline_ms, look_ms: deadline_ms, renewed_ms });
         self.queue.push(Reverse((deadline_ms, id)));
         self.bound_queue();
     }
@@ -75,6 +89,7 @@ impl Lessor {
     /// A lease was revoked.
     pub fn removed(&mut self, id: LeaseId) {
         self.leases.remove(&id);
+        self.checkpoint_cleared(id);
         self.bound_queue();
     }
 
@@ -90,7 +105,59 @@ impl Lessor {
     pub fn renew(&mut self, id: LeaseId, now_ms: u64) -> Option<i64> {
         let held = self.leases.get_mut(&id).filter(|held| held.deadline_ms > now_ms)?;
         held.deadline_ms = held.deadline_ms.max(end_of(held.ttl_s, now_ms));
-        Some(held.ttl_s)
+        held.renewed_ms = now_ms;
+        let ttl_s = held.ttl_s;
+        self.mark_stale(id);
+        Some(ttl_s)
+    }
+
+    /// Asks for the checkpoint of a lease to be cleared, if it has one.
+    pub fn mark_stale(&mut self, id: LeaseId) {
+        if self.checkpointed.contains(&id) {
+            self.stale.insert(id);
+        }
+    }
+
+    /// Renewed leases whose checkpoint has to be cleared.
+    pub fn stale_checkpoints(&self) -> &BTreeSet<LeaseId> {
+        &self.stale
+    }
+
+    /// The log no longer has a checkpoint of this lease.
+    pub fn checkpoint_cleared(&mut self, id: LeaseId) {
+        self.checkpointed.remove(&id);
+        self.stale.remove(&id);
+    }
+
+    /// Whether any lease has a checkpoint.
+    pub fn has_checkpoints(&self) -> bool {
+        !self.checkpointed.is_empty()
+    }
+
+    /// Leases after `after`, in order, that have no checkpoint, were last renewed at or before `renewed_by_ms`,
+    /// and have a TTL above `ttl_ms_min`.
+    pub fn idle(
+        &self,
+        after: Option<LeaseId>,
+        renewed_by_ms: u64,
+        ttl_ms_min: u64,
+    ) -> impl Iterator<Item = LeaseId> {
+        let later =
+            self.leases.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
+        let is_idle = move |(id, held): &(&LeaseId, &Held)| {
+            held.renewed_ms <= renewed_by_ms
+                && end_of(held.ttl_s, 0) > ttl_ms_min
+                && !self.checkpointed.contains(id)
+        };
+        later.filter(is_idle).map(|(id, _)| *id)
+    }
+
+    /// Returns the deadline to record for a lease, unless it was renewed after `renewed_by_ms`. From here on a
+    /// renewal makes its checkpoint stale, whether or not the entry reaches the log.
+    pub fn checkpoint(&mut self, id: LeaseId, renewed_by_ms: u64) -> Option<u64> {
+        let held = self.leases.get(&id).filter(|held| held.renewed_ms <= renewed_by_ms)?;
+        self.checkpointed.insert(id);
+        Some(held.deadline_ms)
     }
 
     /// Time left, milliseconds, 0 once expired; `None` for one that does not exist.
@@ -180,6 +247,32 @@ mod tests {
         lessor.demote();
         lessor.granted(B, 5, 100_000);
         assert_eq!(lessor.sorted_by_expiry(), []);
+    }
+
+    #[test]
+    fn a_checkpoint_shortens_a_lease_and_goes_stale_when_it_is_renewed() {
+        let mut lessor = lessor();
+        lessor.restore_checkpoint(A, 60_000);
+        lessor.restore_checkpoint(B, 2_000);
+        assert_eq!(lessor.remaining_ms(A, 0), Some(5_000), "never more than the TTL");
+        assert_eq!(lessor.expired(2_000, 10), [B]);
+        assert!(lessor.stale_checkpoints().is_empty());
+        assert_eq!(lessor.renew(A, 3_000), Some(5));
+        assert!(lessor.stale_checkpoints().iter().eq(&[A]));
+        lessor.checkpoint_cleared(A);
+        lessor.removed(B);
+        assert_eq!(lessor.renew(A, 4_000), Some(5));
+        assert!(!lessor.has_checkpoints() && lessor.stale_checkpoints().is_empty());
+    }
+
+    #[test]
+    fn only_idle_leases_with_a_long_ttl_get_a_checkpoint() {
+        let mut lessor = lessor();
+        assert!(lessor.idle(None, 0, 5_000).eq([B]));
+        assert!(lessor.idle(Some(A), 0, 0).eq([B]));
+        lessor.renew(A, 1_000);
+        assert_eq!((lessor.checkpoint(A, 500), lessor.checkpoint(B, 500)), (None, Some(10_000)));
+        assert!(lessor.idle(None, 1_000, 0).eq([A]));
     }
 
     #[test]

@@ -69,6 +69,11 @@ impl Loader {
         self.store.leases.grant(id, ttl_s);
     }
 
+    /// The lease clock and the deadlines that leaders have recorded.
+    pub fn lease_checkpoints(&mut self, checkpoints: crate::LeaseCheckpoints) {
+        self.store.lease_checkpoints = checkpoints;
+    }
+
     /// The mark of the last compaction.
     pub fn compacted(&mut self, revision: i64) {
         self.store.compacted = revision;

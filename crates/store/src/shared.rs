@@ -114,6 +114,11 @@ impl SharedStore {
         self.store.write().members_retain(keep, changes);
     }
 
+    /// Tells the store that the next log entry is the first of a new term.
+    pub fn begin_term(&self, changes: &mut Vec<Change>) {
+        self.store.write().lease_checkpoints.begin_term(changes);
+    }
+
     /// Main revision of the last transaction that changed something; takes no lock.
     pub fn current_revision(&self) -> i64 {
         self.current.load(Ordering::Acquire)

@@ -13,6 +13,7 @@ use crate::history::{History, HistoryError};
 use crate::ids::{LeaseId, MemberId, Revision};
 use crate::index::{Entry, Index, NewVersion, Replaced};
 use crate::lease::{LeaseInfo, Leases};
+use crate::lease_checkpoint::LeaseCheckpoints;
 use crate::ledger::Ledger;
 use crate::record::Record;
 use crate::response::Budget;
@@ -61,6 +62,7 @@ pub struct Store {
     pub(crate) compacted: i64,
     pub(crate) trim: Trim,
     pub(crate) leases: Leases,
+    pub(crate) lease_checkpoints: LeaseCheckpoints,
     pub(crate) alarms: Alarms,
     pub(crate) auth: Auth,
     pub(crate) members: BTreeMap<MemberId, MemberAttributes>,
@@ -88,6 +90,7 @@ impl Store {
             compacted: NOT_COMPACTED,
             trim: Trim::new(),
             leases: Leases::default(),
+            lease_checkpoints: LeaseCheckpoints::default(),
             alarms: Alarms::default(),
             auth: Auth::default(),
             members: BTreeMap::new(),

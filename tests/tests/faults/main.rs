@@ -8,6 +8,7 @@
 mod crash;
 mod disks;
 mod leaders;
+mod leases;
 mod load;
 mod membership;
 mod newcomers;
@@ -27,6 +28,11 @@ fn main() -> ExitCode {
     suite.on_ours("five_members_go_on_without_two", None, leaders::five_lose_two);
     suite.on_ours("a_paused_leader_is_replaced_and_steps_down", None, leaders::paused);
     suite.on_ours("a_terminated_leader_hands_over_at_once", None, leaders::terminated);
+    suite.on_ours(
+        "a_lease_keeps_its_deadline_across_elections_and_restarts",
+        None,
+        leases::remaining_ttl_survives,
+    );
     suite.on_ours("without_a_majority_nothing_is_acknowledged", None, leaders::no_majority);
     suite.on_ours("a_follower_that_was_away_gets_a_snapshot", None, membership::snapshot_catch_up);
     suite.on_ours("a_member_is_replaced_under_load", None, membership::replaced);

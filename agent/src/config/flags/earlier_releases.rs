@@ -4,8 +4,6 @@ use super::Status::{AliasOf, Ignored, Works};
 use super::{COUNT, Flag, Kind};
 
 const NO_TIMEOUT: super::Status = Ignored("a proxy waits for as long as both ends are there");
-const LEASE_CHECKPOINT: super::Status =
-    Ignored("a lease has its whole time again when another member becomes leader");
 
 #[rustfmt::skip]
 pub(super) const FLAGS: &[Flag] = &[
@@ -50,10 +48,10 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("experimental-enable-v2v3", Kind::Text, "",
         Ignored("keys of the v2 API are never v3 keys"),
         "Serve the v2 API from v3 keys under this prefix."),
-    Flag::new("experimental-enable-lease-checkpoint", Kind::Bool, "false", LEASE_CHECKPOINT,
-        "Share the remaining time of long leases between members."),
-    Flag::new("experimental-enable-lease-checkpoint-persist", Kind::Bool, "false", LEASE_CHECKPOINT,
-        "Keep the remaining time of long leases over restarts."),
+    Flag::new("experimental-enable-lease-checkpoint", Kind::Bool, "true", Works,
+        "Keep the remaining TTL of leases across elections; on, unlike in etcd."),
+    Flag::new("experimental-enable-lease-checkpoint-persist", Kind::Bool, "true", Works,
+        "Keep the remaining TTL of leases across restarts; on, unlike in etcd."),
     Flag::new("experimental-stop-grpc-service-on-defrag", Kind::Bool, "false",
         Ignored("defragmentation does not stop requests"),
         "Refuse requests while defragmenting."),

@@ -35,6 +35,8 @@ pub(super) const FLAGS: &[Flag] = &[
         "Directory with the token, authority and namespace of the pod."),
     Flag::new("kubernetes-statefulset", Kind::Text, "", Works,
         "StatefulSet of this pod, from which quorate boot takes names and size of the cluster."),
+    Flag::new("lease-checkpoint-interval", Kind::Duration, "5m", Works,
+        "How late elections and restarts may make a lease expire; at least 1s."),
     Flag::new("other-peers-client-urls", Kind::Urls, "", Works,
         "Client URLs of other members, at which quorate boot looks for the cluster."),
     Flag::new("quorum-loss-after", Kind::Duration, "10m", Works,

@@ -155,7 +155,6 @@ fn what_costs_nothing_to_go_without_stops_no_start() {
         "enable-pprof: true",
         "unsafe-no-fsync: true",
         "enable-distributed-tracing: true",
-        "experimental-enable-lease-checkpoint: true",
         "discovery-keepalive-time: 3s",
         "proxy-read-timeout: 3",
     ] {

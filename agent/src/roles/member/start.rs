@@ -22,7 +22,7 @@ use crate::background::{
 use crate::config::Config;
 use crate::member::auth::Authenticator;
 use crate::member::certificates::Certificates;
-use crate::member::lessor::Lessor;
+use crate::member::lessor::{CheckpointSettings, Lessor};
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::member::state::AppliedState;
 use crate::member::watch::{Hub, WatchService};
@@ -169,7 +169,11 @@ fn spawn_duties(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) 
     tasks.spawn(compaction::run_physical(member.clone(), steps));
     tasks.spawn(compaction::run_auto(member.clone(), config.auto_compaction));
     tasks.spawn(lease_expiry::run(member.clone()));
-    tasks.spawn(lease_expiry::run_takeover(member.clone()));
+    let checkpoints = config.tuning.lease_checkpoint_interval.map(|interval| CheckpointSettings {
+        interval,
+        persists: config.tuning.lease_checkpoints_persist,
+    });
+    tasks.spawn(lease_expiry::run_takeover(member.clone(), checkpoints));
     tasks.spawn(leader_log::run(member.clone()));
     tasks.spawn(latency_samples::run(member.clone()));
     tasks.spawn(quota_alarm::run(member.clone()));

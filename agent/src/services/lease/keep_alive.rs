@@ -133,7 +133,8 @@ impl KeepAlive {
     }
 
     /// Renews at once when this member leads; otherwise starts asking the leader. A leader that may have
-    /// been replaced asks itself, which makes sure: two clients must not hold one lock.
+    /// been replaced asks itself, which makes sure: two clients must not hold one lock. So does a leader that
+    /// has to clear a checkpoint first.
     fn renew(&mut self, ids: Vec<i64>) -> Option<Result<BytesMut, Error>> {
         let metrics = &self.member.metrics.grpc;
         metrics.received(Method::LeaseKeepAlive, ids.len() as u64, 0);
@@ -146,8 +147,8 @@ impl KeepAlive {
         let is_leader = self.member.node.leads_undisputed();
         let renewed =
             is_leader.then(|| self.member.lessor.renew(ids.iter().copied().map(LeaseId)).ok());
-        match renewed.flatten() {
-            Some(ttls) => Some(Ok(answers(&self.member, &ids, ttls))),
+        match renewed.flatten().filter(|renewed| renewed.uncleared_in.is_none()) {
+            Some(renewed) => Some(Ok(answers(&self.member, &ids, renewed.ttls_s))),
             None => {
                 let (member, access) = (self.member.clone(), self.access.clone());
                 self.asking = Some(Box::pin(ask_leader(member, access, ids)));

@@ -1,7 +1,7 @@
 //! The Lease service, and the leader's part in it: deadlines.
 //!
-//! Leases live in the replicated store; how long each one has left is known only to the leader's
-//! [`Lessor`](crate::member::lessor::Lessor), which a keep-alive never leaves: nothing is logged for it.
+//! Leases live in the replicated store; their deadlines are in the leader's
+//! [`Lessor`](crate::member::lessor::Lessor). A keep-alive is logged only if its lease has a checkpoint.
 
 mod grant;
 mod keep_alive;

@@ -13,14 +13,21 @@ use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
 use store::{LeaseId, SharedStore};
 
+use crate::member::Member;
 use crate::member::lessor::Lessor;
 
-/// Renews leases for another member, or for this one, if it leads.
+/// Renews leases for another member, or for this one, if it leads. A renewal counts only once the lease's
+/// checkpoint is cleared: the next leader would otherwise expire the lease early.
 ///
 /// # Errors
-/// `NotPrimaryLessor` when this member does not lead; `Internal` for a question that is none.
-pub fn renew(lessor: &Lessor, payload: &[u8]) -> Result<Bytes, Error> {
-    Ok(numbers(lessor.renew(read_numbers(payload)?.map(LeaseId))?))
+/// `NotPrimaryLessor` when this member does not lead; `Internal` for a malformed request; those of a proposal.
+pub async fn renew(member: &Member, payload: &[u8]) -> Result<Bytes, Error> {
+    let ids: Vec<LeaseId> = read_numbers(payload)?.map(LeaseId).collect();
+    let renewed = member.lessor.renew(ids.iter().copied())?;
+    if let Some(term) = renewed.uncleared_in {
+        member.lessor.clear_checkpoints(&member.node, term, &ids).await?;
+    }
+    Ok(numbers(renewed.ttls_s))
 }
 
 /// Says what is left of a lease.

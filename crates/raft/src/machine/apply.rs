@@ -39,6 +39,8 @@ enum Special {
 #[derive(Default)]
 struct Pending {
     last: Option<LogId>,
+    /// The first of these entries is the first of its term.
+    begins_term: bool,
     commands: Vec<Command>,
     bytes: usize,
     responders: Vec<ApplyResponder<TypeConfig>>,
@@ -57,7 +59,12 @@ impl MachineState {
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin,
     {
         let mut pending = Pending::default();
+        let mut term = self.applied().map(|id| id.leader_id.term);
         while let Some((entry, responder)) = entries.try_next().await? {
+            if term.replace(entry.log_id.leader_id.term) != term {
+                self.apply_commands(&mut pending, None)?;
+                pending.begins_term = true;
+            }
             pending.last = Some(entry.log_id);
             pending.responders.extend(responder);
             match entry.payload {
@@ -102,6 +109,9 @@ impl MachineState {
                 .changing
                 .try_lock_for(LOCK_PATIENCE)
                 .unwrap_or_else(|| blocking(|| self.changing.lock()));
+            if std::mem::take(&mut pending.begins_term) {
+                self.store.begin_term(&mut changes);
+            }
             first = Instant::now();
             let applied = || ends.push(Instant::now());
             let delivery = |command: &Command| self.waiters.delivery(command.id());

@@ -82,7 +82,7 @@ fn hash(revision: Revision) -> u64 {
 pub(crate) struct Digests {
     tables: BTreeMap<String, Digest>,
     /// They were read from the database, which therefore has the trigger.
-    are_stored: bool,
+    pub(super) are_stored: bool,
 }
 
 impl Digests {

@@ -81,6 +81,7 @@ fn read_all(reader: Connection, options: Options) -> rusqlite::Result<Loaded> {
         loader.lease(LeaseId(lease.get(0)?), lease.get(1)?);
         Ok(())
     })?;
+    loader.lease_checkpoints(super::lease_checkpoints::load(connection, &mut found)?);
     Table::ALARM.each(connection, &mut found, |alarm| {
         let member_id = alarm.get::<_, i64>(0)?.cast_unsigned();
         loader.alarm(AlarmMember { member_id, alarm: alarm.get(1)? });

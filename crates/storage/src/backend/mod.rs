@@ -6,6 +6,7 @@ pub(crate) mod digest;
 mod error;
 pub(crate) mod files;
 pub(crate) mod history;
+pub(crate) mod lease_checkpoints;
 mod load;
 mod migration;
 mod pending;

@@ -64,6 +64,8 @@ pub(crate) const META_CLUSTER_VERSION: &str = "cluster_version";
 pub(crate) const META_DOWNGRADE: &str = "downgrade_target";
 pub(crate) const META_AUTH_ENABLED: &str = "auth_enabled";
 pub(crate) const META_AUTH_REVISION: &str = "auth_revision";
+/// See [`super::lease_checkpoints`].
+pub(super) const META_LEASE_CLOCK: &str = "lease_clock";
 /// See [`super::digest`].
 pub(super) const META_DIGESTS: &str = "digests";
 /// Rows after this main revision may be of an earlier release; absent when none is.

@@ -44,6 +44,7 @@ macro_rules! table {
 impl Table {
     pub const META: Self = table!("meta", "name");
     pub const LEASE: Self = table!("lease", "id");
+    pub const LEASE_DEADLINE: Self = table!("lease_deadline", "id");
     pub const ALARM: Self = table!("alarm", "member", 2, " AND kind = ?");
     pub const MEMBER: Self = table!("member", "id");
     pub const USER: Self = table!("auth_user", "name");
@@ -55,6 +56,7 @@ impl Table {
     pub const ALL: &[Self] = &[
         Self::META,
         Self::LEASE,
+        Self::LEASE_DEADLINE,
         Self::ALARM,
         Self::MEMBER,
         Self::USER,
@@ -107,6 +109,10 @@ impl Tables {
     pub fn begin(&self) -> rusqlite::Result<()> {
         self.execute_batch("BEGIN IMMEDIATE")?;
         self.digests.replace(self.baseline.expected(self)?);
+        if !self.digests.borrow().are_stored {
+            // An earlier release wrote last, and may have applied renewals without clearing their checkpoints.
+            self.remove(Table::META, &[super::schema::META_LEASE_CLOCK.into()])?;
+        }
         Ok(())
     }
 

@@ -45,6 +45,9 @@ impl<'a> Transaction<'a> {
             }
             Change::Lease { id, ttl_s } => insert_lease(self.connection, id.0, *ttl_s),
             Change::LeaseRemoved(id) => self.connection.remove(Table::LEASE, &[Integer(id.0)]),
+            Change::LeaseCheckpoint(change) => {
+                super::lease_checkpoints::write(self.connection, *change)
+            }
             Change::AlarmRaised(alarm) => {
                 insert_alarm(self.connection, alarm.member_id, alarm.alarm)
             }

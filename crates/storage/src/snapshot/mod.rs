@@ -1,6 +1,7 @@
 //! The state as a stream of logical records, for a follower that is too far behind or an operator.
 
 mod format;
+mod lease_deadline;
 mod reader;
 #[cfg(test)]
 mod tests;

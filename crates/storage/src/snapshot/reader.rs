@@ -13,12 +13,14 @@ use super::format::{
     RECORD_LEASE, RECORD_MEMBER, RECORD_META, RECORD_ROLE, RECORD_ROW, RECORD_TRAILER, RECORD_USER,
     RECORD_V2_EVENT, finish_chunk, put_record, start_chunk,
 };
-use super::v2_node;
+use super::{lease_deadline, v2_node};
 use crate::backend::digest::{self, Digests};
 use crate::backend::history::in_order;
 use crate::backend::readers::Generation;
 use crate::backend::tables::Table;
-use crate::backend::{BackendError, CorruptionReport, auth, checksum, schema, v2};
+use crate::backend::{
+    BackendError, CorruptionReport, auth, checksum, lease_checkpoints, schema, v2,
+};
 use crate::position::LogPosition;
 
 /// A frozen view of the state as a stream of chunks. While it exists, the write-ahead file of the
@@ -52,6 +54,7 @@ enum Stage {
     Users { from: i64 },
     Roles { from: i64 },
     Leases { from: i64 },
+    LeaseDeadlines { from: i64 },
     Rows { after: Revision },
     V2Nodes { after: Arc<str> },
     V2Events { from: i64 },
@@ -146,8 +149,13 @@ impl SnapshotReader {
             }
             Stage::Leases { from } => {
                 let (next, records) = LEASES.put(connection, from, found, chunk, end)?;
+                let deadlines = Stage::LeaseDeadlines { from: i64::MIN };
+                (next.map_or(deadlines, |from| Stage::Leases { from }), records)
+            }
+            Stage::LeaseDeadlines { from } => {
+                let (next, records) = lease_deadline::put(connection, from, found, chunk, end)?;
                 let rows = Stage::Rows { after: Revision::new(i64::MIN, 0) };
-                (next.map_or(rows, |from| Stage::Leases { from }), records)
+                (next.map_or(rows, |from| Stage::LeaseDeadlines { from }), records)
             }
             Stage::Rows { after } => put_rows(connection, after, found, chunk, end)?,
             Stage::V2Nodes { after } => {
@@ -187,7 +195,10 @@ impl SnapshotReader {
         put_record(chunk, RECORD_META, &parts);
         let (enabled, revision) = auth::standing(&self.connection)?;
         let revision = revision.unwrap_or(0).to_le_bytes();
-        put_record(chunk, RECORD_AUTH, &[&[u8::from(enabled)], &revision]);
+        // The lease clock rides on this record because earlier releases ignore bytes after its fixed fields.
+        let clock = lease_checkpoints::stored_clock(&self.connection)?;
+        let clock = clock.as_ref().map_or(&[][..], |clock| clock);
+        put_record(chunk, RECORD_AUTH, &[&[u8::from(enabled)], &revision, clock]);
         let mut records = 3;
         let target: Option<String> = schema::meta(&self.connection, schema::META_DOWNGRADE)?;
         if let Some(target) = target {

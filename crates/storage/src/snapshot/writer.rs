@@ -14,7 +14,7 @@ use super::format::{
 use super::v2_node;
 use crate::backend::tables::Tables;
 use crate::backend::transaction::{insert_alarm, insert_lease, insert_member};
-use crate::backend::{BackendError, auth, rows, schema, v2};
+use crate::backend::{BackendError, auth, lease_checkpoints, rows, schema, v2};
 use crate::position::LogPosition;
 
 /// A database that is being received. Dropped before it is installed, it leaves nothing behind.
@@ -124,7 +124,12 @@ impl SnapshotWriter {
             RECORD_META => self.take_meta(payload),
             RECORD_LEASE => {
                 let (id, ttl_s) = (payload.get_i64_le(), payload.get_i64_le());
-                self.run(|connection| insert_lease(connection, id, ttl_s))
+                self.run(|connection| match payload.try_get_i64_le() {
+                    Ok(deadline_ms) => {
+                        lease_checkpoints::insert_deadline(connection, id, deadline_ms)
+                    }
+                    Err(_) => insert_lease(connection, id, ttl_s),
+                })
             }
             RECORD_ALARM => {
                 let (member, kind) = (payload.get_u64_le(), payload.get_i32_le());
@@ -207,6 +212,9 @@ impl SnapshotWriter {
         let (enabled, revision) = (payload.get_u8() != 0, payload.get_u64_le());
         self.run(|connection| {
             auth::set_enabled(connection, enabled)?;
+            if let Some(clock) = payload.first_chunk() {
+                lease_checkpoints::receive_clock(connection, *clock)?;
+            }
             if revision > 0 {
                 auth::set_revision(connection, revision)?;
             }

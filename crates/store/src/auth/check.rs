@@ -170,6 +170,7 @@ impl Store {
             | Op::ClusterVersion(_)
             | Op::MembershipRecord(_)
             | Op::Downgrade(_)
+            | Op::LeaseCheckpoint(_)
             // Roles grant v3 keys; until they grant others, these are for who may do everything.
             | Op::V2(_) => self.auth.check_admin(who),
         }

@@ -1,19 +1,28 @@
 //! The deadlines of all leases, while this member leads.
 
+mod checkpoints;
+
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use api::Error;
 use parking_lot::Mutex;
-use store::{Change, LeaseId, SharedStore};
+use store::{Change, CheckpointChange, LeaseId, SharedStore};
 use tokio::sync::Notify;
 
-/// [`Lessor`] with a clock and a bell.
+pub use self::checkpoints::CheckpointSettings;
+use self::checkpoints::ClockReading;
+
+/// [`store::Lessor`] with a clock, a lock and wake-ups.
 pub struct Lessor {
     /// Held for map operations only, never across a wait.
     state: Mutex<State>,
     /// Rings when the first deadline may have become earlier, or the role changed.
     changed: Notify,
+    /// Held from deciding on a checkpoint entry until it is applied, so that the log has them in that order.
+    writing: tokio::sync::Mutex<()>,
+    /// The newest lease clock applied by this process, also as a follower.
+    applied_clock: Mutex<Option<ClockReading>>,
     started: Instant,
     granted_total: AtomicU64,
     revoked_total: AtomicU64,
@@ -30,6 +39,17 @@ struct State {
     count: usize,
     /// No lease ends before this.
     wake_ms: Option<u64>,
+    /// The lease clock when this member took over.
+    clock: ClockReading,
+}
+
+/// The result of [`Lessor::renew`].
+#[derive(Debug, PartialEq, Eq)]
+pub struct Renewed {
+    /// The TTL of each lease; 0 for one that does not exist or has expired.
+    pub ttls_s: Vec<i64>,
+    /// The current term, if a lease has a checkpoint. The renewal must then wait for [`Lessor::clear_checkpoints`].
+    pub uncleared_in: Option<u64>,
 }
 
 /// With more leases than this the next deadline is not looked up: something is due all the time.
@@ -76,6 +96,8 @@ impl Default for Lessor {
         Self {
             state: Mutex::default(),
             changed: Notify::new(),
+            writing: tokio::sync::Mutex::default(),
+            applied_clock: Mutex::default(),
             started: Instant::now(),
             granted_total: AtomicU64::new(0),
             revoked_total: AtomicU64::new(0),
@@ -86,15 +108,27 @@ impl Default for Lessor {
 }
 
 impl Lessor {
-    /// This member leads now: every lease starts over with its full time to live and an election
-    /// timeout on top, for nobody was there to take keep-alives.
-    pub fn promote(&self, term: u64, store: &SharedStore, extend_ms: u64) {
+    /// This member leads now. A lease continues from its checkpoint, or else gets its whole TTL. Either way it
+    /// lasts at least `extend_ms`, because nobody took keep-alives during the election.
+    pub fn promote(
+        &self,
+        term: u64,
+        store: &SharedStore,
+        extend_ms: u64,
+        settings: Option<CheckpointSettings>,
+    ) {
         let now_ms = self.now_ms();
         let mut state = self.state.lock();
         // Read under our lock: a change applied meanwhile is noted after this, not lost.
-        let leases = store.read(|store| store.leases());
+        let (leases, checkpoints) =
+            store.read(|store| (store.leases(), store.lease_checkpoints().clone()));
         state.count = leases.len();
         state.lessor.promote(now_ms, leases, extend_ms);
+        state.clock = ClockReading { lease_ms: 0, local_ms: now_ms };
+        if let Some(settings) = settings {
+            let applied = *self.applied_clock.lock();
+            state.restore(&checkpoints, applied, settings, now_ms, extend_ms);
+        }
         state.leads_in = Some(term);
         state.look_ahead(now_ms);
         drop(state);
@@ -135,6 +169,10 @@ impl Lessor {
                         state.count -= 1;
                     }
                 }
+                Change::LeaseCheckpoint(CheckpointChange::Clock(clock)) if clock.is_confirmed => {
+                    let reading = ClockReading { lease_ms: clock.now_ms, local_ms: now_ms };
+                    *self.applied_clock.lock() = Some(reading);
+                }
                 _ => {}
             }
         }
@@ -142,21 +180,21 @@ impl Lessor {
         self.changed.notify_one();
     }
 
-    /// Gives leases their full time again; 0 in place of the time to live says that there is no
-    /// such lease.
+    /// Gives leases their whole TTL again.
     ///
     /// # Errors
     /// `NotPrimaryLessor` when this member does not lead.
-    pub fn renew(&self, ids: impl Iterator<Item = LeaseId>) -> Result<Vec<i64>, Error> {
+    pub fn renew(&self, mut ids: impl Iterator<Item = LeaseId> + Clone) -> Result<Renewed, Error> {
         let now_ms = self.now_ms();
         let mut state = self.state.lock();
         if state.leads_in.is_none() {
             return Err(Error::NotPrimaryLessor);
         }
         let ttls: Vec<i64> =
-            ids.map(|id| state.lessor.renew(id, now_ms).unwrap_or_default()).collect();
+            ids.clone().map(|id| state.lessor.renew(id, now_ms).unwrap_or_default()).collect();
         self.renewed_total.fetch_add(ttls.len() as u64, Relaxed);
-        Ok(ttls)
+        let is_stale = ids.any(|id| state.lessor.stale_checkpoints().contains(&id));
+        Ok(Renewed { ttls_s: ttls, uncleared_in: state.leads_in.filter(|_| is_stale) })
     }
 
     /// Gives leases from [`take_expired`](Self::take_expired) their full time again, instead of their end.
@@ -263,7 +301,7 @@ mod tests {
     fn leading() -> Lessor {
         let lessor = Lessor::default();
         let store = SharedStore::new(store::Store::new(Default::default()), NoHistory::shared());
-        lessor.promote(7, &store, 1000);
+        lessor.promote(7, &store, 1000, None);
         lessor
     }
 
@@ -338,7 +376,7 @@ mod tests {
     fn only_the_leader_answers() {
         let lessor = leading();
         lessor.applied(&[&granted(A, 60)]);
-        assert_eq!(lessor.renew([A, B].into_iter()), Ok(vec![60, 0]));
+        assert_eq!(lessor.renew([A, B].into_iter()).expect("leads").ttls_s, [60, 0]);
         assert!(lessor.remaining_ms(A).expect("leads").is_some());
         lessor.demote();
         assert_eq!(lessor.renew([A].into_iter()), Err(Error::NotPrimaryLessor));

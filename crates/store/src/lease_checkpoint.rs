@@ -1,0 +1,192 @@
+//! Replicated lease deadlines, so that a lease does not get its whole TTL again at every election.
+//!
+//! Deadlines are times on the lease clock, which the leader advances through the log and which never runs faster
+//! than real time. A lease without a checkpoint gets its whole TTL from a new leader, so losing a checkpoint is
+//! always safe. Keeping a stale one is not: a leader clears a lease's checkpoint before it acknowledges a renewal.
+//!
+//! Earlier releases apply a [`LeaseCheckpoint`] as an empty transaction, and as leaders they renew without clearing.
+//! So checkpoints survive a term only if its leader confirmed them by writing at least one entry of this kind.
+
+use std::collections::BTreeMap;
+
+use prost::Message;
+
+use crate::change::Change;
+use crate::ids::LeaseId;
+use crate::store::Store;
+
+/// One log entry of the leader about lease deadlines. The fields are applied in this order.
+#[derive(Clone, PartialEq, Message)]
+pub struct LeaseCheckpoint {
+    /// Discards all earlier checkpoints. A member that has lost its checkpoints ignores entries until one has this set.
+    #[prost(bool, tag = "1")]
+    pub reset: bool,
+    /// The lease clock when the leader made this entry.
+    #[prost(uint64, tag = "2")]
+    pub clock_ms: u64,
+    /// Leases that were renewed and lose their checkpoint.
+    #[prost(sfixed64, repeated, tag = "3")]
+    pub cleared: Vec<i64>,
+    /// Leases that a later entry may give a deadline. A revocation undoes this, so a deadline never reaches a
+    /// lease that was granted again under the same ID while the entry was in flight.
+    #[prost(sfixed64, repeated, tag = "4")]
+    pub prepared: Vec<i64>,
+    /// Deadlines of prepared leases on the lease clock, by lease ID.
+    #[prost(btree_map = "sfixed64, uint64", tag = "5")]
+    pub deadlines_ms: BTreeMap<i64, u64>,
+}
+
+/// The replicated state of the lease clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LeaseClock {
+    /// The newest reading in the log.
+    pub now_ms: u64,
+    /// The leader of the last applied term maintains checkpoints.
+    pub is_confirmed: bool,
+}
+
+/// What the database has to record about checkpoints.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CheckpointChange {
+    /// The clock and all deadlines are gone.
+    Discarded,
+    /// The clock was advanced or a new term began.
+    Clock(LeaseClock),
+    /// A lease got a deadline, or lost it.
+    Deadline(LeaseId, Option<u64>),
+}
+
+/// The clock and the deadlines. Without a clock there are no deadlines.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LeaseCheckpoints {
+    /// `None` until a leader has reset the checkpoints.
+    pub clock: Option<LeaseClock>,
+    /// Deadlines on the lease clock.
+    pub deadlines_ms: BTreeMap<LeaseId, u64>,
+}
+
+impl LeaseCheckpoints {
+    /// The deadline of a prepared lease: later than its TTL can reach, so it has no effect.
+    pub const PREPARED: u64 = u64::MAX;
+
+    /// Removes the checkpoint of a lease that was renewed or revoked.
+    pub(crate) fn clear(&mut self, id: LeaseId, changes: &mut Vec<Change>) {
+        if self.deadlines_ms.remove(&id).is_some() {
+            changes.push(Change::LeaseCheckpoint(CheckpointChange::Deadline(id, None)));
+        }
+    }
+
+    /// The next entry is the first of a new term.
+    pub(crate) fn begin_term(&mut self, changes: &mut Vec<Change>) {
+        match self.clock {
+            Some(clock) if clock.is_confirmed => {
+                self.set_clock(LeaseClock { is_confirmed: false, ..clock }, changes);
+            }
+            Some(_) => self.discard(changes),
+            None => {}
+        }
+    }
+
+    fn discard(&mut self, changes: &mut Vec<Change>) {
+        *self = Self::default();
+        changes.push(Change::LeaseCheckpoint(CheckpointChange::Discarded));
+    }
+
+    fn set_clock(&mut self, clock: LeaseClock, changes: &mut Vec<Change>) {
+        self.clock = Some(clock);
+        changes.push(Change::LeaseCheckpoint(CheckpointChange::Clock(clock)));
+    }
+
+    fn set_deadline(&mut self, id: LeaseId, deadline_ms: u64, changes: &mut Vec<Change>) {
+        self.deadlines_ms.insert(id, deadline_ms);
+        changes.push(Change::LeaseCheckpoint(CheckpointChange::Deadline(id, Some(deadline_ms))));
+    }
+}
+
+impl Store {
+    /// The lease deadlines that leaders have recorded.
+    pub fn lease_checkpoints(&self) -> &LeaseCheckpoints {
+        &self.lease_checkpoints
+    }
+
+    pub(crate) fn apply_lease_checkpoint(
+        &mut self,
+        entry: &LeaseCheckpoint,
+        changes: &mut Vec<Change>,
+    ) {
+        let checkpoints = &mut self.lease_checkpoints;
+        if entry.reset {
+            checkpoints.discard(changes);
+        } else if checkpoints.clock.is_none() {
+            return;
+        }
+        checkpoints.set_clock(LeaseClock { now_ms: entry.clock_ms, is_confirmed: true }, changes);
+        for &id in &entry.cleared {
+            checkpoints.clear(LeaseId(id), changes);
+        }
+        for id in entry.prepared.iter().copied().map(LeaseId) {
+            if self.leases.contains(id) {
+                checkpoints.set_deadline(id, LeaseCheckpoints::PREPARED, changes);
+            }
+        }
+        for (&id, &deadline_ms) in &entry.deadlines_ms {
+            if checkpoints.deadlines_ms.contains_key(&LeaseId(id)) {
+                checkpoints.set_deadline(LeaseId(id), deadline_ms, changes);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const A: LeaseId = LeaseId(1);
+
+    fn apply(store: &mut Store, entry: LeaseCheckpoint) {
+        store.apply_lease_checkpoint(&entry, &mut Vec::new());
+    }
+
+    fn deadline(deadline_ms: u64) -> LeaseCheckpoint {
+        LeaseCheckpoint { deadlines_ms: [(A.0, deadline_ms)].into(), ..Default::default() }
+    }
+
+    fn prepared() -> Store {
+        let mut store = Store::new(Default::default());
+        store.leases.grant(A, 60);
+        let entry = LeaseCheckpoint { reset: true, prepared: vec![A.0, 2], ..Default::default() };
+        apply(&mut store, entry);
+        store
+    }
+
+    #[test]
+    fn checkpoints_survive_only_terms_whose_leader_confirmed_them() {
+        let mut store = prepared();
+        apply(&mut store, deadline(9));
+        for _ in 0..3 {
+            store.lease_checkpoints.begin_term(&mut Vec::new());
+            apply(&mut store, LeaseCheckpoint::default());
+        }
+        // An earlier release leads this term. It may renew the lease without a word.
+        store.lease_checkpoints.begin_term(&mut Vec::new());
+        assert_eq!(store.lease_checkpoints.deadlines_ms, [(A, 9)].into());
+        store.lease_checkpoints.begin_term(&mut Vec::new());
+        assert_eq!(store.lease_checkpoints, LeaseCheckpoints::default());
+    }
+
+    #[test]
+    fn a_member_that_lost_its_checkpoints_takes_none_until_a_reset() {
+        let mut store = prepared();
+        store.lease_checkpoints = LeaseCheckpoints::default();
+        apply(&mut store, LeaseCheckpoint { prepared: vec![A.0], ..deadline(9) });
+        assert_eq!(store.lease_checkpoints, LeaseCheckpoints::default());
+    }
+
+    #[test]
+    fn a_deadline_does_not_reach_a_lease_that_was_cleared_after_it_was_prepared() {
+        let mut store = prepared();
+        store.lease_checkpoints.clear(A, &mut Vec::new());
+        apply(&mut store, deadline(9));
+        assert!(store.lease_checkpoints.deadlines_ms.is_empty());
+    }
+}
