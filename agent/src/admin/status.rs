@@ -13,6 +13,7 @@ use crate::member::Member;
 use crate::member::certificates::{Certificates, FileExpiry, now};
 use crate::member::health::{self, Health, View};
 use crate::member::lifecycle::{Lifecycle, State};
+use crate::member::transfers::SnapshotTransfer;
 
 /// The answer; docs/admin.md describes it field by field.
 #[derive(Debug, Default, Serialize)]
@@ -44,6 +45,7 @@ pub struct Status {
     in_use_bytes: u64,
     quota_bytes: u64,
     archives: Vec<PathBuf>,
+    snapshots: Vec<SnapshotTransfer>,
     certificates: Vec<CertificateStatus>,
     certificates_read_ms: Option<u64>,
     certificate_problems: Vec<String>,
@@ -168,6 +170,7 @@ fn of_member(member: &Member, process: Status, is_ready: bool) -> Status {
         in_use_bytes: member.applied.bytes_in_use(),
         quota_bytes: member.quota.bytes(),
         archives: node.archives(),
+        snapshots: SnapshotTransfer::all_of(member),
         ..process
     }
 }

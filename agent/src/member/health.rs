@@ -8,6 +8,7 @@ use serde::Serialize;
 use store::MemberId;
 
 use super::Member;
+use super::transfers::SnapshotTransfer;
 
 /// A member that answers no read in this time is not ready.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -44,6 +45,8 @@ pub struct View {
     pub quota_bytes: u64,
     /// The conditions of this member that need an operator.
     pub waits: Vec<String>,
+    /// The snapshots that this member is sending or receiving.
+    pub snapshots: Vec<SnapshotTransfer>,
 }
 
 /// Whether a leader is known and a read that everybody agrees on succeeds just now.
@@ -95,6 +98,7 @@ impl View {
             in_use_bytes: member.applied.bytes_in_use(),
             quota_bytes: member.quota.bytes(),
             waits: member.node.waits().messages(),
+            snapshots: SnapshotTransfer::all_of(member),
         }
     }
 }
@@ -119,6 +123,7 @@ pub fn judge(view: &View) -> (Health, Vec<String>) {
     }));
     advice.extend(room(view));
     advice.extend(view.waits.iter().cloned());
+    advice.extend(view.snapshots.iter().filter_map(SnapshotTransfer::advice));
     let health = match (view.is_ready, advice.is_empty()) {
         (false, _) => Health::Down,
         (true, false) => Health::Degraded,

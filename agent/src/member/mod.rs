@@ -15,6 +15,7 @@ pub mod peer_request;
 pub mod quota;
 pub mod report;
 pub mod state;
+pub(crate) mod transfers;
 pub mod v2;
 pub(crate) mod version;
 pub mod watch;

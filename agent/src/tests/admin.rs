@@ -140,6 +140,7 @@ async fn a_lone_member_tells_all_it_knows() {
         ("advice", json!([])),
         ("waits", json!([])),
         ("archives", json!([])),
+        ("snapshots", json!([])),
     ] {
         assert_eq!(status[key], expected, "{key} in {status}");
     }

@@ -30,6 +30,10 @@ const FOLLOWER_ENTRIES: u64 = 5_000;
 /// Free space that a log beyond its limits must leave, in addition to as much as it takes itself.
 const FREE_BYTES_MIN: u64 = 256 << 20;
 
+/// The kind of operator wait for a member that cannot catch up, and how often it is checked without writes.
+const DISK_SPACE_WAIT: &str = "catch_up_disk_space";
+const STARVED_LOOK_PERIOD: Duration = Duration::from_secs(5);
+
 /// How much log is kept for a member that is down.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogLimits {
@@ -49,7 +53,11 @@ impl LogLimits {
 pub(crate) async fn make_snapshots(shared: Arc<Shared>, limits: LogLimits) {
     let mut catch_ups = CatchUps::default();
     loop {
-        shared.snapshot_trigger.wait().await;
+        let is_starved = catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index));
+        tokio::select! {
+            () = shared.snapshot_trigger.wait() => {}
+            () = tokio::time::sleep(STARVED_LOOK_PERIOD), if is_starved => {}
+        }
         let applied = shared.local.machine.applied_index();
         shared.snapshot_trigger.reset(applied.unwrap_or_default());
         let before = snapshot_index(&shared);
@@ -86,6 +94,9 @@ fn for_disk_space(shared: &Shared) -> Option<u64> {
 /// The last index that the limits give up and no member that is catching up needs.
 fn beyond_limits(shared: &Shared, limits: LogLimits, catch_ups: &mut CatchUps) -> Option<u64> {
     let slowest = catch_ups.slowest(&followers(shared), Instant::now());
+    if !catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index)) {
+        shared.upkeep.waits.clear(DISK_SPACE_WAIT);
+    }
     let by_entries = snapshot_index(shared).and_then(|index| index.checked_sub(limits.entries));
     let upto = by_entries.max(by_bytes(shared, limits.bytes))?;
     let Some(slowest) = slowest.filter(|slowest| slowest.has() < Some(upto)) else {
@@ -95,13 +106,16 @@ fn beyond_limits(shared: &Shared, limits: LogLimits, catch_ups: &mut CatchUps) -
     if log_bytes <= limits.bytes.min(free_bytes) || free_bytes >= log_bytes + FREE_BYTES_MIN {
         return slowest.has();
     }
-    if catch_ups.give_up(slowest.member) {
-        tracing::warn!(
-            member = %slowest.member, log_bytes, free_bytes,
-            "not enough disk space to keep the raft log that a member needs to catch up, so it needs \
-             another snapshot; free disk space on the leader or reduce the write rate"
-        );
-    }
+    catch_ups.give_up(slowest.member);
+    let member = slowest.member;
+    shared.upkeep.waits.report(
+        DISK_SPACE_WAIT,
+        format!(
+            "not enough disk space to keep the raft log that member {member} needs to catch up; \
+             free disk space in {} or reduce the write rate",
+            shared.log.directory().display()
+        ),
+    );
     Some(upto)
 }
 

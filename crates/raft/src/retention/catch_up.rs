@@ -36,8 +36,10 @@ pub(super) struct CatchUps(BTreeMap<MemberId, Seen>);
 struct Seen {
     follower: Follower,
     changed: Instant,
-    /// Its log was purged for lack of disk space since its newest snapshot began.
+    /// Its log was purged for lack of disk space and it has neither taken entries nor begun another snapshot since.
     is_given_up: bool,
+    /// That has happened since it last replicated from the log.
+    is_starved: bool,
 }
 
 impl CatchUps {
@@ -45,10 +47,11 @@ impl CatchUps {
     pub(super) fn slowest(&mut self, followers: &[Follower], now: Instant) -> Option<Follower> {
         self.0.retain(|member, _| followers.iter().any(|follower| follower.member == *member));
         for &follower in followers {
-            let new = Seen { follower, changed: now, is_given_up: false };
+            let new = Seen { follower, changed: now, is_given_up: false, is_starved: false };
             let seen = self.0.entry(follower.member).or_insert(new);
             let snapshot_index = |follower: Follower| follower.snapshot.map(|it| it.index);
             seen.is_given_up &= snapshot_index(seen.follower) == snapshot_index(follower);
+            seen.is_given_up &= seen.follower.matched == follower.matched;
             if std::mem::replace(&mut seen.follower, follower) != follower {
                 seen.changed = now;
             }
@@ -59,9 +62,17 @@ impl CatchUps {
         self.0.values().filter(advances).map(|seen| seen.follower).min_by_key(Follower::has)
     }
 
-    /// Keeps no extra log for a member until its next snapshot begins. Returns false if that was so already.
-    pub(super) fn give_up(&mut self, member: MemberId) -> bool {
-        self.0.get_mut(&member).is_some_and(|seen| !std::mem::replace(&mut seen.is_given_up, true))
+    /// Keeps no extra log for a member until its next snapshot begins.
+    pub(super) fn give_up(&mut self, member: MemberId) {
+        self.0.entry(member).and_modify(|seen| (seen.is_given_up, seen.is_starved) = (true, true));
+    }
+
+    /// Whether a follower that was given up is still behind the log, which is purged up to `purged`.
+    pub(super) fn is_any_starved(&mut self, purged: Option<u64>) -> bool {
+        for seen in self.0.values_mut() {
+            seen.is_starved &= seen.is_given_up || seen.follower.matched < purged;
+        }
+        self.0.values().any(|seen| seen.is_starved)
     }
 }
 
@@ -101,8 +112,11 @@ mod tests {
     fn a_follower_that_was_given_up_gets_another_chance_with_its_next_snapshot() {
         let (mut all, now) = (CatchUps::default(), Instant::now());
         all.slowest(&[receiving(7, 0)], now);
-        assert!(all.give_up(MemberId(2)) && !all.give_up(MemberId(2)));
+        all.give_up(MemberId(2));
         assert_eq!(needed_after(&mut all, receiving(7, 1), now), None);
         assert_eq!(needed_after(&mut all, receiving(90, 0), now), Some(90));
+        assert!(all.is_any_starved(Some(80)));
+        all.slowest(&[Follower { matched: Some(95), ..receiving(90, 9) }], now);
+        assert!(!all.is_any_starved(Some(80)));
     }
 }
