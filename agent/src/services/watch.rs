@@ -15,7 +15,7 @@ use store::watch::Past;
 use crate::member::Member;
 use crate::member::auth::{self, Access, Credentials};
 use crate::member::watch::{Guard, Permissions, StorePast, WatchSource};
-use transport::rpc::caller::Caller;
+use transport::rpc::caller::{Caller, Entry};
 use transport::rpc::frame::Frame;
 use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::Frames;
@@ -37,7 +37,11 @@ pub async fn open(
     }
     let watching = Watching { member: member.clone(), credentials, access: OnceCell::new() };
     let guard = Guard::new(Box::new(watching));
-    let stream = member.watch.open(caller.headers, guard, body)?;
+    let mut stream = member.watch.open(caller.headers, guard, body)?;
+    // The JSON gateway converts whole messages.
+    if caller.entry == Entry::Grpc {
+        stream.split_messages();
+    }
     Ok(Box::pin(stream.map_frame(|frame| frame.map_data(Frame::plain))))
 }
 

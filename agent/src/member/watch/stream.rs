@@ -68,6 +68,11 @@ impl WatchStream {
         Self { hub, source, guard, id, requests, delivery, progress: None, ended: false }
     }
 
+    /// Lets chunks of the body end in the middle of a large message.
+    pub fn split_messages(&mut self) {
+        self.delivery.split_messages();
+    }
+
     /// Carries out the requests that have arrived.
     fn poll_requests(&mut self, cx: &mut Context<'_>) -> Result<(), Status> {
         for _ in 0..REQUESTS_PER_POLL {

@@ -33,6 +33,45 @@ pub struct Delivery {
     position: i64,
     /// Watchers whose permission is gone: their events are dropped up to the answer that says so.
     muted: Vec<i64>,
+    /// Whether the output of [`Self::encode`] may end in the middle of a message.
+    splits_messages: bool,
+    /// The large revision that the first items belong to, once its encoding has begun.
+    large: Option<LargeRevision>,
+}
+
+/// A revision that is encoded a piece at a time, so that a stream does not copy all of it: a
+/// deletion with `prev_kv` can return the whole store to every watcher.
+#[derive(Debug)]
+struct LargeRevision {
+    header: ResponseHeader,
+    watch_id: i64,
+    /// Bytes of events in one message; less than all of them for a watcher that takes fragments.
+    message_bytes_max: usize,
+    events_left: usize,
+    /// Those of `events_left` that the length of the current message has announced.
+    announced: usize,
+}
+
+impl LargeRevision {
+    /// Writes the first of `items`, until `out` has `bytes_goal` or a message ends. Returns how many.
+    fn encode(&mut self, items: &[Item], bytes_goal: usize, out: &mut Vec<u8>) -> usize {
+        if self.announced == 0 {
+            self.announced = fitting(&items[..self.events_left], self.message_bytes_max);
+            let is_fragment = self.announced < self.events_left;
+            let event_bytes = items[..self.announced].iter().map(field_len).sum();
+            framed(out, event_bytes, |out| {
+                encode_head(&self.header, self.watch_id, is_fragment, out);
+            });
+        }
+        let mut written = 0;
+        while written < self.announced && (written == 0 || out.len() < bytes_goal) {
+            encode_event(&items[written], out);
+            written += 1;
+        }
+        self.announced -= written;
+        self.events_left -= written;
+        written
+    }
 }
 
 /// What a call of [`Delivery::encode`] did.
@@ -52,7 +91,15 @@ impl Delivery {
             bytes: 0,
             position: 0,
             muted: Vec::new(),
+            splits_messages: false,
+            large: None,
         }
+    }
+
+    /// Lets [`Self::encode`] stop in the middle of a large message, for callers that pass the bytes
+    /// on without parsing them.
+    pub fn split_messages(&mut self) {
+        self.splits_messages = true;
     }
 
     /// Ready when there is something to encode.
@@ -79,7 +126,8 @@ impl Delivery {
 
     /// Takes the events of muted watchers out; what they cost is given back.
     fn drop_muted(&mut self) -> Encoded {
-        if self.muted.is_empty() {
+        // A revision that has begun is completed: its length is already announced.
+        if self.muted.is_empty() || self.large.is_some() {
             return Encoded { made_room: false };
         }
         let (muted, mut items, mut bytes) = (&mut self.muted, 0, 0);
@@ -107,8 +155,8 @@ impl Delivery {
 
     /// Appends whole gRPC messages (length-prefixed `WatchResponse`s) to `out` until nothing is
     /// left or `out` holds `bytes_goal`; the last message may exceed it by its own length, which is
-    /// bounded by [`Limits::response_bytes_max`] or one revision. The revision of `header` is
-    /// ignored.
+    /// bounded by [`Limits::response_bytes_max`] or one revision (but see
+    /// [`Self::split_messages`]). The revision of `header` is ignored.
     pub fn encode(
         &mut self,
         header: &ResponseHeader,
@@ -119,9 +167,13 @@ impl Delivery {
         let (mut items, mut bytes) = (0, 0);
         out.reserve(self.size_hint().min(bytes_goal));
         while out.len() < bytes_goal {
-            let Some(written) = self.encode_next(header, out) else { break };
+            let Some(written) = self.encode_next(header, bytes_goal, out) else { break };
             items += written;
             bytes += self.items.by_ref().take(written).map(|item| item.cost()).sum::<usize>();
+            // Watchers may have been muted meanwhile; the next call drops their events.
+            if self.large.take_if(|large| large.events_left == 0).is_some() {
+                break;
+            }
         }
         self.bytes -= bytes;
         let made_room = self.outbox.release(items, bytes);
@@ -133,46 +185,39 @@ impl Delivery {
         self.bytes + self.items.len() * (PREFIX_BYTES + RESPONSE_OVERHEAD_BYTES)
     }
 
-    /// Writes the response the next items make and says how many they were.
-    fn encode_next(&self, header: &ResponseHeader, out: &mut Vec<u8>) -> Option<usize> {
-        let items = self.items.as_slice();
-        match items.first()? {
-            Item::Control(response) => {
-                encode_control(header, response, out);
-                Some(1)
-            }
-            Item::Event { .. } => Some(self.encode_events(header, items, out)),
-        }
-    }
-
-    fn encode_events(&self, header: &ResponseHeader, items: &[Item], out: &mut Vec<u8>) -> usize {
-        let run = Run::start_of(items, self.limits.response_bytes_max);
-        let events = &items[..run.items];
-        let revision = if run.more { run.last_revision } else { self.position };
-        let header = ResponseHeader { revision, ..*header };
-        if run.fragments && run.bytes > self.limits.fragment_bytes_max {
-            self.encode_fragments(&header, run.watch_id, events, out);
-        } else {
-            out.reserve(PREFIX_BYTES + RESPONSE_OVERHEAD_BYTES + run.bytes);
-            encode_response(&header, run.watch_id, false, events, out);
-        }
-        self.outbox.count_sent(run.items);
-        run.items
-    }
-
-    fn encode_fragments(
-        &self,
+    /// Writes the next response, or the next piece of a large one, and returns the number of items.
+    fn encode_next(
+        &mut self,
         header: &ResponseHeader,
-        watch_id: i64,
-        mut events: &[Item],
+        bytes_goal: usize,
         out: &mut Vec<u8>,
-    ) {
-        while !events.is_empty() {
-            let count = fitting(events, self.limits.fragment_bytes_max - RESPONSE_OVERHEAD_BYTES);
-            let (piece, rest) = events.split_at(count);
-            encode_response(header, watch_id, !rest.is_empty(), piece, out);
-            events = rest;
+    ) -> Option<usize> {
+        let items = self.items.as_slice();
+        if let Item::Control(response) = items.first()? {
+            encode_control(header, response, out);
+            return Some(1);
         }
+        if self.large.is_none() {
+            let run = Run::start_of(items, self.limits.response_bytes_max);
+            let revision = if run.more { run.last_revision } else { self.position };
+            let header = ResponseHeader { revision, ..*header };
+            self.outbox.count_sent(run.items);
+            if run.bytes <= self.limits.fragment_bytes_max {
+                out.reserve(PREFIX_BYTES + RESPONSE_OVERHEAD_BYTES + run.bytes);
+                encode_response(&header, run.watch_id, &items[..run.items], out);
+                return Some(run.items);
+            }
+            let fragment_bytes_max = self.limits.fragment_bytes_max - RESPONSE_OVERHEAD_BYTES;
+            self.large = Some(LargeRevision {
+                header,
+                watch_id: run.watch_id,
+                message_bytes_max: if run.fragments { fragment_bytes_max } else { usize::MAX },
+                events_left: run.items,
+                announced: 0,
+            });
+        }
+        let bytes_goal = if self.splits_messages { bytes_goal } else { usize::MAX };
+        self.large.as_mut().map(|large| large.encode(items, bytes_goal, out))
     }
 }
 
@@ -256,46 +301,51 @@ fn group_by_watcher(items: &mut [Item]) {
 fn fitting(events: &[Item], bytes_max: usize) -> usize {
     let mut bytes = 0;
     let count = events.iter().take_while(|item| {
-        if let Item::Event { event, wish, .. } = item {
-            bytes += event.field_len(wish.previous);
-        }
+        bytes += field_len(item);
         bytes <= bytes_max
     });
     count.count().max(1)
 }
 
-fn encode_response(
-    header: &ResponseHeader,
-    watch_id: i64,
-    fragment: bool,
-    events: &[Item],
-    out: &mut Vec<u8>,
-) {
-    framed(out, |out| {
-        message::encode(TAG_HEADER, header, out);
-        put_varint(TAG_WATCH_ID, watch_id as u64, out);
-        put_varint(TAG_FRAGMENT, u64::from(fragment), out);
-        for item in events {
-            if let Item::Event { event, wish, .. } = item {
-                event.encode_field(wish.previous, out);
-            }
-        }
+fn field_len(item: &Item) -> usize {
+    match item {
+        Item::Event { event, wish, .. } => event.field_len(wish.previous),
+        Item::Control(_) => 0,
+    }
+}
+
+fn encode_response(header: &ResponseHeader, watch_id: i64, events: &[Item], out: &mut Vec<u8>) {
+    framed(out, 0, |out| {
+        encode_head(header, watch_id, false, out);
+        events.iter().for_each(|item| encode_event(item, out));
     });
+}
+
+fn encode_head(header: &ResponseHeader, watch_id: i64, fragment: bool, out: &mut Vec<u8>) {
+    message::encode(TAG_HEADER, header, out);
+    put_varint(TAG_WATCH_ID, watch_id as u64, out);
+    put_varint(TAG_FRAGMENT, u64::from(fragment), out);
+}
+
+fn encode_event(item: &Item, out: &mut Vec<u8>) {
+    if let Item::Event { event, wish, .. } = item {
+        event.encode_field(wish.previous, out);
+    }
 }
 
 fn encode_control(header: &ResponseHeader, response: &WatchResponse, out: &mut Vec<u8>) {
     let revision = response.header.map_or(0, |header| header.revision);
     let header = Some(ResponseHeader { revision, ..*header });
     let response = WatchResponse { header, ..response.clone() };
-    framed(out, |out| response.encode_raw(out));
+    framed(out, 0, |out| response.encode_raw(out));
 }
 
-/// Writes gRPC's prefix, the message and, when its length is known, the length.
-fn framed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
+/// Writes gRPC's prefix and the start of a message whose last `later_bytes` the caller appends.
+fn framed(out: &mut Vec<u8>, later_bytes: usize, write: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len();
     out.extend_from_slice(&[0; PREFIX_BYTES]);
     write(out);
-    let length = u32::try_from(out.len() - start - PREFIX_BYTES)
+    let length = u32::try_from(out.len() - start - PREFIX_BYTES + later_bytes)
         .expect("a revision is far below the 4 GiB a gRPC message may have");
     out[start + 1..start + PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
 }

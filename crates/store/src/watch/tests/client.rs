@@ -33,6 +33,8 @@ pub(super) struct Client {
     pub(super) bookmarks: Vec<i64>,
     pub(super) responses: Vec<WatchResponse>,
     limits: Limits,
+    /// The start of a message whose rest has not been read.
+    pub(super) partial: Vec<u8>,
 }
 
 const HEADER: ResponseHeader =
@@ -40,7 +42,8 @@ const HEADER: ResponseHeader =
 
 impl Client {
     pub(super) fn open(hub: &mut Hub) -> Self {
-        let (stream, delivery) = hub.open(false);
+        let (stream, mut delivery) = hub.open(false);
+        delivery.split_messages();
         Self {
             stream,
             delivery,
@@ -49,6 +52,7 @@ impl Client {
             bookmarks: Vec::new(),
             responses: Vec::new(),
             limits: hub.limits,
+            partial: Vec::new(),
         }
     }
 
@@ -66,6 +70,13 @@ impl Client {
         let mut out = Vec::new();
         if self.delivery.encode(&HEADER, bytes, &mut out).made_room {
             hub.resume(self.stream);
+        }
+        self.partial.append(&mut out);
+        while let Some([_, length @ ..]) = self.partial.first_chunk::<5>()
+            && let end = 5 + u32::from_be_bytes(*length) as usize
+            && end <= self.partial.len()
+        {
+            out.extend(self.partial.drain(..end));
         }
         for response in split(&out) {
             self.check(model, response);

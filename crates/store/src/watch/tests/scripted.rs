@@ -353,6 +353,18 @@ fn a_giant_revision_is_split_for_those_who_asked_for_fragments() {
 }
 
 #[test]
+fn a_giant_revision_is_encoded_only_as_it_is_read() {
+    let mut scene = Scene::new(Limits { fragment_bytes_max: 100, ..Limits::default() });
+    scene.create(all_keys());
+    assert_eq!(scene.sent(), ["0 @1 created"]);
+    let edits: Vec<Edit> = (b'a'..=b'd').map(|key| (key, Some(vec![0; 1000]))).collect();
+    scene.write(&edits);
+    assert!(scene.client.read(&mut scene.hub, &scene.model, 1));
+    assert!((1000..1100).contains(&scene.client.partial.len()));
+    assert_eq!(scene.sent(), ["0 @2 a=2 b=2 c=2 d=2"]);
+}
+
+#[test]
 fn revisions_share_responses_up_to_the_bound_and_none_is_torn() {
     let limits = Limits { response_bytes_max: 100, ..Limits::default() };
     let mut scene = Scene::new(limits);
