@@ -21,6 +21,9 @@ const COUNTED_BYTES_MIN: usize = 4 << 10;
 /// From here on everybody gets small pieces.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 
+/// From here on large values are refused: a piece is never smaller than one key-value pair.
+const REFUSING_BYTES: usize = 512 << 20;
+
 /// A piece of a long answer, bytes. Long enough that making it costs more than the way to the thread
 /// that makes it.
 const PIECE_BYTES: usize = 256 << 10;
@@ -127,6 +130,15 @@ impl AsRef<[u8]> for HeldBytes {
     }
 }
 
+/// Checks that a response, or a piece of one, of `bytes` may be queued for its client.
+///
+/// # Errors
+/// `TooManyRequests` for a large one while slow clients have left 512 MiB unread.
+pub fn admit(bytes: usize) -> Result<(), Error> {
+    let is_refused = bytes > 4 * SMALL_PIECE_BYTES && waiting_bytes() >= REFUSING_BYTES;
+    if is_refused { Err(Error::TooManyRequests) } else { Ok(()) }
+}
+
 /// Whether so much waits that nobody gets long pieces.
 fn is_high() -> bool {
     waiting_bytes() >= WAITING_BYTES_MAX
@@ -152,7 +164,11 @@ mod tests {
         let much = UnsentBytes::count(WAITING_BYTES_MAX);
         let little = UnsentBytes::count(COUNTED_BYTES_MIN - 1);
         assert_eq!((piece_bytes(), whole_bytes()), (SMALL_PIECE_BYTES, SMALL_PIECE_BYTES));
-        drop(much);
+        assert_eq!(admit(PIECE_BYTES), Ok(()));
+        let more = UnsentBytes::count(REFUSING_BYTES);
+        assert_eq!(admit(PIECE_BYTES), Err(Error::TooManyRequests));
+        assert_eq!(admit(SMALL_PIECE_BYTES), Ok(()));
+        drop((much, more));
         assert_eq!(piece_bytes(), PIECE_BYTES);
         drop(little);
         assert_eq!(piece_bytes(), PIECE_BYTES);

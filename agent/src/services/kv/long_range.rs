@@ -181,6 +181,7 @@ impl Sending {
         let made = range.make(backlog::piece_bytes()).await;
         let (piece, range) = made.map_err(|error| failure(error, applied_at))?;
         let bytes = piece.unwrap_or_default();
+        backlog::admit(bytes.len()).map_err(|error| failure(error, applied_at))?;
         let piece = Bytes::from_owner(Piece { bytes, _place: place.ok() });
         let frame = match has_begun {
             false => Frame::opening(message_bytes, piece),

@@ -46,6 +46,7 @@ async fn read(member: &Member, request: &RangeRequest) -> Result<Reply, Failure>
     if let Some(encoded) =
         member.store.range_quick(request, &member.header(), quick).map_err(fault::read)?
     {
+        backlog::admit(encoded.len())?;
         return Ok(Reply::Whole(Frame::message(encoded)));
     }
     let range = Box::pin(LongRange::open(member, request.clone())).await?;

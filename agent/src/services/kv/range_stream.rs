@@ -10,6 +10,7 @@ use store::{AuthInfo, RangeChunks, Store};
 use crate::member::auth::{Access, Permit};
 use crate::member::fault;
 use crate::member::{Member, admission, decode};
+use transport::backlog;
 use transport::rpc::frame::Frame;
 use transport::rpc::method::Method;
 use transport::rpc::read_message;
@@ -72,6 +73,7 @@ impl Stream {
         let (chunk, chunks) = made.await.map_err(|_| Error::Stopped)?;
         let Some(encoded) = chunk.transpose().map_err(fault::read)? else { return Ok(None) };
         self.right.confirm(&self.member)?;
+        backlog::admit(encoded.len())?;
         let frame = Frame::wrapped(RANGE_RESPONSE_TAG, encoded);
         Ok(Some((frame, Self { chunks, ..self })))
     }
