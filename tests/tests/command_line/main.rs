@@ -4,6 +4,7 @@
 
 mod check;
 mod files;
+mod open_files;
 mod peers;
 mod place;
 mod words;
@@ -16,6 +17,7 @@ fn main() -> ExitCode {
     let mut suite = Suite::new();
     check::add(&mut suite);
     files::add(&mut suite);
+    open_files::add(&mut suite);
     peers::add(&mut suite);
     words::add(&mut suite);
     suite.main()

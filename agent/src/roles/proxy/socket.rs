@@ -71,6 +71,8 @@ mod tests {
         let listener = listen(":0").await.expect("a free port");
         let port = listener.local_addr().expect("bound").port();
         assert!(connect(&format!("127.0.0.1:{port}")).await.is_ok());
+        let has_ipv6 = TcpListener::bind("[::1]:0").await.is_ok();
+        assert_eq!(connect(&format!("[::1]:{port}")).await.is_ok(), has_ipv6);
         for wrong in ["a", "a:x", "127.0.0.1"] {
             assert!(format!("{:#}", listen(wrong).await.unwrap_err()).contains(wrong), "{wrong}");
         }

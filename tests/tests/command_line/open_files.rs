@@ -1,0 +1,54 @@
+//! A member that is started with a low limit of open files.
+
+use std::process::Stdio;
+
+use quorate_tests::{Client, Server, Suite, eventually, pb};
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::process::Command;
+
+use crate::place::Place;
+
+const HARD_LIMIT: usize = 256;
+
+pub fn add(suite: &mut Suite) {
+    suite.on_ours("idle_clients_leave_descriptors_for_the_log", None, survives_idle_clients);
+}
+
+async fn survives_idle_clients(server: Server) {
+    let place = Place::new();
+    let limited = format!("ulimit -Sn 100 && ulimit -Hn {HARD_LIMIT} && exec \"$0\" \"$@\"");
+    let mut command = Command::new("sh");
+    command.args(["-c", &limited]).arg(&server.path).args(place.flags()).kill_on_drop(true);
+    let log = std::fs::File::create(place.path("log")).unwrap();
+    let member = command.stdin(Stdio::null()).stderr(log).spawn().unwrap();
+    let client = Client::new(&place.client.url());
+    let put = |bytes| {
+        client.put(pb::PutRequest {
+            key: "a".into(),
+            value: vec![b'v'; bytes].into(),
+            ..Default::default()
+        })
+    };
+    eventually("it serves", async || put(1).await.ok()).await;
+    let limits = std::fs::read_to_string(format!("/proc/{}/limits", member.id().unwrap())).unwrap();
+    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
+    assert_eq!(line.split_whitespace().next(), Some(HARD_LIMIT.to_string().as_str()));
+
+    let mut idle = Vec::new();
+    for _ in 0..HARD_LIMIT {
+        let mut stream = TcpStream::connect(place.client.address()).await.unwrap();
+        stream.write_all(b"GET /version HTTP/1.1\r\nHost: member\r\n\r\n").await.unwrap();
+        idle.push(stream);
+    }
+    let is_full = || place.log().contains("client connection limit reached");
+    eventually("the limit is reached", async || is_full().then_some(())).await;
+    // The first log segments have 1 MiB, so these need new files.
+    for _ in 0..6 {
+        put(1_000_000).await.unwrap_or_else(|error| panic!("{error}: {}", place.log()));
+    }
+    drop(idle);
+    let newcomer = Client::new(&place.client.url());
+    let read = pb::RangeRequest { key: "b".into(), ..Default::default() };
+    eventually("new clients are served", async || newcomer.range(read.clone()).await.ok()).await;
+}
