@@ -1,11 +1,14 @@
 //! Passwords: from flags, or asked for without showing what is typed.
 
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, IsTerminal, Write};
 
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
 use crate::failure::Failure;
 use crate::target::Login;
+
+/// Longest line that is read as a password.
+const LINE_BYTES_MAX: u64 = 64 << 10;
 
 /// Who the flags for user and password mean; asks for a password that is in neither.
 ///
@@ -45,14 +48,19 @@ pub fn new(user: &str) -> Result<String, Failure> {
 ///
 /// # Errors
 /// When stdin cannot be read.
-pub fn line() -> io::Result<String> {
-    let mut line = String::new();
-    io::stdin().lock().read_line(&mut line)?;
-    line.truncate(line.trim_end_matches(['\r', '\n']).len());
-    Ok(line)
+pub fn line() -> Result<String, Failure> {
+    let line = bounded::read_line(io::stdin().lock(), LINE_BYTES_MAX);
+    let line = line.and_then(|line| String::from_utf8(line).map_err(io::Error::other));
+    let line =
+        line.map_err(|error| Failure::Input(format!("cannot read the password: {error}")))?;
+    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
-fn ask(prompt: &str) -> io::Result<String> {
+/// Prints the prompt and reads a line, without echo on a terminal.
+///
+/// # Errors
+/// When stdin cannot be read.
+pub fn ask(prompt: &str) -> Result<String, Failure> {
     let mut out = io::stdout();
     out.write_all(prompt.as_bytes())?;
     out.flush()?;
@@ -62,13 +70,13 @@ fn ask(prompt: &str) -> io::Result<String> {
 }
 
 /// A line that the terminal does not show.
-fn hidden() -> io::Result<String> {
+fn hidden() -> Result<String, Failure> {
     let stdin = io::stdin();
-    let before = tcgetattr(&stdin)?;
+    let before = tcgetattr(&stdin).map_err(io::Error::from)?;
     let mut silent = before.clone();
     silent.local_modes -= LocalModes::ECHO;
-    tcsetattr(&stdin, OptionalActions::Flush, &silent)?;
+    tcsetattr(&stdin, OptionalActions::Flush, &silent).map_err(io::Error::from)?;
     let answer = line();
-    tcsetattr(&stdin, OptionalActions::Flush, &before)?;
+    tcsetattr(&stdin, OptionalActions::Flush, &before).map_err(io::Error::from)?;
     answer
 }

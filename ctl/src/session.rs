@@ -72,8 +72,7 @@ impl Session {
     ) -> Result<Answer<R::Response>, CallError> {
         let (bytes, max) = (request.encoded_len(), self.request_bytes_max);
         if bytes > max {
-            let message = format!("trying to send message larger than max ({bytes} vs. {max})");
-            return Err(CallError::Status { code: RESOURCE_EXHAUSTED, message });
+            return Err(too_large(&format!("{bytes} vs. {max}")));
         }
         self.client.ask(request, within).await
     }
@@ -94,4 +93,10 @@ impl Session {
     pub async fn stream(&self, method: Method) -> Result<Stream, CallError> {
         self.client.stream(method, self.call_max).await
     }
+}
+
+/// The error of gRPC clients for a request over `--max-request-bytes`.
+pub fn too_large(sizes: &str) -> CallError {
+    let message = format!("trying to send message larger than max ({sizes})");
+    CallError::Status { code: RESOURCE_EXHAUSTED, message }
 }

@@ -38,6 +38,10 @@ const CATCH_UP: (&str, &str) =
 /// The one flag whose empty text is not its default: founders derive their ids from it.
 const MEANT_WHEN_EMPTY: &str = "initial-cluster-token";
 
+/// Unknown keys for which a similar flag is suggested, and the longest such key: each is compared with every flag.
+const HINTS_MAX: usize = 50;
+const HINTED_BYTES_MAX: usize = 100;
+
 /// Reads and flattens the file.
 ///
 /// # Errors
@@ -59,13 +63,14 @@ pub(super) fn parse(path: &str, read_file: ReadFile<'_>) -> Result<Settings, Con
         Node::Mapping(entries) => {
             let last: HashMap<String, usize> =
                 entries.iter().enumerate().map(|(at, (key, _))| (key.to_lowercase(), at)).collect();
+            let has_merge = text.contains(yaml::MERGE);
             for (at, (key, value)) in entries.iter().enumerate() {
                 if last[&key.to_lowercase()] == at {
                     reading.top(key, value)?;
                     continue;
                 }
                 // What replaces an entry of another mapping is meant to.
-                if !text.contains(yaml::MERGE) {
+                if !has_merge {
                     let warning =
                         format!("{key} stands more than once in {path}: the last one counts");
                     reading.settings.warnings.push(warning);
@@ -134,7 +139,10 @@ impl Reading<'_> {
     fn entry(&mut self, key: &str, name: &str, value: &Node) -> Result<(), ConfigError> {
         let Some(flag) = flags::find(name) else {
             let path = self.path;
-            self.settings.warnings.push(format!("unrecognized key {key} in {path}{}", hint(name)));
+            let may_hint =
+                self.settings.warnings.len() < HINTS_MAX && name.len() <= HINTED_BYTES_MAX;
+            let hint = if may_hint { hint(name) } else { String::new() };
+            self.settings.warnings.push(format!("unrecognized key {key} in {path}{hint}"));
             return Ok(());
         };
         let text = text(flag, value).ok_or_else(|| {

@@ -1,8 +1,7 @@
 //! Text files that people write for a member, as their editors save them: UTF-8, with a byte-order
 //! mark or without, or UTF-16.
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
 const UTF8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
@@ -15,12 +14,7 @@ const UTF16_BIG_MARK: &[u8] = &[0xfe, 0xff];
 /// When it cannot be read, has more than `bytes_max` bytes, or is in none of these encodings: a
 /// clause that says which line is at fault and what to do.
 pub fn read(path: &Path, bytes_max: u64) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    let read = File::open(path)?.take(bytes_max + 1).read_to_end(&mut bytes)?;
-    if read as u64 > bytes_max {
-        return Err(invalid(format!("it has more than {bytes_max} bytes")));
-    }
-    decode(bytes).map_err(invalid)
+    decode(bounded::read_file(path, bytes_max)?).map_err(invalid)
 }
 
 fn invalid(reason: String) -> io::Error {

@@ -3,14 +3,23 @@
 //! What serde calls a number has forgotten its spelling: 2024.10 is 2024.1 by then. So the document
 //! is read twice, first for its shape and then, along that, for its texts.
 
+use std::cell::Cell;
 use std::fmt;
 
 use serde::de::{
-    Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor,
+    Deserialize, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };
 
 /// The key that puts another mapping's entries into this one (YAML 1.1, as etcd reads it).
 pub(super) const MERGE: &str = "<<";
+
+/// Opening brackets in a text. The parser's time grows with the square of their nesting, and it applies its own
+/// limit of 128 levels only after it has scanned everything.
+const BRACKETS_MAX: usize = 1024;
+
+/// Size of a document with its aliases expanded: its scalars, and [`NODE_BYTES`] for each key and value.
+const EXPANDED_BYTES_MAX: usize = 2 << 20;
+const NODE_BYTES: usize = 64;
 
 /// A part of a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,13 +63,20 @@ pub(super) struct Document {
 /// Reads the first document.
 ///
 /// # Errors
-/// When it is not YAML.
+/// When it is not YAML, is nested too deeply, or is too large with its aliases expanded.
 pub(super) fn parse(text: &str) -> Result<Document, serde_yaml::Error> {
+    if text.matches(['[', '{']).count() > BRACKETS_MAX {
+        return Err(Error::custom(format_args!(
+            "it has more than {BRACKETS_MAX} opening brackets; check that it is the right file"
+        )));
+    }
     let mut documents = serde_yaml::Deserializer::from_str(text);
     let Some(first) = documents.next() else {
         return Ok(Document { root: Node::Null, has_more: false });
     };
-    let shape = Shape::deserialize(first)?;
+    let budget = Cell::new(EXPANDED_BYTES_MAX);
+    let shape =
+        ShapeSeed { budget: &budget, number_bytes: longest_number(text) }.deserialize(first)?;
     let has_more = documents.next().is_some();
     let again = serde_yaml::Deserializer::from_str(text).next();
     let root = match again {
@@ -68,6 +84,12 @@ pub(super) fn parse(text: &str) -> Result<Document, serde_yaml::Error> {
         None => Node::Null,
     };
     Ok(Document { root, has_more })
+}
+
+/// An upper bound of the length of any number in the text. A visitor is not told how long a number was.
+fn longest_number(text: &str) -> usize {
+    let runs = text.split(|it: char| !it.is_ascii_hexdigit() && !"+-._xo".contains(it));
+    runs.map(str::len).max().unwrap_or_default()
 }
 
 enum Shape {
@@ -79,15 +101,39 @@ enum Shape {
     Mapping(Vec<Self>),
 }
 
-impl<'de> Deserialize<'de> for Shape {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(ShapeVisitor)
+/// Reads the shape of a document, and stops when the expanded document exceeds the budget.
+#[derive(Clone, Copy)]
+struct ShapeSeed<'a> {
+    /// Bytes that remain of [`EXPANDED_BYTES_MAX`].
+    budget: &'a Cell<usize>,
+    /// What each number is charged.
+    number_bytes: usize,
+}
+
+impl ShapeSeed<'_> {
+    fn charge<E: Error>(self, bytes: usize) -> Result<(), E> {
+        let left = self.budget.get().checked_sub(bytes).ok_or_else(|| {
+            E::custom("too many values, or aliases that expand too far; keep only the settings")
+        })?;
+        self.budget.set(left);
+        Ok(())
+    }
+
+    fn number<E: Error>(self) -> Result<Shape, E> {
+        self.charge(self.number_bytes).map(|()| Shape::Number)
     }
 }
 
-struct ShapeVisitor;
+impl<'de> DeserializeSeed<'de> for ShapeSeed<'_> {
+    type Value = Shape;
 
-impl<'de> Visitor<'de> for ShapeVisitor {
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Shape, D::Error> {
+        self.charge(NODE_BYTES)?;
+        deserializer.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for ShapeSeed<'_> {
     type Value = Shape;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -106,33 +152,33 @@ impl<'de> Visitor<'de> for ShapeVisitor {
         Ok(Shape::Text)
     }
 
-    fn visit_i64<E>(self, _: i64) -> Result<Shape, E> {
-        Ok(Shape::Number)
+    fn visit_i64<E: Error>(self, _: i64) -> Result<Shape, E> {
+        self.number()
     }
 
-    fn visit_i128<E>(self, _: i128) -> Result<Shape, E> {
-        Ok(Shape::Number)
+    fn visit_i128<E: Error>(self, _: i128) -> Result<Shape, E> {
+        self.number()
     }
 
-    fn visit_u64<E>(self, _: u64) -> Result<Shape, E> {
-        Ok(Shape::Number)
+    fn visit_u64<E: Error>(self, _: u64) -> Result<Shape, E> {
+        self.number()
     }
 
-    fn visit_u128<E>(self, _: u128) -> Result<Shape, E> {
-        Ok(Shape::Number)
+    fn visit_u128<E: Error>(self, _: u128) -> Result<Shape, E> {
+        self.number()
     }
 
-    fn visit_f64<E>(self, _: f64) -> Result<Shape, E> {
-        Ok(Shape::Number)
+    fn visit_f64<E: Error>(self, _: f64) -> Result<Shape, E> {
+        self.number()
     }
 
-    fn visit_str<E>(self, _: &str) -> Result<Shape, E> {
-        Ok(Shape::Text)
+    fn visit_str<E: Error>(self, text: &str) -> Result<Shape, E> {
+        self.charge(text.len()).map(|()| Shape::Text)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Shape, A::Error> {
         let mut shapes = Vec::new();
-        while let Some(shape) = items.next_element()? {
+        while let Some(shape) = items.next_element_seed(self)? {
             shapes.push(shape);
         }
         Ok(Shape::Sequence(shapes))
@@ -140,7 +186,7 @@ impl<'de> Visitor<'de> for ShapeVisitor {
 
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Shape, A::Error> {
         let mut shapes = Vec::new();
-        while let Some((IgnoredAny, shape)) = entries.next_entry()? {
+        while let Some((_key, shape)) = entries.next_entry_seed(self, self)? {
             shapes.push(shape);
         }
         Ok(Shape::Mapping(shapes))
@@ -249,6 +295,29 @@ mod tests {
         let x = Node::Mapping(vec![("a".into(), number("1"))]);
         let expected = vec![("a".into(), number("1")), ("x".into(), x), ("b".into(), list)];
         assert_eq!(merged, Node::Mapping(expected));
+    }
+
+    #[test]
+    fn deep_nesting_and_alias_expansion_are_refused() {
+        let repeated =
+            |value: &str, using: &str| format!("a: &a {value}\nb:\n{}", using.repeat(9000));
+        let mut doubling = "a0: &a0 [x, x]\n".to_owned();
+        for level in 1..60 {
+            doubling += &format!("a{level}: &a{level} [*a{0}, *a{0}]\n", level - 1);
+        }
+        for (text, expected) in [
+            ("[".repeat(1 << 20), "opening brackets"),
+            ("{a: ".repeat(200) + &"}".repeat(200), "recursion limit"),
+            ("- ".repeat(5000), "recursion limit"),
+            ("a: &a [*a]".to_owned(), "recursion limit"),
+            (doubling, "expand too far"),
+            (repeated(&"z".repeat(100_000), "- *a\n"), "expand too far"),
+            (repeated(&"z".repeat(100_000), "  *a : 1\n"), "expand too far"),
+            (repeated(&format!("1.{}", "0".repeat(100_000)), "- *a\n"), "expand too far"),
+        ] {
+            let error = parse(&text).err().expect("refused").to_string();
+            assert!(error.contains(expected), "{expected}: {error}");
+        }
     }
 
     #[test]

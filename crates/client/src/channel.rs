@@ -138,10 +138,10 @@ impl Channel {
         let response = head.await?;
         check_head(&response)?;
         let mut body = response.into_body();
-        let reply = receive(&mut body, keep).await;
+        let reply = receive(&mut body, keep).await?;
         let trailers = body.trailers().await?.ok_or(CallError::Reply("no trailers"))?;
         check_trailers(&trailers)?; // first: a failed call has no message
-        reply
+        reply.ok_or(CallError::Reply("not one whole message"))
     }
 
     fn request(&self, method: Method) -> Request<()> {

@@ -8,6 +8,9 @@ use crate::CallError;
 /// Bytes before each message.
 pub const PREFIX_BYTES: usize = 5;
 
+/// Longest message that is received: the limit of protobuf, and of etcd's client.
+const MESSAGE_BYTES_MAX: usize = i32::MAX as usize;
+
 /// The frame of one message, uncompressed.
 pub fn encode(message: &impl Message) -> Bytes {
     let length = message.encoded_len();
@@ -24,7 +27,10 @@ pub fn message_bytes(frame: &[u8]) -> Result<Option<usize>, CallError> {
     if prefix[0] != 0 {
         return Err(CallError::Reply("compressed message"));
     }
-    Ok(Some(u32::from_be_bytes([prefix[1], prefix[2], prefix[3], prefix[4]]) as usize))
+    match u32::from_be_bytes([prefix[1], prefix[2], prefix[3], prefix[4]]) as usize {
+        length if length > MESSAGE_BYTES_MAX => Err(CallError::Reply("message over 2 GiB")),
+        length => Ok(Some(length)),
+    }
 }
 
 /// Puts messages together again that arrive in pieces. A message that came whole is not copied.

@@ -44,7 +44,8 @@ pub fn header_revision(message: &[u8]) -> Result<i64, CallError> {
 }
 
 /// Receives exactly one message, giving back the stream's window as the bytes come in.
-pub async fn receive(body: &mut RecvStream, keep: Keep) -> Result<Reply, CallError> {
+/// `None` when the body ends without a whole message, as that of a failed call does.
+pub async fn receive(body: &mut RecvStream, keep: Keep) -> Result<Option<Reply>, CallError> {
     let (mut head, mut bytes) = (Bytes::new(), 0);
     let mut kept = BytesMut::new();
     while let Some(piece) = body.data().await {
@@ -59,12 +60,17 @@ pub async fn receive(body: &mut RecvStream, keep: Keep) -> Result<Reply, CallErr
             }
             kept.extend_from_slice(&piece);
         }
+        // A peer that sends more than it announced is not read to its end.
+        let announced = message_bytes(if kept.is_empty() { &head } else { &kept })?;
+        if announced.is_some_and(|length| bytes > PREFIX_BYTES + length) {
+            return Err(CallError::Reply("more than one message"));
+        }
     }
     let mut frame = if kept.is_empty() { head } else { kept.freeze() };
     match message_bytes(&frame)? {
         Some(length) if bytes == PREFIX_BYTES + length => {
-            Ok(Reply { message: frame.split_off(PREFIX_BYTES), bytes: length })
+            Ok(Some(Reply { message: frame.split_off(PREFIX_BYTES), bytes: length }))
         }
-        _ => Err(CallError::Reply("not one whole message")),
+        _ => Ok(None),
     }
 }

@@ -84,6 +84,7 @@ pub use error::Error;
 pub use error::HandshakeError;
 #[cfg(feature = "connections")]
 pub use expiry::{Expiry, Standing};
+pub use file::check_system_ca_file;
 #[cfg(feature = "connections")]
 pub use openings::{Opening, Openings};
 #[cfg(feature = "connections")]

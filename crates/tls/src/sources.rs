@@ -29,6 +29,7 @@ pub(crate) fn revoked(file: Option<&Path>, contents: &mut Contents) -> Result<Re
 }
 
 fn system(contents: &mut Contents) -> Result<Trust, Error> {
+    crate::check_system_ca_file()?;
     // Some of what a system carries is older than the rules: what cannot be used is left out here,
     // unlike in a file that somebody wrote for us.
     let found = rustls_native_certs::load_native_certs().certs;

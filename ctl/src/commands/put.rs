@@ -1,7 +1,7 @@
 //! `put`
 
 use std::ffi::OsString;
-use std::io::{Read, Write};
+use std::io::Write;
 
 use api::etcdserverpb::{PutRequest, PutResponse};
 use bytes::Bytes;
@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{MESSAGE, Pairs, pair_fields};
 use crate::program::usage;
+use crate::session::too_large;
 
 const WORDS: &str = "put command needs 1 argument and input from stdin or 2 arguments";
 
@@ -40,14 +41,17 @@ impl Put {
     /// Writes, and says so.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(MESSAGE)?;
-        let request = self.request(stdin)?;
+        let request = self.request(|| stdin(context.global.max_request_bytes))?;
         let answer = context.session().await?.ask(&request).await?;
         let pairs = Pairs { hex: context.printer.hex, ..Pairs::default() };
         Ok(context.printer.answer(&answer, |out, put| simple(out, put, pairs), fields)?)
     }
 
     /// What to ask; `read` gives the value that was not typed.
-    pub fn request(self, read: impl FnOnce() -> Option<Bytes>) -> Result<PutRequest, Failure> {
+    pub fn request(
+        self,
+        read: impl FnOnce() -> Result<Option<Bytes>, Failure>,
+    ) -> Result<PutRequest, Failure> {
         let mut words = self.words.into_iter().map(bytes);
         let key = words.next().ok_or_else(|| wrong(WORDS))?;
         let value = match (self.ignore_value, words.next()) {
@@ -56,7 +60,7 @@ impl Put {
                 return Err(wrong("put command needs only 1 argument when 'ignore-value' is set"));
             }
             (false, Some(value)) => value,
-            (false, None) => read().ok_or_else(|| wrong(WORDS))?,
+            (false, None) => read()?.ok_or_else(|| wrong(WORDS))?,
         };
         let lease = hex(&self.lease)
             .map_err(|why| wrong(format!("bad lease ID ({why}), expecting ID in Hex")))?;
@@ -71,11 +75,15 @@ impl Put {
     }
 }
 
-/// All of it; nothing is no value.
-fn stdin() -> Option<Bytes> {
-    let mut value = Vec::new();
-    std::io::stdin().lock().read_to_end(&mut value).ok()?;
-    Some(value.into()).filter(|value: &Bytes| !value.is_empty())
+/// The value on stdin; `None` when stdin is empty or unreadable.
+fn stdin(bytes_max: usize) -> Result<Option<Bytes>, Failure> {
+    match bounded::read(std::io::stdin().lock(), bytes_max as u64) {
+        Err(error) if bounded::is_too_large(&error) => {
+            let sizes = format!("stdin has more than {bytes_max} bytes; see --max-request-bytes");
+            Err(too_large(&sizes).into())
+        }
+        value => Ok(value.ok().filter(|value| !value.is_empty()).map(Bytes::from)),
+    }
 }
 
 /// For people.

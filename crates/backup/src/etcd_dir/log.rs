@@ -216,7 +216,8 @@ impl Reading {
 /// Etcd 3.4 has the members of a snapshot only in its file.
 fn members_in(snapshots: &Path, mark: &SnapshotMark) -> Result<ConfState, ImportError> {
     let path = snapshots.join(format!("{:016x}-{:016x}.snap", mark.term, mark.index));
-    let bytes = fs::read(&path).map_err(|error| ImportError::io("reading", &path, error))?;
+    let bytes = super::v2::read_snapshot(&path);
+    let bytes = bytes.map_err(|error| ImportError::io("reading", &path, error))?;
     let read = || {
         let file = SnapshotFile::decode(&bytes[..]).ok()?;
         Snapshot::decode(file.snapshot).ok()?.metadata?.members

@@ -40,8 +40,16 @@ pub(super) fn are_in(snapshots: &Path) -> io::Result<bool> {
         }
     }
     let Some(newest) = names.into_iter().max() else { return Ok(false) };
-    let bytes = fs::read(newest)?;
+    let bytes = read_snapshot(&newest)?;
     Ok(bytes.windows(KEYS_IN_JSON.len()).any(|window| window == KEYS_IN_JSON))
+}
+
+/// Reads a `.snap` file of etcd.
+pub(super) fn read_snapshot(path: &Path) -> io::Result<Vec<u8>> {
+    /// The file is one protobuf message, which holds the whole v2 store.
+    const BYTES_MAX: u64 = 4 << 30;
+    bounded::check_regular_file(path, BYTES_MAX)?;
+    bounded::read_file(path, BYTES_MAX)
 }
 
 #[cfg(test)]

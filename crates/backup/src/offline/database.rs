@@ -39,7 +39,8 @@ impl Database {
     }
 
     fn locked(path: &Path, how: FlockOperation) -> Result<Self, OfflineError> {
-        let lock = File::open(path).map_err(|error| ReadError::io("opening", path, error))?;
+        let lock = bounded::check_regular_file(path, u64::MAX).and_then(|()| File::open(path));
+        let lock = lock.map_err(|error| ReadError::io("opening", path, error))?;
         match flock(&lock, how) {
             Ok(()) => Ok(Self { file: BackupFile::open(path)?, _lock: lock }),
             Err(Errno::WOULDBLOCK) => Err(OfflineError::InUse(path.to_owned())),

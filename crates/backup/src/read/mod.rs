@@ -63,12 +63,14 @@ impl BackupFile {
     /// When it cannot be read, is no database, or not one of etcd; the error says what it looks like.
     pub fn open(path: &Path) -> Result<Self, ReadError> {
         let at = |doing| move |error| ReadError::io(doing, path, error);
-        let file = File::open(path).map_err(at("opening"))?;
-        let found = file.metadata().map_err(at("looking at"))?;
-        if found.is_dir() {
+        if path.is_dir() {
             let looks = "a directory; name the file in it (of a data directory member/snap/db)";
             return Err(ReadError::Other { path: path.to_owned(), looks });
         }
+        // Before opening it: a pipe without a writer would block.
+        bounded::check_regular_file(path, u64::MAX).map_err(at("opening"))?;
+        let file = File::open(path).map_err(at("opening"))?;
+        let found = file.metadata().map_err(at("looking at"))?;
         let mut start = Vec::new();
         (&file).take(looks::START_BYTES as u64).read_to_end(&mut start).map_err(at("reading"))?;
         if let Some(looks) = looks::like(&start) {

@@ -33,6 +33,9 @@ use part::Part;
 /// its beginning.
 const SUM_FILE: &str = ".sum";
 
+/// The file holds one checksum of at most 128 digits.
+const SUM_FILE_BYTES_MAX: u64 = 1 << 10;
+
 /// What to fetch, and how.
 #[derive(Clone, Debug)]
 pub struct Request {
@@ -124,7 +127,7 @@ fn installed(request: &Request, releases: &Releases) -> Result<Option<Release>, 
 
 fn check_same_sum(release: &Release, sum: &Sum) -> Result<(), FetchError> {
     let path = release.path.join(SUM_FILE);
-    let known = fs::read_to_string(&path).unwrap_or_default();
+    let known = bounded::read_text(&path, SUM_FILE_BYTES_MAX).unwrap_or_default();
     if known.trim() == sum.as_str() {
         return Ok(());
     }

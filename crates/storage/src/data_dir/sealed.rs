@@ -11,6 +11,9 @@ pub(super) const UNFINISHED_SUFFIX: &str = ".new";
 
 const CHECKSUM: &str = "checksum ";
 
+/// The longest of these files has one short line for each member that was ever met.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
 /// Replaces the file by `text` and its checksum: durable when this returns, and old or new as a
 /// whole whenever the power goes.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), DataDirError> {
@@ -32,9 +35,12 @@ fn write_synced(path: &Path, bytes: &[u8]) -> io::Result<()> {
 
 /// The text without its checksum; `None` when there is no file.
 pub(super) fn read(path: &Path) -> Result<Option<String>, DataDirError> {
-    let bytes = match fs::read(path) {
+    let bytes = match bounded::read_file(path, FILE_BYTES_MAX) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) if bounded::is_too_large(&error) => {
+            return Err(DataDirError::Damaged { path: path.to_owned(), reason: error.to_string() });
+        }
         Err(error) => return Err(DataDirError::io("reading", path, &error)),
     };
     unseal(&bytes).map(Some).ok_or_else(|| DataDirError::Damaged {

@@ -13,6 +13,9 @@ use super::samples::Samples;
 /// Of names, manifest and data together.
 pub const FORMAT: u32 = 1;
 
+/// Far above any manifest that is written, which has at most 16 sample keys of 4 KiB.
+pub const MANIFEST_BYTES_MAX: u64 = 4 << 20;
+
 /// Revisions by which a history is recognised.
 const TAIL_REVISIONS_MAX: usize = 32;
 

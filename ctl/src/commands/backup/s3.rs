@@ -10,6 +10,9 @@ const RETRIES_MAX: usize = 3;
 /// Covers sending one part. A download as a whole has no limit.
 const SILENCE_MAX: Duration = Duration::from_secs(120);
 
+/// The CA bundles of distributions have about 200 KiB.
+const CA_BUNDLE_BYTES_MAX: u64 = 16 << 20;
+
 /// Connects to nothing yet. The metadata service is asked only when that was wished for.
 pub fn open(bucket: &str, may_ask_instance: bool) -> Result<AmazonS3, String> {
     if !may_ask_instance {
@@ -53,9 +56,10 @@ fn options() -> Result<ClientOptions, String> {
     let Some(path) = variable("AWS_CA_BUNDLE") else {
         // A machine need not have any authorities to speak plain HTTP.
         let is_plain = variable("AWS_ENDPOINT_URL").is_some_and(|url| url.starts_with("http:"));
+        tls::check_system_ca_file().map_err(|error| error.to_string())?;
         return Ok(options.with_no_system_certificates(is_plain));
     };
-    let text = std::fs::read_to_string(&path);
+    let text = bounded::read_text(&path, CA_BUNDLE_BYTES_MAX);
     let text = text.map_err(|error| format!("AWS_CA_BUNDLE {path}: {error}"))?;
     let found = Certificate::from_pem_bundle(text.trim_start_matches('\u{feff}').as_bytes());
     let found = found.ok().filter(|found| !found.is_empty());

@@ -9,6 +9,7 @@ use rustix::fs::{FlockOperation, flock};
 use super::capture::Captured;
 use super::error::{Error, note};
 use super::head::Head;
+use super::manifest::MANIFEST_BYTES_MAX;
 use super::store::Store;
 
 const HEAD_FILE: &str = "head.json";
@@ -81,7 +82,8 @@ impl Spool {
 
     /// The newest backup that this runner knew of.
     pub fn head(&self) -> Option<Head> {
-        serde_json::from_slice(&fs::read(self.directory.join(HEAD_FILE)).ok()?).ok()
+        let head = bounded::read_file(self.directory.join(HEAD_FILE), MANIFEST_BYTES_MAX);
+        serde_json::from_slice(&head.ok()?).ok()
     }
 
     /// Notes the newest backup. Not synced: an older note, or none, only makes the next backup larger.

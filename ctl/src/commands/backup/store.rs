@@ -18,7 +18,7 @@ use sha2::{Digest, Sha256};
 use super::catalog::{Catalog, Objects};
 use super::entry::Entry;
 use super::error::Error;
-use super::manifest::{Manifest, hex};
+use super::manifest::{MANIFEST_BYTES_MAX, Manifest, hex};
 use super::s3;
 use super::scratch::check_room;
 use crate::progress;
@@ -134,6 +134,10 @@ impl Store {
     /// The manifest of a backup, verified.
     pub async fn manifest(&self, entry: &Entry) -> Result<Manifest, Error> {
         let object = self.get(entry, entry.manifest_name()).await?;
+        if object.meta.size > MANIFEST_BYTES_MAX {
+            let reason = format!("its manifest has more than {MANIFEST_BYTES_MAX} bytes");
+            return Err(Error::Damaged { id: entry.id, reason });
+        }
         Manifest::decode(entry, &object.bytes().await.map_err(|error| self.failed(&error))?)
     }
 
@@ -144,7 +148,12 @@ impl Store {
         sink: &mut impl Write,
         bar: &ProgressBar,
     ) -> Result<Manifest, Error> {
-        let mut pieces = self.get(entry, entry.data_name()).await?.into_stream();
+        let object = self.get(entry, entry.data_name()).await?;
+        if object.meta.size > entry.bytes {
+            let reason = format!("it has {} bytes instead of {}", object.meta.size, entry.bytes);
+            return Err(Error::Damaged { id: entry.id, reason });
+        }
+        let mut pieces = object.into_stream();
         let (mut sum, mut bytes) = (Sha256::new(), 0);
         while let Some(piece) = pieces.next().await {
             let piece = piece.map_err(|error| self.failed(&error))?;

@@ -155,7 +155,9 @@ fn paths(directory: &Path, name: &str) -> (PathBuf, PathBuf) {
 }
 
 fn read(path: &Path) -> Result<String, Failure> {
-    fs::read_to_string(path).map_err(|error| at(path, &error))
+    /// A certificate or key has a few KiB.
+    const BYTES_MAX: u64 = 4 << 20;
+    bounded::read_text(path, BYTES_MAX).map_err(|error| at(path, &error))
 }
 
 fn at(path: &Path, error: &std::io::Error) -> Failure {

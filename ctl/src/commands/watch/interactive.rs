@@ -1,8 +1,7 @@
 //! Watches that are typed one after the other.
 
 use std::ffi::OsString;
-use std::io::BufRead;
-use std::thread;
+use std::{io, thread};
 
 use api::etcdserverpb::WatchResponse;
 use clap::Parser;
@@ -22,6 +21,9 @@ use crate::words;
 
 /// Lines that were typed and not read yet.
 const LINES_MAX: usize = 16;
+
+/// Longest line: a key and a range end as long as a request may be.
+const LINE_BYTES_MAX: u64 = 4 << 20;
 
 /// Watches at the same time.
 const WATCHES_MAX: usize = 1_000;
@@ -51,10 +53,10 @@ pub async fn run(session: &Session, printer: &mut Printer) -> Result<(), Failure
                 continue;
             }
         };
-        let Some(line) = line else {
-            let text = "error reading watch request line: EOF";
-            return Err(Failure::Input(text.to_owned()));
-        };
+        let line = line.unwrap_or_else(|| Err(io::Error::other("EOF")));
+        let line = line.map_err(|error| {
+            Failure::Input(format!("error reading watch request line: {error}"))
+        })?;
         if line.trim_ascii() == b"progress" {
             // Without watches nobody listens.
             let _ = progress.send(());
@@ -109,10 +111,18 @@ fn order(line: &[u8]) -> Result<Option<Order>, Failure> {
 }
 
 /// The lines of stdin, read beside everything else: nobody knows when the next one is typed.
-fn lines() -> mpsc::Receiver<Vec<u8>> {
+fn lines() -> mpsc::Receiver<io::Result<Vec<u8>>> {
     let (sender, receiver) = mpsc::channel(LINES_MAX);
     thread::spawn(move || {
-        for line in std::io::stdin().lock().split(b'\n').map_while(Result::ok) {
+        // Ends with stdin, or with the receiver, which stops at the first error.
+        loop {
+            let mut line = bounded::read_line(io::stdin().lock(), LINE_BYTES_MAX);
+            if let Ok(line) = &mut line {
+                if line.is_empty() {
+                    return;
+                }
+                line.pop_if(|end| *end == b'\n');
+            }
             if sender.blocking_send(line).is_err() {
                 return;
             }

@@ -72,13 +72,13 @@ const PUBLIC: &str = "pub-key";
 const PRIVATE: &str = "priv-key";
 
 fn read(option: &'static str, path: &Path) -> Result<Vec<u8>, KeyError> {
-    let unreadable = |error| KeyError::Unreadable { option, path: path.to_owned(), error };
-    let length = std::fs::metadata(path).map_err(unreadable)?.len();
-    if length > FILE_BYTES_MAX {
-        let reason = format!("has {length} bytes, which is too long for a file of keys");
-        return Err(KeyError::Unusable { option, path: path.to_owned(), reason });
-    }
-    std::fs::read(path).map_err(unreadable)
+    bounded::read_file(path, FILE_BYTES_MAX).map_err(|error| match bounded::is_too_large(&error) {
+        true => {
+            let reason = format!("is too long for a file of keys: {error}");
+            KeyError::Unusable { option, path: path.to_owned(), reason }
+        }
+        false => KeyError::Unreadable { option, path: path.to_owned(), error },
+    })
 }
 
 /// What signs and what verifies.
