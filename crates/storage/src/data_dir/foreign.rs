@@ -1,9 +1,12 @@
-//! Telling a new directory, one of ours, and something else apart, before anything is written.
+//! Classifies a data directory as new, ours, or unusable, before anything is written.
+//!
+//! Other programs keep their files in the data directory (k3s writes `config` and `name` there), so unrelated
+//! entries beside `member` are ignored. Anything that looks like the data of a member, ours or etcd's, is not: a
+//! first start there would serve an empty store in place of those data.
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::FileTypeExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::claim::Purpose;
 use super::kin::HEIR;
@@ -12,6 +15,19 @@ use super::{DATABASE, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PINS, archive, 
 
 /// What a fresh file system or an interrupted first start may leave.
 const HARMLESS: [&str; 2] = ["lost+found", "fixtures"];
+
+/// Files that exist only in a member's own directory.
+const MEMBER_FILES: [&str; 3] = [IDENTITY, PINS, "db"];
+
+/// Suffixes of WAL segments, etcd's snapshot files and SQLite's write-ahead file.
+const DATA_SUFFIXES: [&str; 3] = [".wal", ".snap", ".db-wal"];
+
+/// Directory levels searched below the data directory: `default.etcd/member` is at level 2, and a segment in
+/// `logs/<incarnation>/` at level 3.
+const SEARCH_LEVELS_MAX: usize = 3;
+
+/// Entries examined in that search. A directory with more is refused, because data cannot be ruled out.
+const SEARCH_ENTRIES_MAX: usize = 10_000;
 
 /// Refuses a directory that is neither new nor ours.
 pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
@@ -44,37 +60,98 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
             || super::BootRecord::EARLY.iter().any(|record| record.file() == name)
             || name.ends_with(super::sealed::UNFINISHED_SUFFIX)
     };
-    let unknown = names(path)?
-        .into_iter()
-        .filter(|name| {
-            let is_ours = [MEMBER, replacement::UNFINISHED].contains(&name.as_str())
-                || archive::is_one(name)
-                || replacement::is_kept(name);
-            !is_ours && !is_harmless(name)
-        })
-        .filter(|name| !is_socket(&path.join(name)))
-        .chain(names(&member)?.into_iter().filter(|name| !known(name)))
-        .next();
-    match unknown {
-        None => Ok(()),
-        Some(name) if name == UNFINISHED => foreign(&format!(
+    if let Some(name) = names(&member)?.into_iter().find(|name| !known(name)) {
+        return foreign(&format!(
+            "is not empty ({name:?} is in member/) and has no identity file; restore member/identity, or \
+             choose an empty directory"
+        ));
+    }
+    if is_there(&path.join(UNFINISHED))? {
+        return foreign(&format!(
             "holds a restore that was interrupted; run it again, or delete {}",
             path.join(UNFINISHED).display()
-        )),
-        Some(name) => foreign(&format!(
-            "is not empty ({name:?} is in it) and has no identity file; choose an empty directory"
-        )),
+        ));
     }
+    let mut search = DataSearch { root: path, entries_left: SEARCH_ENTRIES_MAX };
+    for name in names(path)? {
+        let is_ours = [MEMBER, replacement::UNFINISHED].contains(&name.as_str())
+            || archive::is_one(&name)
+            || replacement::is_kept(&name);
+        if !is_ours
+            && !is_harmless(&name)
+            && let Some(found) = search.find(&path.join(name), 1)?
+        {
+            return foreign(&format!(
+                "is not empty and has no identity file, and {} looks like the data of a member; set \
+                 --data-dir to the directory that contains member/, or move those data away",
+                found.display()
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// A bounded search for member data among the other entries of a data directory.
+struct DataSearch<'a> {
+    root: &'a Path,
+    entries_left: usize,
+}
+
+impl DataSearch<'_> {
+    /// The first path at or below `path` that looks like member data. Symbolic links are followed.
+    fn find(&mut self, path: &Path, level: usize) -> Result<Option<PathBuf>, DataDirError> {
+        self.entries_left = self.entries_left.checked_sub(1).ok_or_else(|| {
+            let what = format!(
+                "is not empty (over {SEARCH_ENTRIES_MAX} other files) and has no identity file; choose a \
+                 directory of its own"
+            );
+            DataDirError::Foreign { path: self.root.to_owned(), what }
+        })?;
+        let metadata = match fs::metadata(path) {
+            Ok(metadata) => metadata,
+            // A dangling link with such a name may lead to a disk that is not mounted.
+            Err(error) if is_absence(&error) => {
+                let is_data =
+                    is_data_directory(path) || path.ends_with(LOG) || path.ends_with(DATABASE);
+                return Ok(is_data.then(|| path.to_owned()));
+            }
+            Err(error) => return Err(DataDirError::io("reading", path, &error)),
+        };
+        if !metadata.is_dir() {
+            return Ok((metadata.is_file() && is_data_file(path)).then(|| path.to_owned()));
+        }
+        if is_data_directory(path) {
+            return Ok(Some(path.to_owned()));
+        }
+        if level < SEARCH_LEVELS_MAX && !path.ends_with("lost+found") {
+            for name in names(path)? {
+                if let Some(found) = self.find(&path.join(name), level + 1)? {
+                    return Ok(Some(found));
+                }
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// `member`, or a renamed one such as `member.bak`.
+fn is_data_directory(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(MEMBER))
+}
+
+fn is_data_file(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    MEMBER_FILES.contains(&&*name)
+        || DATA_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+        || path.parent().is_some_and(|parent| parent.ends_with(LOG) || parent.ends_with(DATABASE))
+        || (name.starts_with("state-") && name.ends_with(".db"))
+        // The member list of a v2 proxy: etcd would start there as a proxy again.
+        || path.ends_with("proxy/cluster")
 }
 
 /// Whether something of that name may be in a directory that counts as empty.
 pub(super) fn is_harmless(name: &str) -> bool {
     HARMLESS.contains(&name)
-}
-
-/// A socket holds nobody's data, and those of this member are open by now.
-fn is_socket(path: &Path) -> bool {
-    fs::symlink_metadata(path).is_ok_and(|found| found.file_type().is_socket())
 }
 
 pub(super) fn is_there(path: &Path) -> Result<bool, DataDirError> {

@@ -73,11 +73,51 @@ fn a_log_without_identity_is_refused() {
     assert!(refusal(temporary.path()).contains("no identity file"));
 }
 
-#[test]
-fn somebody_elses_directory_is_refused_by_naming_what_is_in_it() {
+fn directory_with(files: &[&str]) -> tempfile::TempDir {
     let temporary = directory();
-    fs::write(temporary.path().join("holiday.jpg"), b"").unwrap();
-    assert!(refusal(temporary.path()).contains("holiday.jpg"));
+    for file in files {
+        let path = temporary.path().join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, b"x").unwrap();
+    }
+    temporary
+}
+
+#[test]
+fn files_of_other_programs_do_not_prevent_a_first_start_and_are_kept() {
+    let files = ["config", "name", ".gitkeep", "members.txt", "snapshot.db", "tls/ca.pem"];
+    let temporary = directory_with(&files);
+    fs::create_dir(temporary.path().join("wal")).unwrap();
+    let data = DataDir::open(temporary.path()).unwrap();
+    assert_eq!((data.identity(), data.past().unwrap()), (None, None));
+    data.create_identity(1, MEMBER_ONE).unwrap();
+    data.archive(100).unwrap();
+    assert!(DataDir::open(temporary.path()).unwrap().past().unwrap().is_some());
+    assert!(files.iter().all(|file| temporary.path().join(file).exists()));
+}
+
+#[test]
+fn misplaced_or_partly_lost_data_are_never_taken_for_an_empty_directory() {
+    for (file, named) in [
+        ("snap/db", "snap/db"),
+        ("identity", "identity"),
+        ("wal/0000000000000000-0000000000000000.wal", "0.wal"),
+        ("logs/0123456789abcdef0123456789abcdef/00000001.wal", "1.wal"),
+        ("state-00000001.db", "state-00000001.db"),
+        ("default.etcd/member/snap/db", "default.etcd/member"),
+        ("member.bak/identity", "member.bak"),
+        ("member.etcd-77/snap/db", "member.etcd-77"),
+        ("member/acknowledged", "acknowledged"),
+        ("proxy/cluster", "proxy/cluster"),
+    ] {
+        let temporary = directory_with(&["config", file]);
+        let line = refusal(temporary.path());
+        assert!(line.contains(named), "{file}: {line}");
+        assert!(!temporary.path().join("member/lock").exists(), "{file}");
+    }
+    let temporary = directory();
+    std::os::unix::fs::symlink("unmounted/wal", temporary.path().join("wal")).unwrap();
+    assert!(refusal(temporary.path()).contains("wal looks like"));
 }
 
 #[test]
@@ -95,9 +135,6 @@ fn a_socket_in_a_new_directory_is_nobodys_data() {
     let _listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
     assert!(DataDir::open(temporary.path()).is_ok());
     assert!(socket.exists());
-    let temporary = directory();
-    fs::write(temporary.path().join("client.sock"), b"").unwrap();
-    assert!(refusal(temporary.path()).contains("client.sock"), "a file may be anything");
 }
 
 #[test]
