@@ -63,8 +63,15 @@ impl Progress {
 /// # Errors
 /// One line that says what a person has to do; [`CompleteCluster`] when others have founded the cluster.
 pub async fn find_founders(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow::Result<()> {
-    let is_new = config.cluster_state == ClusterState::New;
-    if config.discovery.is_some() && is_new && !has_data(config)? {
+    let applies = match (&config.discovery, config.cluster_state) {
+        (None, _) => false,
+        (Some(_), ClusterState::New) => true,
+        // SRV records list the current members, so a joining member can use them too, unless it has seeds. A
+        // token lists only the initial members.
+        (Some(Discovery::Records { .. }), ClusterState::Existing) => config.join.is_none(),
+        (Some(_), ClusterState::Existing) => false,
+    };
+    if applies && !has_data(config)? {
         discover(config, lifecycle).await?;
         let names: Vec<&str> = config.founding_members.iter().map(|it| it.name.as_str()).collect();
         tracing::info!(members = names.join(","), "found the founders of the cluster");

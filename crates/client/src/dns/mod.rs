@@ -1,10 +1,11 @@
-//! SRV records: where a domain says that its members are.
+//! SRV record lookup, for finding the members of a cluster by domain.
 //!
-//! The C library has no call for them that could be used here; packets are read and written by simple-dns,
-//! and what is left is to ask the servers of `/etc/resolv.conf`.
+//! The C library has no safe interface for SRV records. simple-dns encodes and decodes the packets, and this module
+//! queries the name servers of `/etc/resolv.conf` with that file's search list, as Go's resolver does for etcd.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::time::Duration;
+mod resolver_config;
+
+use std::net::{Ipv4Addr, SocketAddr};
 
 use simple_dns::rdata::RData;
 use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, RCODE, TYPE};
@@ -12,19 +13,14 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
 
-const SETTINGS: &str = "/etc/resolv.conf";
+use resolver_config::ResolverConfig;
 
-const PORT: u16 = 53;
-
-/// Servers that are asked, as the C library has it.
-const SERVERS_MAX: usize = 3;
-
-/// Times that each is asked, and how long it may take each time.
-const ATTEMPTS: usize = 2;
-const ANSWER_MAX: Duration = Duration::from_secs(5);
-
-/// A longer answer comes over TCP.
+/// Largest UDP response; a longer one is fetched over TCP.
 const PACKET_BYTES_MAX: usize = 4096;
+
+/// Bits of the third byte of a DNS header (RFC 1035, section 4.1.1).
+const RESPONSE_BIT: u8 = 0x80;
+const TRUNCATED_BIT: u8 = 0x02;
 
 /// One record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,13 +33,13 @@ pub struct Service {
     priority: u16,
 }
 
-/// The records of `_service._tcp.domain`, in their order.
+/// The records of `_service._tcp.domain`, by priority. The search list applies unless `domain` ends with a dot.
 ///
 /// # Errors
 /// One line that says why there are none.
 pub async fn services(service: &str, domain: &str) -> Result<Vec<Service>, String> {
-    let settings = std::fs::read_to_string(SETTINGS).unwrap_or_default();
-    ask_all(&servers(&settings), &format!("_{service}._tcp.{}", domain.trim_matches('.'))).await
+    let name = format!("_{service}._tcp.{}", domain.trim_start_matches('.'));
+    search(&ResolverConfig::of_system(), &name).await
 }
 
 /// The URLs for clients that a domain names: `_etcd-client-ssl._tcp`, and where members without TLS are accepted
@@ -73,37 +69,45 @@ pub async fn client_urls(
     if urls.is_empty() { Err(reasons.join("; ")) } else { Ok(urls) }
 }
 
-fn servers(settings: &str) -> Vec<SocketAddr> {
-    let address = |line: &str| {
-        let mut words = line.split_whitespace();
-        let address = words.next().filter(|word| *word == "nameserver").and(words.next())?;
-        // An address of one network card ends with its name, which has no meaning elsewhere.
-        address.split('%').next()?.parse().ok()
-    };
-    let mut found: Vec<IpAddr> = settings.lines().filter_map(address).take(SERVERS_MAX).collect();
-    if found.is_empty() {
-        found.push(Ipv4Addr::LOCALHOST.into());
-    }
-    found.into_iter().map(|address| (address, PORT).into()).collect()
-}
-
-async fn ask_all(servers: &[SocketAddr], name: &str) -> Result<Vec<Service>, String> {
-    let mut last = "no server to ask".to_owned();
-    for server in servers.iter().cycle().take(servers.len() * ATTEMPTS) {
-        match timeout(ANSWER_MAX, ask(*server, name)).await {
-            Ok(Ok(Answer::Records(records))) => return Ok(records),
-            Ok(Ok(Answer::None(reason))) => return Err(format!("{name}: {reason}")),
-            Ok(Err(error)) => last = format!("{server}: {error}"),
-            Err(_) => last = format!("{server} does not answer"),
+/// Returns the records of the first candidate name that has any.
+async fn search(config: &ResolverConfig, name: &str) -> Result<Vec<Service>, String> {
+    let mut reason = "no such name".to_owned();
+    let mut failure = None;
+    let candidates = config.candidates(name);
+    for candidate in &candidates {
+        match ask_all(config, candidate).await {
+            Ok(Answer::Records(records)) => return Ok(records),
+            Ok(Answer::Unavailable) => {
+                return Err(format!(
+                    "{candidate}: the service is declared unavailable (target \".\")"
+                ));
+            }
+            Ok(Answer::None(why)) => why.clone_into(&mut reason),
+            Err(why) => failure = failure.or(Some(why)),
         }
     }
-    Err(format!("{name}: {last}"))
+    Err(format!("{}: {}", candidates.join(", "), failure.unwrap_or(reason)))
 }
 
-/// What a server says for certain.
+/// Queries the name servers in turn until one gives a definite response.
+async fn ask_all(config: &ResolverConfig, name: &str) -> Result<Answer, String> {
+    let mut last = "no name server is configured".to_owned();
+    for server in config.servers.iter().cycle().take(config.servers.len() * config.attempts) {
+        match timeout(config.timeout, ask(*server, name)).await {
+            Ok(Ok(answer)) => return Ok(answer),
+            Ok(Err(error)) => last = format!("name server {server}: {error}"),
+            Err(_) => last = format!("name server {server} does not respond"),
+        }
+    }
+    Err(last)
+}
+
+/// A definite response of a name server.
 #[derive(Debug, PartialEq, Eq)]
 enum Answer {
     Records(Vec<Service>),
+    /// Every record has the target `.`: the domain does not offer the service (RFC 2782).
+    Unavailable,
     None(&'static str),
 }
 
@@ -121,6 +125,10 @@ async fn ask(server: SocketAddr, name: &str) -> Result<Answer, String> {
     let mut packet = vec![0; PACKET_BYTES_MAX];
     loop {
         let length = socket.recv(&mut packet).await.map_err(text)?;
+        if length == PACKET_BYTES_MAX {
+            // The socket may have dropped the rest.
+            break;
+        }
         match read(id, &packet[..length])? {
             Some(Reading::Whole(answer)) => return Ok(answer),
             Some(Reading::Cut) => break,
@@ -161,13 +169,15 @@ enum Reading {
 }
 
 fn read(id: u16, packet: &[u8]) -> Result<Option<Reading>, String> {
-    let packet = Packet::parse(packet).map_err(|error| format!("a broken answer: {error}"))?;
-    if packet.id() != id || !packet.has_flags(PacketFlag::RESPONSE) {
+    // The header comes first: a server may truncate a response in the middle of a record.
+    let [high, low, flags, ..] = *packet else { return Ok(None) };
+    if u16::from_be_bytes([high, low]) != id || flags & RESPONSE_BIT == 0 {
         return Ok(None);
     }
-    if packet.has_flags(PacketFlag::TRUNCATION) {
+    if flags & TRUNCATED_BIT != 0 {
         return Ok(Some(Reading::Cut));
     }
+    let packet = Packet::parse(packet).map_err(|error| format!("malformed response: {error}"))?;
     match packet.rcode() {
         RCODE::NoError => {}
         RCODE::NameError => return Ok(Some(Reading::Whole(Answer::None("there is no such name")))),
@@ -182,9 +192,13 @@ fn read(id: u16, packet: &[u8]) -> Result<Option<Reading>, String> {
         _ => None,
     });
     let mut records: Vec<Service> = records.collect();
+    if records.is_empty() {
+        return Ok(Some(Reading::Whole(Answer::None("it has no SRV records"))));
+    }
+    records.retain(|record| !record.host.is_empty());
     records.sort_by_key(|record| record.priority);
     Ok(Some(Reading::Whole(match records.is_empty() {
-        true => Answer::None("it has no SRV records"),
+        true => Answer::Unavailable,
         false => Answer::Records(records),
     })))
 }
@@ -215,12 +229,44 @@ mod tests {
         found.expect("records").into_iter().map(|service| service.host).collect()
     }
 
+    fn config(servers: &[SocketAddr], settings: &str) -> ResolverConfig {
+        ResolverConfig { servers: servers.to_vec(), ..ResolverConfig::parse(settings) }
+    }
+
+    #[tokio::test]
+    async fn the_search_list_completes_a_short_domain_past_a_failing_suffix() {
+        let socket = UdpSocket::bind("127.0.0.1:0").await.expect("a port");
+        let settings = "search broken.test empty.test com\noptions ndots:5";
+        let config = config(&[socket.local_addr().expect("bound")], settings);
+        let serving = async {
+            let mut packet = vec![0; PACKET_BYTES_MAX];
+            while let Ok((length, from)) = socket.recv_from(&mut packet).await {
+                let query = &packet[..length];
+                let name = Packet::parse(query).expect("a query").questions[0].qname.to_string();
+                let hosts: &[_] = if name == NAME { &[("a.example.com", 0)] } else { &[] };
+                let mut response = answer(query, hosts);
+                if name.ends_with("broken.test") {
+                    response[3] |= RCODE::ServerFailure as u8;
+                }
+                socket.send_to(&response, from).await.expect("sent");
+            }
+        };
+        tokio::select! {
+            found = search(&config, "_etcd-server._tcp.example") => {
+                assert_eq!(hosts(found), ["a.example.com"]);
+            }
+            () = serving => panic!("the socket failed"),
+        }
+    }
+
     #[test]
-    fn servers_are_read_as_the_system_writes_them() {
-        let text = "# local\nsearch example.com\nnameserver 10.0.0.2\nnameserver fe80::1%eth0\n";
-        let expected = ["10.0.0.2:53", "[fe80::1]:53"].map(|text| text.parse().expect("it is one"));
-        assert_eq!(servers(text), expected);
-        assert_eq!(servers(""), ["127.0.0.1:53".parse().expect("it is one")]);
+    fn the_target_dot_is_no_member() {
+        let query = question(7, NAME).expect("a packet");
+        let unavailable = read(7, &answer(&query, &[(".", 0)]));
+        assert_eq!(unavailable, Ok(Some(Reading::Whole(Answer::Unavailable))));
+        let one = Service { host: "a".to_owned(), port: 2380, priority: 0 };
+        let mixed = read(7, &answer(&query, &[(".", 0), ("a", 0)]));
+        assert_eq!(mixed, Ok(Some(Reading::Whole(Answer::Records(vec![one])))));
     }
 
     #[tokio::test]
@@ -230,7 +276,7 @@ mod tests {
         let servers = [closed, socket].map(|socket| (socket.local_addr().expect("bound"), socket));
         let [(gone, closed), (server, socket)] = servers;
         drop(closed);
-        let asked = [gone, server];
+        let asked = config(&[gone, server], "");
         let serving = async {
             let mut packet = vec![0; PACKET_BYTES_MAX];
             let (length, from) = socket.recv_from(&mut packet).await.expect("a question");
@@ -241,7 +287,7 @@ mod tests {
             socket.send_to(&stray, from).await.expect("it goes");
             socket.send_to(&answer, from).await.expect("it goes");
         };
-        let (found, ()) = tokio::join!(ask_all(&asked, NAME), serving);
+        let (found, ()) = tokio::join!(search(&asked, NAME), serving);
         assert_eq!(hosts(found), ["a.example.com", "b.example.com"]);
     }
 
@@ -259,12 +305,13 @@ mod tests {
     #[tokio::test]
     async fn an_answer_that_is_cut_off_is_asked_for_again_over_tcp() {
         let (listener, socket) = on_one_port().await;
-        let asked = [listener.local_addr().expect("bound")];
+        let asked = config(&[listener.local_addr().expect("bound")], "");
         let serving = async {
             let mut packet = vec![0; PACKET_BYTES_MAX];
             let (length, from) = socket.recv_from(&mut packet).await.expect("a question");
-            let mut cut = answer(&packet[..length], &[]);
-            cut[2] |= 2;
+            let mut cut = answer(&packet[..length], &[("a.example.com", 0)]);
+            cut.truncate(cut.len() - 5);
+            cut[2] |= TRUNCATED_BIT;
             socket.send_to(&cut, from).await.expect("it goes");
             let (mut stream, _) = listener.accept().await.expect("it comes again");
             let mut question = vec![0; usize::from(stream.read_u16().await.expect("a length"))];
@@ -273,7 +320,7 @@ mod tests {
             let length = u16::try_from(answer.len()).expect("short").to_be_bytes();
             stream.write_all(&[&length[..], &answer].concat()).await.expect("it goes");
         };
-        let (found, ()) = tokio::join!(ask_all(&asked, NAME), serving);
+        let (found, ()) = tokio::join!(search(&asked, NAME), serving);
         assert_eq!(hosts(found), ["a.example.com"]);
     }
 
