@@ -107,18 +107,23 @@ impl View {
 pub fn judge(view: &View) -> (Health, Vec<String>) {
     let mut advice = Vec::new();
     if !view.is_ready {
-        advice.push(match view.silent.is_empty() {
-            true => "no majority answers: wait for an election, or start members that are down",
-            false => "no majority answers: start the members that are down",
-        });
+        let first = match view.silent.is_empty() {
+            true => "wait for an election, or start members that are down",
+            false => "start the members that are down",
+        };
+        advice.push(format!(
+            "no quorum: {first}; if they are lost for good, see quorate recover --help"
+        ));
     }
-    let mut advice: Vec<String> = advice.into_iter().map(str::to_owned).collect();
-    advice.extend(view.silent.iter().map(|name| {
-        format!("member {name} does not answer: start it, or take it out (quorate admin remove)")
-    }));
+    // A membership change needs a quorum.
+    let removal = if view.is_ready { ", or remove it (quorate admin remove)" } else { "" };
+    let when = if view.is_ready { "" } else { "once there is a quorum, " };
+    advice.extend(
+        view.silent.iter().map(|name| format!("member {name} does not answer: start it{removal}")),
+    );
     advice.extend(view.corrupt.iter().map(|name| {
         format!(
-            "the data of member {name} differ (alarm CORRUPT): take it out and let it join anew"
+            "the data of member {name} differ (alarm CORRUPT): {when}remove it and let it join anew"
         )
     }));
     advice.extend(room(view));
@@ -167,7 +172,7 @@ mod tests {
             (View { full: gone(), ..view() }, Health::Degraded, "at b", "compact"),
             (View { quota_bytes: 7, ..view() }, Health::Degraded, "7 of 7 bytes", "compact"),
             (View { waits: vec!["b: stop it".into()], ..view() }, Health::Degraded, "b", "stop it"),
-            (View { is_ready: false, ..view() }, Health::Down, "no majority", "start"),
+            (View { is_ready: false, ..view() }, Health::Down, "no quorum", "start"),
         ] {
             let (word, advice) = judge(&view);
             assert_eq!((word, advice.len()), (health, 1), "{advice:?}");
@@ -180,5 +185,7 @@ mod tests {
         let silent = vec!["b".to_owned(), "c".to_owned()];
         let (word, advice) = judge(&View { is_ready: false, silent, ..view() });
         assert_eq!((word, advice.len()), (Health::Down, 3), "{advice:?}");
+        assert!(advice[0].contains("quorate recover"), "{advice:?}");
+        assert!(!advice.concat().contains("remove"), "a removal needs a quorum: {advice:?}");
     }
 }

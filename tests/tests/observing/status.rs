@@ -43,7 +43,7 @@ async fn the_status_page_says_who_is_missed(server: Server) {
     let missed = format!("member {gone} does not answer: start it");
     shows(&cluster, 0, &["Degraded", &missed, "does not answer</span>"]).await;
     cluster.members[1].kill();
-    shows(&cluster, 0, &["<h2>Down</h2>", "no majority answers", "none is known"]).await;
+    shows(&cluster, 0, &["<h2>Down</h2>", "no quorum", "none is known"]).await;
 }
 
 /// A browser finds the document that was meant: it drops what it cannot place.

@@ -24,40 +24,55 @@ pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
     let mut advice = Vec::new();
     let voters = facts.members.iter().filter(|seen| !seen.member.is_learner);
     let answering = voters.clone().filter(|seen| seen.answer().is_some()).count();
-    let needed = voters.count() / 2 + 1;
-    if answering < needed {
-        let text = "members with a vote answer, and it takes";
-        advice.push(format!("{answering} {text} {needed}: start the others first"));
+    let voters = voters.count();
+    let has_quorum = answering > voters / 2;
+    if !has_quorum {
+        advice.push(format!(
+            "no quorum: {answering} of {voters} voters reachable; start the others, or if they are lost \
+             for good, see quorate recover --help"
+        ));
     } else if facts.leader().is_none() {
-        advice.push("nobody leads: see whether members reach one another's peer URLs".to_owned());
+        advice.push("no leader: check that the members reach one another's peer URLs".to_owned());
     }
+    // Membership changes, compaction and clearing an alarm all go through the raft log.
+    let can_commit = has_quorum && facts.leader().is_some();
+    let when = if can_commit { "" } else { "once there is a leader, " };
     advice.extend(facts.alarms.iter().map(|alarm| {
         let of = facts.members.iter().find(|seen| seen.member.id == alarm.member_id);
         let of = of.map_or_else(|| format!("{:x}", alarm.member_id), Seen::name);
         match alarm.alarm() {
             AlarmType::Nospace => {
-                format!("{of} has no room: compaction, defrag, then alarm disarm")
+                format!("{of} is out of space: {when}compaction, defrag, then alarm disarm")
             }
-            _ => format!("the data of {of} differ from the others': remove it, and add it anew"),
+            _ => format!(
+                "the data of {of} differ from the others': {when}remove it, and add it anew"
+            ),
         }
     }));
-    advice.extend(facts.members.iter().filter_map(absence));
+    advice.extend(facts.members.iter().filter_map(|seen| absence(seen, can_commit)));
     for seen in &facts.members {
         advice.extend(condition(seen, facts, now_s));
+        advice.extend(promotion(seen, facts).filter(|_| can_commit));
     }
     advice.extend(releases(facts));
     advice
 }
 
-fn absence(seen: &Seen) -> Option<String> {
+fn absence(seen: &Seen, can_remove: bool) -> Option<String> {
     let (name, id) = (seen.name(), seen.member.id);
+    let removal = if can_remove { format!(", or member remove {id:x}") } else { String::new() };
     match &seen.status {
         Some(Ok(_)) => None,
-        None => Some(format!("{name} has never started: start it, or member remove {id:x}")),
-        Some(Err(why)) => {
-            Some(format!("{name} does not answer: start it, or member remove {id:x} ({why})"))
-        }
+        None => Some(format!("{name} has never started: start it{removal}")),
+        Some(Err(why)) => Some(format!("{name} does not answer: start it{removal} ({why})")),
     }
+}
+
+/// Advice for a learner that has caught up.
+fn promotion(seen: &Seen, facts: &Facts) -> Option<String> {
+    let behind = facts.applied().saturating_sub(seen.answer()?.raft_applied_index);
+    (seen.member.is_learner && behind <= BEHIND_MAX)
+        .then(|| format!("{} has no vote yet: member promote {:x}", seen.name(), seen.member.id))
 }
 
 /// What is the matter with a member that answers.
@@ -74,9 +89,6 @@ fn condition(seen: &Seen, facts: &Facts, now_s: i64) -> Vec<String> {
     if quota > 0 && used as f64 > quota as f64 * FULL {
         let (used, quota) = (size(used.unsigned_abs()), size(quota.unsigned_abs()));
         advice.push(format!("{name} uses {used} of {quota}: compaction, or a larger quota"));
-    }
-    if seen.member.is_learner && behind <= BEHIND_MAX {
-        advice.push(format!("{name} has no vote yet: member promote {:x}", seen.member.id));
     }
     if let Some(left) = seen.certificate_end_s.map(|end| (end - now_s).div_euclid(DAY_S))
         && left < RENEW_DAYS
@@ -135,8 +147,8 @@ mod tests {
         let alarms = vec![AlarmMember { member_id: 1, alarm: AlarmType::Nospace.into() }];
         let advice = advise(&Facts { members, alarms, ..Facts::default() }, 0);
         let begins = [
-            "2 members with a vote answer, and it takes 3",
-            "m1 has no room",
+            "no quorum: 2 of 4 voters reachable",
+            "m1 is out of space",
             "m2 does not answer",
             "m4 does not answer",
             "m3 is 8999 entries behind",
@@ -145,6 +157,22 @@ mod tests {
         assert_eq!(advice.len(), begins.len(), "{advice:?}");
         for (line, begin) in advice.iter().zip(begins) {
             assert!(line.starts_with(begin), "{line}");
+        }
+    }
+
+    #[test]
+    fn membership_changes_are_advised_only_with_a_quorum() {
+        let advice = |second| {
+            let mut learner = seen(4, well(9));
+            learner.member.is_learner = true;
+            let members = vec![seen(1, well(9)), seen(2, second), seen(3, None), learner];
+            advise(&Facts { members, ..Facts::default() }, 0).concat()
+        };
+        for (second, has_quorum) in [(well(9), true), (Some(Err("refused".to_owned())), false)] {
+            let text = advice(second);
+            assert_eq!(text.contains("member remove"), has_quorum, "{text}");
+            assert_eq!(text.contains("member promote"), has_quorum, "{text}");
+            assert_eq!(text.contains("quorate recover"), !has_quorum, "{text}");
         }
     }
 }

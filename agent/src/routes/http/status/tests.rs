@@ -121,7 +121,7 @@ fn what_is_wrong_comes_first_with_who_and_what_to_do() {
     facts.view.is_ready = false;
     facts.members[0].is_leader = false;
     let text = text_of(&facts);
-    assert!(text.contains("|Down|no majority answers: start the members"), "{text}");
+    assert!(text.contains("|Down|no quorum: start the members"), "{text}");
     assert!(text.contains("|Leader|none is known|"), "{text}");
 }
 
