@@ -8,6 +8,7 @@ use thiserror::Error;
 use crate::founders::FoundersError;
 use crate::read::ReadError;
 use crate::room::TooSmall;
+use crate::write::WriteError;
 
 /// No data directory was made; what was there is as it was.
 #[derive(Debug, Error)]
@@ -24,6 +25,9 @@ pub enum RestoreError {
     /// The database cannot be written.
     #[error(transparent)]
     Database(#[from] BackendError),
+    /// A copy of a member's database cannot be converted.
+    #[error("cannot convert the copied database: {0}")]
+    Convert(#[from] WriteError),
     /// The disk has too little room; nothing was begun.
     #[error(
         "{} needs about {needed_mb} MB, and its disk has {free_mb} MB free; free some, or choose another disk",

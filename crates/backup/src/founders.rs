@@ -1,6 +1,7 @@
 //! Who the members of a restored cluster are: `--initial-cluster` and what belongs to it.
 
 use std::collections::BTreeMap;
+use std::net::{SocketAddr, ToSocketAddrs};
 
 use raft::founder_id;
 use store::MemberId;
@@ -91,7 +92,7 @@ impl Founders {
         let advertised = parts.map(|url| checked(url, "--initial-advertise-peer-urls"));
         let mut advertised = advertised.collect::<Result<Vec<String>, _>>()?;
         advertised.sort_unstable();
-        if *own != advertised {
+        if !are_equivalent(own, &advertised) {
             return Err(FoundersError::Addresses {
                 name: name.to_owned(),
                 listed: own.join(","),
@@ -105,6 +106,28 @@ impl Founders {
         });
         Ok(Self { own: own_id, members: members.collect() })
     }
+}
+
+/// Whether each URL of either list is in the other, literally or after name resolution, as etcd compares them.
+/// Equal lists are never resolved: the names of a cluster that is being restored may not exist yet.
+fn are_equivalent(listed: &[String], advertised: &[String]) -> bool {
+    let is_in = |url: &String, others: &[String]| {
+        others.contains(url) || {
+            let own = resolved(url);
+            others.iter().flat_map(|other| resolved(other)).any(|address| own.contains(&address))
+        }
+    };
+    listed.len() == advertised.len()
+        && listed.iter().all(|url| is_in(url, advertised))
+        && advertised.iter().all(|url| is_in(url, listed))
+}
+
+/// The addresses of a URL, each with its scheme; none for a unix socket or an unknown name. Blocks.
+fn resolved(url: &str) -> Vec<(&str, SocketAddr)> {
+    let Some((scheme @ ("http" | "https"), place)) = url.split_once("://") else {
+        return Vec::new();
+    };
+    place.to_socket_addrs().into_iter().flatten().map(|address| (scheme, address)).collect()
 }
 
 fn check_unique<'a>(urls: impl Iterator<Item = &'a String>) -> Result<(), FoundersError> {
@@ -147,6 +170,13 @@ mod tests {
         let (a, b) = (of("a", "http://10.0.0.1:2380"), of("b", "http://10.0.0.2:2380"));
         assert_eq!(a.members, b.members, "whoever reads the list");
         assert_eq!((a.own, b.own), (a.members[0].id, a.members[1].id));
+    }
+
+    #[test]
+    fn a_name_in_one_flag_matches_its_address_in_the_other() {
+        let of = |advertised| Founders::parse("a", "a=http://127.0.0.1:2380", "t", advertised);
+        assert_eq!(of("http://localhost:2380"), Ok(of("http://127.0.0.1:2380").expect("equal")));
+        assert!(of("http://localhost:2381").is_err() && of("https://localhost:2380").is_err());
     }
 
     #[test]

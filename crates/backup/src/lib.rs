@@ -15,6 +15,7 @@
 //! - [`command`]: what there is to type
 
 pub mod command;
+mod database_copy;
 mod error;
 mod etcd_dir;
 mod fill;

@@ -8,15 +8,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use raft::{RestoredMember, restored_cluster_id, restored_membership};
-use storage::StagedDir;
+use storage::{Backend, StagedDir};
 use store::{MemberAttributes, MemberId};
 
 use crate::error::RestoreError;
 use crate::fill::{Beginning, fill};
 use crate::founders::Founders;
-use crate::read::BackupFile;
-use crate::room;
+use crate::read::{BackupFile, ReadError};
 use crate::source::{PointInTime, Source};
+use crate::{database_copy, room};
 
 /// Digits in the name of a folder that belongs to the log of one member.
 const LOG_FOLDER_DIGITS: usize = 32;
@@ -79,12 +79,12 @@ impl Restore {
     /// Also when the backups do not hold that revision.
     pub fn run_to(&self, point: Option<&PointInTime>) -> Result<Restored, RestoreError> {
         self.check_places()?;
-        let file = BackupFile::open(&self.file)?;
+        let (file, staged) = self.open()?;
         let sum = file.sum(self.skip_hash_check)?;
         let source = Source::open(&file, point)?;
         room::check(&source, &self.data_dir, room::bytes_free(&self.data_dir)?)??;
 
-        let staged = StagedDir::begin(&self.data_dir)?;
+        let staged = staged.map_or_else(|| StagedDir::begin(&self.data_dir), Ok)?;
         let members = &self.founders.members;
         // In a cluster of one nobody else could say which directory is meant.
         let incarnation = if members.len() == 1 { Some(staged.incarnation()?) } else { None };
@@ -119,6 +119,20 @@ impl Restore {
             rows: filled.rows,
             unknown_leases,
         })
+    }
+
+    /// Opens the backup. A copy of a member's database is converted first, inside the new data directory, which is
+    /// then returned too.
+    fn open(&self) -> Result<(BackupFile, Option<StagedDir>), RestoreError> {
+        if !Backend::is_database_file(&self.file) {
+            return Ok((BackupFile::open(&self.file)?, None));
+        }
+        if !self.skip_hash_check {
+            return Err(ReadError::NoSum { path: self.file.clone() }.into());
+        }
+        let staged = StagedDir::begin(&self.data_dir)?;
+        let file = database_copy::to_backup(&self.file, &staged.make_scratch_directory()?)?;
+        Ok((file, Some(staged)))
     }
 
     /// What the state was made of.

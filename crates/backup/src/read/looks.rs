@@ -12,7 +12,7 @@ const STARTS: [(&[u8], &str); 10] = [
     (b"PK\x03\x04", "a zip archive; unpack it first"),
     (
         b"SQLite format 3\0",
-        "the database of a member of Quorate; save a backup from it (etcdctl snapshot save)",
+        "the database of a member of Quorate; only snapshot restore --skip-hash-check reads it",
     ),
     (b"\x7fELF", "a program"),
     (

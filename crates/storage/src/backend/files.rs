@@ -14,7 +14,7 @@ use super::readers::sync_directory;
 use super::schema;
 
 /// What every SQLite database begins with.
-const SQLITE_START: &[u8] = b"SQLite format 3\0";
+pub(super) const SQLITE_START: &[u8] = b"SQLite format 3\0";
 /// Where the header has the version needed to write the file, and the highest there is. SQLite opens a file with a
 /// higher one read-only, which would look like a matter of permissions.
 const WRITE_VERSION_AT: usize = 18;

@@ -2,6 +2,7 @@
 
 pub(crate) mod auth;
 pub(crate) mod checksum;
+mod copy;
 pub(crate) mod digest;
 mod error;
 pub(crate) mod files;

@@ -22,6 +22,7 @@ use super::{
 };
 
 pub(super) const UNFINISHED: &str = "unfinished";
+const SCRATCH: &str = "scratch";
 const OF_ETCD_PREFIX: &str = "member.etcd-";
 
 /// A data directory in the making. Dropped before [`Self::put_in_place`], it leaves nothing behind.
@@ -72,6 +73,16 @@ impl StagedDir {
     /// Where its database goes.
     pub fn database_directory(&self) -> PathBuf {
         self.directory().database_directory()
+    }
+
+    /// Makes a directory for temporary files on the same disk. It is removed with whatever ends this attempt.
+    ///
+    /// # Errors
+    /// When it cannot be made, or was made before.
+    pub fn make_scratch_directory(&self) -> Result<PathBuf, DataDirError> {
+        let path = self.path.join(UNFINISHED).join(SCRATCH);
+        fs::create_dir(&path).map_err(|error| DataDirError::io("making", &path, &error))?;
+        Ok(path)
     }
 
     /// The incarnation it will have.
@@ -177,7 +188,8 @@ fn settle(path: &Path) -> Result<(), DataDirError> {
     let unfinished = path.join(UNFINISHED);
     rename(&unfinished.join(MEMBER), &path.join(MEMBER))?;
     sealed::sync_directory(path)?;
-    // An empty folder is in nobody's way.
+    // What stays behind here is in nobody's way.
+    let _ = fs::remove_dir_all(unfinished.join(SCRATCH));
     let _ = fs::remove_dir(&unfinished);
     let parent = std::path::absolute(path).ok().and_then(|path| path.parent().map(Path::to_owned));
     parent.map_or(Ok(()), |parent| sealed::sync_directory(&parent))

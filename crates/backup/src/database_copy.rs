@@ -1,0 +1,37 @@
+//! A copy of a member's own database (`member/snap/state-*.db`) as the source of a restore, in the way that etcd
+//! restores from a copy of `member/snap/db`.
+
+use std::fs::File;
+use std::path::Path;
+
+use raft::FrozenState;
+use storage::Backend;
+
+use crate::error::RestoreError;
+use crate::read::{BackupFile, ReadError};
+use crate::write::write;
+
+/// Converts the database `file` to a backup inside the empty directory `scratch`. Equal databases give equal
+/// backups, so all members that are restored from one copy get the same cluster ID.
+pub(crate) fn to_backup(file: &Path, scratch: &Path) -> Result<BackupFile, RestoreError> {
+    let path = scratch.join("backup");
+    let backend = Backend::open_copy(file, scratch)?;
+    // Closing must not wait for free space on a full disk.
+    backend.drain();
+    let written = write_backup(&backend, file, &path);
+    backend.close();
+    written?;
+    Ok(BackupFile::open(&path)?)
+}
+
+fn write_backup(backend: &Backend, file: &Path, path: &Path) -> Result<(), RestoreError> {
+    let rows = backend.export(None)?;
+    if rows.position().is_none() {
+        let what = "it holds no state; the -wal file beside the original was probably left out";
+        return Err(ReadError::content(file, what).into());
+    }
+    let sink = File::create_new(path).map_err(|error| ReadError::io("making", path, error))?;
+    // A restore replaces the membership.
+    write(&FrozenState { rows, members: Vec::new(), removed: Vec::new() }, sink)?;
+    Ok(())
+}
