@@ -1,13 +1,20 @@
 //! `/health`: one answer for load balancers, as old as etcd.
 
+use std::time::Duration;
+
 use api::etcdserverpb::{AlarmMember, AlarmType};
 use http::{Response, StatusCode};
+use raft::Suffrage;
 use serde::Serialize;
 
 use super::query::Query;
 use super::{probes, reply};
 use crate::member::Member;
 use transport::rpc::response_body::Answer;
+
+/// How long a response is delayed for a joining member's promotion, and how often that is checked.
+const PROMOTION_WAIT_MAX: Duration = Duration::from_secs(2);
+const PROMOTION_CHECK_EVERY: Duration = Duration::from_millis(10);
 
 #[derive(Serialize)]
 struct Health<'a> {
@@ -22,8 +29,23 @@ pub async fn answer(member: &Member, query: &Query<'_>) -> Response<Answer> {
         Some(reason) => Some(reason),
         None => probes::read(member, serializable).await.err().map(|e| format!("RANGE ERROR:{e}")),
     };
+    if reason.is_none() && !serializable {
+        await_promotion(member).await;
+    }
     member.metrics.health_checked(reason.is_none());
     respond(reason)
+}
+
+/// A member that was added as a voter rejects requests like a learner until the leader promotes it, which follows
+/// shortly after it has caught up. etcd has no such interval, so clients start as soon as `/health` says true.
+async fn await_promotion(member: &Member) {
+    let promoted = async {
+        while member.suffrage() == Suffrage::Joiner {
+            tokio::time::sleep(PROMOTION_CHECK_EVERY).await;
+        }
+    };
+    // Past the limit it is as healthy as any learner.
+    let _ = tokio::time::timeout(PROMOTION_WAIT_MAX, promoted).await;
 }
 
 fn respond(reason: Option<String>) -> Response<Answer> {
