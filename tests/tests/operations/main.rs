@@ -106,6 +106,7 @@ fn restores(suite: &mut Suite) {
     with_etcd(suite, "tells_of_a_backup_what_the_tool_tells_of", restore::status);
     suite.on_ours("members_restored_one_by_one_form_a_cluster", None, restore::three);
     suite.on_ours("a_restore_that_is_killed_leaves_nothing_to_start", None, restore::killed);
+    suite.on_ours("a_copied_database_is_restored", None, restore::copied_database);
     suite.on_ours("a_restored_revision_can_be_raised", None, restore::bumped);
     with_etcd(suite, "others_join_what_was_one_of_three_of", restore::one_of_three);
     with_etcd(suite, "goes_on_where_was_killed", import::killed);

@@ -189,6 +189,32 @@ pub async fn one_of_three(ours: Server, reference: Server) {
     joins(&mut cluster).await;
 }
 
+/// As with etcd's `member/snap/db`, a copy of a stopped member's database file is a backup without a checksum.
+pub async fn copied_database(ours: Server) {
+    let (mut old, _) = backup(&ours).await;
+    let before = all(&old.client(), 0).await.kvs;
+    old.members[0].terminate();
+    old.members[0].ends_within(LIMIT).await;
+    let files = std::fs::read_dir(old.members[0].data_dir().join("member/snap")).unwrap();
+    let database =
+        files.map(|file| file.unwrap().path()).find(|path| path.extension() == Some("db".as_ref()));
+    let bytes = std::fs::read(database.unwrap()).unwrap();
+
+    let mut cluster = Cluster::prepare(&ours, Shape::of(1));
+    let mut cut = words(&cluster, 0, &write(&old, "cut.db", &bytes[..bytes.len() / 2]));
+    cut.push("--skip-hash-check".to_owned());
+    refused(&ours, &cut).await;
+    let mut whole = words(&cluster, 0, &write(&old, "copy.db", &bytes));
+    let text = refused(&ours, &whole).await;
+    assert!(text.contains("--skip-hash-check"), "{text}");
+    whole.push("--skip-hash-check".to_owned());
+    restore(&ours, &whole).await;
+    assert!(!cluster.members[0].data_dir().join("unfinished").exists());
+    cluster.members[0].start();
+    serves(&mut cluster.members[0]).await;
+    assert!(all(&cluster.client(), 0).await.kvs == before);
+}
+
 /// What was restored is in no log: whoever joins gets it as a snapshot.
 async fn joins(cluster: &mut Cluster) {
     let client = cluster.client();

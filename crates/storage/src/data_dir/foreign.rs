@@ -118,7 +118,7 @@ impl DataSearch<'_> {
             Err(error) => return Err(DataDirError::io("reading", path, &error)),
         };
         if !metadata.is_dir() {
-            return Ok((metadata.is_file() && is_data_file(path)).then(|| path.to_owned()));
+            return Ok((metadata.is_file() && is_data_file(path, level)).then(|| path.to_owned()));
         }
         if is_data_directory(path) {
             return Ok(Some(path.to_owned()));
@@ -139,11 +139,11 @@ fn is_data_directory(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(MEMBER))
 }
 
-fn is_data_file(path: &Path) -> bool {
+fn is_data_file(path: &Path, level: usize) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     MEMBER_FILES.contains(&&*name)
         || DATA_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
-        || path.parent().is_some_and(|parent| parent.ends_with(LOG) || parent.ends_with(DATABASE))
+        || (level > 1 && path.parent().is_some_and(|it| it.ends_with(LOG) || it.ends_with(DATABASE)))
         || (name.starts_with("state-") && name.ends_with(".db"))
         // The member list of a v2 proxy: etcd would start there as a proxy again.
         || path.ends_with("proxy/cluster")
