@@ -6,6 +6,7 @@
 //!
 //! - [`cli`]: flags and variables. [`commands`]: one file for each command. [`output`]: the formats.
 //! - [`session`]: the way to a cluster; [`watcher`] and [`tenure`]: streams that outlive a connection.
+//! - [`v2`]: the separate command set of `ETCDCTL_API=2`.
 
 mod cli;
 mod commands;
@@ -23,6 +24,7 @@ mod session;
 mod signals;
 mod target;
 mod tenure;
+mod v2;
 mod watcher;
 mod words;
 
@@ -33,6 +35,9 @@ use context::Context;
 use failure::Failure;
 
 fn main() {
+    if cli::is_v2() {
+        exit(v2::main());
+    }
     let outcome = cli::read().and_then(|request| match request {
         Request::Print(text) => Ok(output::print(&text)?),
         Request::Run(global, command) => {

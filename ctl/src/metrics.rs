@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use tls::{Alpn, Policy, Stream};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use bytes::Bytes;
+use client::{Credentials, SetupError, http1};
+use tls::{Alpn, Policy};
 use tokio::time::timeout;
 
 use crate::target::Target;
 
 /// A page of metrics has some hundred KiB.
-const PAGE_BYTES_MAX: u64 = 16 << 20;
+const PAGE_BYTES_MAX: usize = 16 << 20;
 
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
@@ -20,7 +20,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(10);
 /// Why there is none.
 pub async fn page(target: &Target, endpoint: &str) -> Result<String, String> {
     let page = timeout(ANSWER_MAX, fetch(target, endpoint)).await;
-    page.map_err(|_| format!("{endpoint} does not answer"))?
+    page.map_err(|_| format!("{endpoint} does not answer"))?.map_err(|error| error.to_string())
 }
 
 /// The figures of a metric, whatever labels they have.
@@ -36,30 +36,13 @@ pub fn values<'a>(page: &'a str, name: &'a str) -> impl Iterator<Item = f64> + '
     })
 }
 
-/// By HTTP/1.0, whose answers come as they are.
-async fn fetch(target: &Target, endpoint: &str) -> Result<String, String> {
-    let (secure, address) = match endpoint.split_once("://") {
-        Some((scheme, address)) => (scheme == "https", address.trim_end_matches('/')),
-        None => (target.secure, endpoint),
-    };
-    let text = |error: std::io::Error| format!("{endpoint}: {error}");
-    let socket = TcpStream::connect(address).await.map_err(text)?;
-    let mut stream = match secure {
-        false => Stream::Plain(socket),
-        true => {
-            let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
-            let client = tls::Client::open(target.files.clone(), policy);
-            let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-            let client = client.map_err(|error| error.to_string())?;
-            let stream = client.connect(host.trim_matches(['[', ']']), socket).await;
-            Stream::from(stream.map_err(|error| error.to_string())?)
-        }
-    };
-    let request = format!("GET /metrics HTTP/1.0\r\nHost: {address}\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.map_err(text)?;
-    let mut page = Vec::new();
-    stream.take(PAGE_BYTES_MAX).read_to_end(&mut page).await.map_err(text)?;
-    Ok(String::from_utf8_lossy(&page).into_owned())
+async fn fetch(target: &Target, endpoint: &str) -> Result<String, SetupError> {
+    let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
+    let tls = target.is_tls(endpoint).then(|| tls::Client::open(target.files.clone(), policy));
+    let credentials = Credentials { tls: tls.transpose()?, token: None };
+    let request = http::Request::get("/metrics").body(Bytes::new()).expect("a constant path");
+    let response = http1::Connection::open(endpoint, &credentials).await?.send(request).await?;
+    Ok(String::from_utf8_lossy(&response.body(PAGE_BYTES_MAX).await?).into_owned())
 }
 
 #[cfg(test)]

@@ -14,6 +14,11 @@ pub fn name() -> &'static str {
     ETCDS.into_iter().find(|name| stem == *name).unwrap_or(OURS)
 }
 
+/// The version to report: under the name of an etcd tool, that of the etcd release it stands in for.
+pub fn version() -> &'static str {
+    if name() == OURS { env!("CARGO_PKG_VERSION") } else { api::ETCD_VERSION }
+}
+
 /// How a command is typed, after the program's name.
 pub fn usage(words: &str) -> String {
     format!("{} {words}", name())

@@ -118,13 +118,17 @@ impl Target {
         Ok(false)
     }
 
-    fn channel(&self, endpoint: &str) -> Result<Channel, Failure> {
-        let secure = match endpoint.split_once("://") {
+    /// Whether the connection to an endpoint uses TLS.
+    pub fn is_tls(&self, endpoint: &str) -> bool {
+        match endpoint.split_once("://") {
             Some((scheme, _)) => ["https", "unixs"].contains(&scheme),
             None => self.secure,
-        };
+        }
+    }
+
+    fn channel(&self, endpoint: &str) -> Result<Channel, Failure> {
         let mut credentials = Credentials::default();
-        if secure {
+        if self.is_tls(endpoint) {
             let policy = Policy { alpn: vec![Alpn::H2], ..Policy::default() };
             credentials.tls =
                 Some(tls::Client::open(self.files.clone(), policy).map_err(|error| {

@@ -32,33 +32,29 @@ pub(crate) async fn open(
         Address::Host(host) => {
             let socket = TcpStream::connect(host).await.map_err(transport)?;
             socket.set_nodelay(true).map_err(transport)?;
-            secure(address, credentials, socket, keepalive).await
+            speak(secure(address, credentials, socket).await?, keepalive).await
         }
         Address::Socket(path) => {
             let socket = UnixStream::connect(path).await.map_err(transport)?;
-            secure(address, credentials, socket, keepalive).await
+            speak(secure(address, credentials, socket).await?, keepalive).await
         }
     }
 }
 
-async fn secure<S>(
+/// Performs the TLS handshake if the credentials ask for one.
+pub(crate) async fn secure<S>(
     address: &Address,
     credentials: &Credentials,
     socket: S,
-    keepalive: Watched,
-) -> Result<SendRequest<Bytes>, CallError>
+) -> Result<tls::Stream<S>, CallError>
 where
     S: AsyncRead + AsyncWrite + Unpin + 'static,
 {
-    let stream = match &credentials.tls {
-        None => tls::Stream::Plain(socket),
-        Some(client) => client
-            .connect(address.server_name(), socket)
-            .await
-            .map(tls::Stream::from)
-            .map_err(|error| CallError::Transport(format!("{address}: {error}")))?,
-    };
-    speak(stream, keepalive).await
+    let Some(client) = &credentials.tls else { return Ok(tls::Stream::Plain(socket)) };
+    let stream = client.connect(address.server_name(), socket).await;
+    stream
+        .map(tls::Stream::from)
+        .map_err(|error| CallError::Transport(format!("{address}: {error}")))
 }
 
 async fn speak<S>(

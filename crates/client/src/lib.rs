@@ -7,6 +7,7 @@
 //! - [`Client`]: a cluster, by several endpoints; typed requests with time limits. What quoratectl speaks through.
 //! - [`Channel`]: one connection to one endpoint; frames, as the load generator sends them.
 //! - [`Credentials`]: certificates and a token. [`dns`]: the endpoints that a domain names.
+//! - [`http1`]: plain HTTP requests to the same endpoints.
 
 mod channel;
 mod client;
@@ -16,6 +17,7 @@ pub mod dns;
 mod error;
 mod fields;
 mod frame;
+pub mod http1;
 mod keepalive;
 mod method;
 mod reply;

@@ -23,6 +23,7 @@ The commands, flags and outputs are those of etcdctl. Called as etcdctl it says 
 const REST: &str = "\
 .SH ENVIRONMENT
 Each flag for all commands is read from ETCDCTL_ and its name, as ETCDCTL_ENDPOINTS, when it is not typed.
+ETCDCTL_API=2 selects the commands of the v2 API instead; the help then lists those.
 .SH EXIT STATUS
 0 when all went well, 1 when it was refused, 2 without a connection, 3 for input that cannot be read, 4 for what does
 not exist, 5 when it ended too early, 6 when the output cannot be written, 128 for wrong arguments.

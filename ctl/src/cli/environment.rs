@@ -8,24 +8,23 @@ use clap::{ArgMatches, Args, Command};
 use super::Global;
 use crate::failure::Failure;
 use crate::output::complain;
-use crate::program;
 
 /// What chose between the versions of the API until etcd 3.5.
 const API: &str = "ETCDCTL_API";
 
-/// Refuses the API that this program does not speak.
+/// Whether the v2 commands are selected.
+pub fn is_v2() -> bool {
+    std::env::var_os(API).is_some_and(|chosen| chosen == "2")
+}
+
+/// Refuses an API version that does not exist.
 ///
 /// # Errors
-/// When it was chosen, with what to do.
+/// When the variable names one.
 pub fn check_api() -> Result<(), Failure> {
     let chosen = std::env::var_os(API).unwrap_or_default();
     match chosen.to_str() {
-        Some("" | "3") => Ok(()),
-        Some("2") => {
-            let name = program::name();
-            let text = "speaks version 3 of the API; unset it, or use etcdctl 3.5 or older";
-            Err(Failure::Other(format!("{API}=2: {name} {text} for keys of version 2")))
-        }
+        Some("" | "2" | "3") => Ok(()),
         _ => {
             let chosen = chosen.to_string_lossy();
             Err(Failure::Other(format!("unsupported API version: {chosen} (unset {API})")))

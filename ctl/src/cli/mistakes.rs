@@ -44,10 +44,21 @@ fn unknown_command(name: &str, error: &Error) -> String {
         _ => None,
     };
     let remedy = match similar {
+        _ if is_first_command(name) && crate::v2::has_command(name) => {
+            "it is a command of the v2 API: set ETCDCTL_API=2".to_owned()
+        }
         Some(similar) => format!("did you mean {similar}?"),
         None => format!("see {program} --help"),
     };
     format!("unknown command {name:?} for {program:?} ({remedy})")
+}
+
+/// Whether no v3 command is typed before the word, as `lease` is in `lease ls`.
+fn is_first_command(name: &str) -> bool {
+    let tool = super::complete();
+    !std::env::args_os()
+        .take_while(|word| word != name)
+        .any(|word| tool.find_subcommand(word).is_some())
 }
 
 fn unknown_flag(word: &str) -> String {

@@ -7,11 +7,14 @@ mod environment;
 mod global;
 mod line;
 mod mistakes;
+mod order;
 mod values;
 
+pub use environment::is_v2;
 pub use global::Global;
 pub use line::Line;
 pub use mistakes::explained;
+pub use order::has_long;
 pub use values::{duration, hex, number, path, switch, unsigned_hex};
 
 use std::ffi::OsString;
@@ -48,7 +51,7 @@ struct Tool {
 /// One line that names the word, flag or variable that is wrong.
 pub fn read() -> Result<Request, Failure> {
     environment::check_api()?;
-    let mut words: Vec<OsString> = std::env::args_os().collect();
+    let mut words = order::command_first(&Tool::command(), std::env::args_os().collect());
     let parsed = parse(&words)
         .or_else(|error| defaults::completed(&words).map_or(Err(error), |ours| parse(&ours)));
     match parsed {
@@ -106,7 +109,7 @@ pub fn complete() -> Command {
 }
 
 /// Changes the flags of a command, and of those below it.
-fn each_flag(command: Command, change: fn(Arg) -> Arg) -> Command {
+pub fn each_flag(command: Command, change: fn(Arg) -> Arg) -> Command {
     let names: Vec<String> =
         command.get_subcommands().map(|command| command.get_name().to_owned()).collect();
     names.into_iter().fold(command.mut_args(change), |command, name| {
@@ -122,7 +125,7 @@ fn tidy(flag: Arg) -> Arg {
 
 /// Takes flags as etcdctl does: switches may have a value (`--hex=false`), and the word behind a flag that wants a
 /// value is that value, whatever it looks like.
-fn tolerant(flag: Arg) -> Arg {
+pub fn tolerant(flag: Arg) -> Arg {
     match flag.get_action() {
         ArgAction::SetTrue => flag
             .action(ArgAction::Set)
@@ -143,7 +146,7 @@ mod tests {
     use super::*;
 
     fn read(words: &[&str]) -> Result<Tool, clap::Error> {
-        parse(&words.iter().map(OsString::from).collect::<Vec<_>>())
+        parse(&order::command_first(&Tool::command(), words.iter().map(OsString::from).collect()))
     }
 
     #[test]
@@ -158,6 +161,12 @@ mod tests {
         let tool = read(&words).unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(tool.global.endpoints, ["a:1", "b:2"]);
         assert_eq!((tool.global.write_out.as_str(), tool.global.hex), ("fields", false));
+    }
+
+    #[test]
+    fn endpoints_on_both_sides_of_the_command_add_up() {
+        let tool = read(&["x", "--endpoints=a:1", "get", "k", "--endpoints=b:2"]);
+        assert_eq!(tool.unwrap_or_else(|error| panic!("{error}")).global.endpoints, ["a:1", "b:2"]);
     }
 
     #[test]

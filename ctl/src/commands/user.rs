@@ -154,7 +154,7 @@ impl Passwd {
 }
 
 fn read(user: &str, interactive: bool) -> Result<String, Failure> {
-    if interactive { password::new(user) } else { Ok(password::line()?) }
+    if interactive { password::new(user) } else { password::line() }
 }
 
 impl Get {

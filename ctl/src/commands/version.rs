@@ -18,9 +18,7 @@ pub struct Version {
 impl Version {
     /// Prints both. As a tool of etcd it has the version of that release.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
-        let name = program::name();
-        let version =
-            if name.starts_with("etcd") { ETCD_VERSION } else { env!("CARGO_PKG_VERSION") };
+        let (name, version) = (program::name(), program::version());
         context.printer.line(&format!("{name} version: {version}"))?;
         let api = ETCD_VERSION.rsplit_once('.').map_or(ETCD_VERSION, |(minor, _)| minor);
         Ok(context.printer.line(&format!("API version: {api}"))?)

@@ -4,16 +4,33 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
-use crate::site::{OURS, Site, complaint};
+use quorate_tests::Suite;
+
+use crate::site::{OURS, Site, complaint, missing};
+
+pub fn add(suite: &mut Suite) {
+    crate::add_cases!(
+        suite,
+        missing(),
+        [
+            the_second_endpoint_answers_for_the_first,
+            a_server_that_is_away_is_named_in_one_line,
+            who_stops_reading_ends_the_tool_without_a_word,
+            values_beyond_the_limit_are_refused_before_they_are_sent,
+            flags_win_over_variables_and_empty_ones_are_none,
+            called_as_etcdctl_it_says_so,
+            certificates_that_the_tool_makes_let_it_in
+        ]
+    );
+}
 
 /// Nobody listens there.
 fn nobody() -> String {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string()
 }
 
-#[test]
 fn the_second_endpoint_answers_for_the_first() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let both = format!("{},{}", nobody(), site.endpoint);
     let output = site.run(&format!("ctl --endpoints {both} put a 1; ctl --endpoints {both} get a"));
     assert_eq!(output.stdout, b"OK\na\n1\n");
@@ -26,9 +43,8 @@ fn the_second_endpoint_answers_for_the_first() {
     assert!(String::from_utf8_lossy(&output.stdout).starts_with(&site.endpoint));
 }
 
-#[test]
 fn a_server_that_is_away_is_named_in_one_line() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let away = nobody();
     let cases = [("", 1), ("--user a:b --dial-timeout 200ms", 2)];
     for (flags, code) in cases {
@@ -41,9 +57,8 @@ fn a_server_that_is_away_is_named_in_one_line() {
     }
 }
 
-#[test]
 fn who_stops_reading_ends_the_tool_without_a_word() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let output = site.run(
         "head -c 1000000 /dev/zero | ctl put a; { ctl get a; echo $? >&2; } | head -c 1 >/dev/null",
     );
@@ -53,9 +68,8 @@ fn who_stops_reading_ends_the_tool_without_a_word() {
     assert!(!String::from_utf8_lossy(&output.stderr).contains("panic"));
 }
 
-#[test]
 fn values_beyond_the_limit_are_refused_before_they_are_sent() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let output = site.run("head -c 3000000 /dev/zero | ctl put a");
     let expected =
         "Error: rpc error: code = ResourceExhausted desc = trying to send message larger than max";
@@ -64,9 +78,8 @@ fn values_beyond_the_limit_are_refused_before_they_are_sent() {
     assert!(complaint(&output).starts_with("Error: etcdserver: request is too large"));
 }
 
-#[test]
 fn flags_win_over_variables_and_empty_ones_are_none() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let lines = [
         ("ctl put a 1; ETCDCTL_WRITE_OUT=fields ctl get a -w simple", "OK\na\n1\n"),
         ("ETCDCTL_HEX=true ctl get a; ETCDCTL_HEX= ctl get a", "\\x61\n\\x31\na\n1\n"),
@@ -76,22 +89,21 @@ fn flags_win_over_variables_and_empty_ones_are_none() {
     for (line, expected) in lines {
         assert_eq!(String::from_utf8_lossy(&site.run(line).stdout), expected, "$ {line}");
     }
-    let output = site.run("ETCDCTL_API=2 ctl get a");
-    assert!(complaint(&output).contains("unset it"), "{}", complaint(&output));
+    let output = site.run("ctl ls /");
+    assert!(complaint(&output).contains("set ETCDCTL_API=2"), "{}", complaint(&output));
     let output = site.run("ETCDCTL_DIAL_TIMEOUT=x ctl get a");
     assert!(complaint(&output).contains("in ETCDCTL_DIAL_TIMEOUT: "), "{}", complaint(&output));
 }
 
-#[test]
 fn called_as_etcdctl_it_says_so() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let output = site.run("ln -s \"$CTL\" etcdctl; ./etcdctl version; ./etcdctl bogus");
     assert!(output.stdout.starts_with(b"etcdctl version: 3."));
     assert!(complaint(&output).starts_with("Error: unknown command \"bogus\" for \"etcdctl\""));
 }
 
 /// Has the tool make certificates, and gives the settings it prints as flags.
-fn certified(directory: &Path) -> Vec<String> {
+pub fn certified(directory: &Path) -> Vec<String> {
     let mut command = Command::new(OURS);
     command.args(["tls", "member", "m1", "127.0.0.1"]).current_dir(directory);
     let output = command.output().unwrap();
@@ -105,9 +117,8 @@ fn certified(directory: &Path) -> Vec<String> {
     flags.collect()
 }
 
-#[test]
 fn certificates_that_the_tool_makes_let_it_in() {
-    let Some(site) = Site::start_as("https", certified) else { return };
+    let site = Site::start_as("https", certified);
     let line = r#"eval "$("$CTL" tls client root)"; ctl put a 1; ctl get a; ctl endpoint health --cluster | cut -c 1-18"#;
     let output = site.run(line);
     let text = String::from_utf8_lossy(&output.stdout);

@@ -1,55 +1,83 @@
 //! `quoratectl` beside etcdctl: the same lines of a shell against the same server, and what they print.
 //!
 //! Where releases of etcdctl differ, or ours does more, the line has its expectation beside it. Needs `etcd` and
-//! `etcdctl`: on the PATH, or named by `QUORATE_TEST_REFERENCE` and `QUORATE_TEST_ETCDCTL`.
+//! `etcdctl`: on the PATH, or named by `QUORATE_TEST_REFERENCE` and `QUORATE_TEST_ETCDCTL`. Without them the
+//! cases are skipped by name.
 
-#[cfg(test)]
+#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
 mod connections;
+mod input;
 mod lines;
-#[cfg(test)]
 mod running;
-#[cfg(test)]
 mod site;
-#[cfg(test)]
 mod streams;
-#[cfg(test)]
 mod surface;
+mod v2;
 
-use site::Site;
+use std::process::ExitCode;
+
+use quorate_tests::Suite;
+use site::{Site, missing};
+
+/// Adds functions as cases, under their module's name and their own. `$skip` is why they cannot run here, if so.
+macro_rules! add_cases {
+    ($suite:expr, $skip:expr, [$($case:ident),+ $(,)?]) => {{
+        let skip: Option<String> = $skip;
+        let module = module_path!().split_once("::").map(|(_, name)| format!("{name}::"));
+        let module = module.unwrap_or_default();
+        $($suite.case(format!("{module}{}", stringify!($case)), skip.clone(), || async { $case() });)+
+    }};
+}
+use add_cases;
+
+fn main() -> ExitCode {
+    let mut suite = Suite::new();
+    add_cases!(
+        suite,
+        missing(),
+        [
+            keys_are_printed_alike,
+            transactions_are_read_and_printed_alike,
+            leases_and_locks_are_printed_alike,
+            members_and_endpoints_are_printed_alike,
+            users_and_roles_are_printed_alike,
+            mistakes_have_the_same_codes_and_begin_with_the_same_words
+        ]
+    );
+    for add in [connections::add, input::add, streams::add, surface::add, v2::add] {
+        add(&mut suite);
+    }
+    suite.main()
+}
 
 /// Runs every line with both programs.
 fn compare(lines: &[&str]) {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let differences: Vec<String> = lines.iter().filter_map(|line| site.difference(line)).collect();
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
-#[test]
 fn keys_are_printed_alike() {
     compare(lines::KEYS);
 }
 
-#[test]
 fn transactions_are_read_and_printed_alike() {
     compare(lines::TRANSACTIONS);
 }
 
-#[test]
 fn leases_and_locks_are_printed_alike() {
     compare(lines::LEASES);
 }
 
-#[test]
 fn members_and_endpoints_are_printed_alike() {
     compare(lines::MEMBERS);
 }
 
-#[test]
 fn users_and_roles_are_printed_alike() {
     compare(lines::USERS);
 }
 
-#[test]
 fn mistakes_have_the_same_codes_and_begin_with_the_same_words() {
     compare(lines::MISTAKES);
 }

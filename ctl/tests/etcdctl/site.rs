@@ -44,19 +44,14 @@ pub struct Site {
 }
 
 impl Site {
-    /// Starts a server; none, with a word about it, where etcd is not installed.
-    pub fn start() -> Option<Self> {
+    /// Starts a server. Cases that call it are skipped when [`missing`] gives a reason.
+    pub fn start() -> Self {
         Self::start_as("http", |_| Vec::new())
     }
 
     /// Starts a server whose clients speak `scheme`, with the flags that are made for its directory.
-    pub fn start_as(scheme: &str, flags: impl Fn(&Path) -> Vec<String>) -> Option<Self> {
-        let found =
-            (tool("QUORATE_TEST_REFERENCE", "etcd"), tool("QUORATE_TEST_ETCDCTL", "etcdctl"));
-        let (Some(etcd), Some(etcdctl)) = found else {
-            eprintln!("skipped: etcd and etcdctl are not installed");
-            return None;
-        };
+    pub fn start_as(scheme: &str, flags: impl Fn(&Path) -> Vec<String>) -> Self {
+        let (etcd, etcdctl) = etcd().zip(etcdctl()).expect("skipped without them");
         for _ in 0..STARTS_MAX {
             let directory = tempfile::tempdir().unwrap();
             let (client, peer) = free_addresses();
@@ -64,7 +59,7 @@ impl Site {
             let mut command = serve(&etcd, directory.path(), &url, &peer);
             let mut server = command.args(flags(directory.path())).spawn().unwrap();
             if is_ready(&mut server, &client) {
-                return Some(Self { server, directory, endpoint: client, etcdctl });
+                return Self { server, directory, endpoint: client, etcdctl };
             }
             let _ = server.kill();
             let _ = server.wait();
@@ -91,7 +86,7 @@ impl Site {
 
     /// Runs a line with both tools, and says how they differ.
     pub fn difference(&self, line: &str) -> Option<String> {
-        let theirs = self.run_with(&self.etcdctl, line);
+        let theirs = self.run_etcdctl(line);
         let ours = self.run(line);
         let same = theirs.stdout == ours.stdout
             && theirs.status.code() == ours.status.code()
@@ -99,6 +94,11 @@ impl Site {
         (!same).then(|| {
             format!("$ {line}\n--- etcdctl\n{}\n--- ours\n{}", shown(&theirs), shown(&ours))
         })
+    }
+
+    /// Runs a line with etcdctl.
+    pub fn run_etcdctl(&self, line: &str) -> Output {
+        self.run_with(&self.etcdctl, line)
     }
 
     fn run_with(&self, tool: &Path, line: &str) -> Output {
@@ -122,12 +122,29 @@ impl Drop for Site {
     }
 }
 
+/// Why no site can be started here, if so.
+pub fn missing() -> Option<String> {
+    etcd().zip(etcdctl()).is_none().then(|| "etcd and etcdctl are not installed".to_owned())
+}
+
+/// The reference server.
+pub fn etcd() -> Option<PathBuf> {
+    tool("QUORATE_TEST_REFERENCE", "etcd")
+}
+
+/// The reference tool.
+pub fn etcdctl() -> Option<PathBuf> {
+    tool("QUORATE_TEST_ETCDCTL", "etcdctl")
+}
+
 /// The named program, or the one on the PATH.
-pub fn tool(variable: &str, name: &str) -> Option<PathBuf> {
+fn tool(variable: &str, name: &str) -> Option<PathBuf> {
     let first = |paths: OsString| std::env::split_paths(&paths).next();
-    if let Some(named) = std::env::var_os(variable).and_then(first) {
-        return Some(named);
-    }
+    std::env::var_os(variable).and_then(first).or_else(|| find(name))
+}
+
+/// A program on the PATH.
+pub fn find(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     std::env::split_paths(&path).map(|place| place.join(name)).find(|path| path.is_file())
 }

@@ -1,6 +1,31 @@
 //! Watches, elections, copies and measurements, which go on for a while; and what etcdctl 3.4 prints otherwise.
 
-use crate::site::{Site, complaint};
+use quorate_tests::Suite;
+
+use crate::site::{Site, complaint, find, missing};
+
+pub fn add(suite: &mut Suite) {
+    crate::add_cases!(
+        suite,
+        missing(),
+        [
+            watches_print_changes_and_run_programs,
+            watches_are_typed_one_after_the_other,
+            locks_and_offices_are_held_until_a_signal_comes,
+            copies_are_complete_and_follow,
+            what_only_newer_releases_print_is_printed_as_they_do,
+            the_status_says_who_leads_and_that_there_is_nothing_to_do,
+            a_short_measurement_leaves_nothing,
+            a_watched_status_follows_the_cluster
+        ]
+    );
+    let no_script = || find("script").is_none().then(|| "script is not installed".to_owned());
+    crate::add_cases!(
+        suite,
+        missing().or_else(no_script),
+        [progress_is_shown_on_a_terminal_and_not_in_a_pipe]
+    );
+}
 
 /// Runs a line and compares what it prints.
 fn expect(site: &Site, line: &str, stdout: &str) {
@@ -10,9 +35,8 @@ fn expect(site: &Site, line: &str, stdout: &str) {
     assert_eq!(found, stdout, "$ {line}\n{errors}");
 }
 
-#[test]
 fn watches_print_changes_and_run_programs() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let mut watch = site.start_tool(&["watch", "w", "--prev-kv"]);
     // A watch from now on has begun when it sees something.
     let line = r#"i=0; while [ $i -lt 200 ] && ! [ -e seen ]; do ctl put w 1; i=$((i + 1)); done"#;
@@ -33,9 +57,8 @@ fn watches_print_changes_and_run_programs() {
     assert_eq!(complaint(&output), "Error: watch is canceled by the server");
 }
 
-#[test]
 fn watches_are_typed_one_after_the_other() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     expect(&site, "ctl put a 1; ctl put b 2", "OK\nOK\n");
     let mut watches = site.start_tool(&["watch", "--interactive"]);
     watches.types("watch a --rev 2");
@@ -49,9 +72,8 @@ fn watches_are_typed_one_after_the_other() {
     assert!(output.stderr.starts_with(b"Invalid command bogus a (only support watch)\n"));
 }
 
-#[test]
 fn locks_and_offices_are_held_until_a_signal_comes() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let mut first = site.start_tool(&["lock", "l"]);
     assert!(first.prints(2).starts_with("l/"));
     let mut second = site.start_tool(&["lock", "l"]);
@@ -66,9 +88,8 @@ fn locks_and_offices_are_held_until_a_signal_comes() {
     expect(&site, "ctl get '' --prefix; ctl lease list", "found 0 leases\n");
 }
 
-#[test]
 fn copies_are_complete_and_follow() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     site.run("for i in 1 2 3; do ctl put k$i $i; done");
     let words = ["make-mirror", &site.endpoint, "--prefix", "k", "--dest-prefix", "m/"];
     let _copying = site.start_tool(&[&words[..], &["--max-txn-ops", "2"]].concat());
@@ -78,9 +99,8 @@ fn copies_are_complete_and_follow() {
     assert_eq!(copies.prints(6), "PUT\nm/4\n4\nDELETE\nm/1\n\n");
 }
 
-#[test]
 fn what_only_newer_releases_print_is_printed_as_they_do() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let endpoint = &site.endpoint;
     let healthy = format!("{endpoint} is healthy: successfully committed proposal: took =\n");
     expect(&site, "ctl endpoint health | sed 's/= .*/=/'", &healthy);
@@ -99,9 +119,8 @@ fn what_only_newer_releases_print_is_printed_as_they_do() {
     assert_eq!(lines[3..], [urls, "ETCD_INITIAL_CLUSTER_STATE=\"existing\""]);
 }
 
-#[test]
 fn the_status_says_who_leads_and_that_there_is_nothing_to_do() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let output = site.run("ctl status");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(text.contains(": 1 of 1 members answer, m1 leads, revision 1\n"), "{text}");
@@ -109,9 +128,8 @@ fn the_status_says_who_leads_and_that_there_is_nothing_to_do() {
     assert_eq!(output.status.code(), Some(0));
 }
 
-#[test]
 fn a_short_measurement_leaves_nothing() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let output = site.run("ctl check perf --duration 500ms --auto-compact");
     let text = String::from_utf8_lossy(&output.stdout);
     // How fast it is, is the machine's business.
@@ -119,9 +137,8 @@ fn a_short_measurement_leaves_nothing() {
     assert_eq!(site.run("ctl get '' --prefix").stdout, b"");
 }
 
-#[test]
 fn a_watched_status_follows_the_cluster() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     let mut status = site.start_tool(&["status", "--watch"]);
     for revision in ["revision 1\n", "revision 2\n"] {
         let lines = std::iter::repeat_with(|| status.prints(1));
@@ -130,13 +147,9 @@ fn a_watched_status_follows_the_cluster() {
     }
 }
 
-#[test]
 fn progress_is_shown_on_a_terminal_and_not_in_a_pipe() {
-    let Some(site) = Site::start() else { return };
+    let site = Site::start();
     expect(&site, "ctl snapshot save s.db 2>&1 >/dev/null; ls s.db", "s.db\n");
-    if !site.run("command -v script").status.success() {
-        return eprintln!("skipped: script, which makes a terminal, is not installed");
-    }
     let line = r#"unset NO_COLOR; TERM=xterm script -qec '"$CTL" snapshot save t.db' /dev/null"#;
     let output = site.run(line);
     assert!(String::from_utf8_lossy(&output.stdout).contains(" left"), "{output:?}");

@@ -3,7 +3,14 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::site::{OURS, tool};
+use quorate_tests::Suite;
+
+use crate::site::{OURS, etcdctl};
+
+pub fn add(suite: &mut Suite) {
+    let skip = etcdctl().is_none().then(|| "etcdctl is not installed".to_owned());
+    crate::add_cases!(suite, skip, [every_command_and_flag_of_etcdctl_is_there]);
+}
 
 /// `migrate` of 3.4 turns keys of the v2 API into those of v3, and went with 3.5; `help` has no help.
 const LEFT_OUT: [&str; 2] = ["migrate", "help"];
@@ -22,11 +29,8 @@ fn flags(help: &str) -> Vec<&str> {
     words.filter_map(|word| word.split(['=', '[', ',']).next()).collect()
 }
 
-#[test]
 fn every_command_and_flag_of_etcdctl_is_there() {
-    let Some(etcdctl) = tool("QUORATE_TEST_ETCDCTL", "etcdctl") else {
-        return eprintln!("skipped: etcdctl is not installed");
-    };
+    let etcdctl = etcdctl().expect("skipped without it");
     let (listed, for_all) = (printed(&etcdctl, "--help"), printed(Path::new(OURS), "options"));
     let lines = listed.lines().filter_map(|line| line.strip_prefix('\t')?.split_once('\t'));
     let commands: Vec<&str> = lines.map(|(command, _)| command).collect();

@@ -1,0 +1,299 @@
+//! Requests to the v2 API, with failover between endpoints.
+
+use std::fmt::Write;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use client::http1::{self, Response};
+use client::{CallError, Credentials, SetupError, dns};
+use http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http::{HeaderValue, Method, StatusCode};
+use serde::de::DeserializeOwned;
+use tls::{Alpn, ClientFiles, Policy};
+
+use super::cli::{Global, setting};
+use super::error::{Error, ErrorBody, RequestError};
+use super::members;
+use crate::failure::without_number;
+use crate::output::complain;
+use crate::{password, target};
+
+/// Largest response: a recursive listing of a very large store.
+const BODY_BYTES_MAX: usize = 1 << 30;
+
+/// Largest response that does not hold keys.
+const SMALL_BODY_BYTES_MAX: usize = 16 << 20;
+
+/// Longest path and query that the HTTP library takes.
+const TARGET_BYTES_MAX: usize = 65_534;
+
+const FORM: &str = "application/x-www-form-urlencoded";
+const JSON: &str = "application/json";
+
+/// A request to the v2 API.
+pub struct Request {
+    method: Method,
+    /// The path with its query, percent-encoded.
+    target: String,
+    content_type: &'static str,
+    body: String,
+    /// A watch: no time limit applies to the response's body.
+    pub is_watch: bool,
+}
+
+/// A successful response.
+pub struct Reply {
+    /// The header `X-Etcd-Index`; 0 without it.
+    pub index: u64,
+    pub body: Bytes,
+}
+
+/// The endpoints of a cluster and the credentials for them.
+pub struct Connection {
+    /// The endpoint that responded last is first.
+    endpoints: Vec<String>,
+    files: ClientFiles,
+    authorization: Option<HeaderValue>,
+    header_timeout: Duration,
+    total_timeout: Duration,
+    is_debug: bool,
+}
+
+/// Why one endpoint gave no response.
+struct Attempt {
+    cause: String,
+    /// The request may have reached the server.
+    was_sent: bool,
+}
+
+impl Request {
+    /// A request without a body.
+    pub fn new(method: Method, target: String) -> Self {
+        Self { method, target, content_type: FORM, body: String::new(), is_watch: false }
+    }
+
+    /// Adds a query parameter.
+    pub fn query(mut self, name: &str, value: impl AsRef<[u8]>) -> Self {
+        let separator = if self.target.contains('?') { '&' } else { '?' };
+        self.target += &format!("{separator}{name}={}", encoded(value.as_ref()));
+        self
+    }
+
+    /// Adds a form field to the body.
+    pub fn field(mut self, name: &str, value: impl AsRef<[u8]>) -> Self {
+        let separator = if self.body.is_empty() { "" } else { "&" };
+        self.body += &format!("{separator}{name}={}", encoded(value.as_ref()));
+        self
+    }
+
+    /// Sets a JSON body.
+    pub fn json(self, body: &serde_json::Value) -> Self {
+        Self { content_type: JSON, body: body.to_string(), ..self }
+    }
+}
+
+impl Reply {
+    /// Decodes the body. serde_json refuses more than 128 levels of nesting.
+    pub fn json<T: DeserializeOwned>(&self) -> Result<T, RequestError> {
+        serde_json::from_slice(&self.body).map_err(|error| {
+            RequestError::Refused(format!("client: response is invalid json: {error}"))
+        })
+    }
+}
+
+impl Connection {
+    /// As [`Self::unsynced`], with the members' client URLs as further endpoints unless `--no-sync` is given.
+    pub async fn open(global: &Global) -> Result<Self, Error> {
+        let mut connection = Self::unsynced(global).await?;
+        if !global.no_sync {
+            // The endpoint that responded stays first: it may be a proxy, and the only way to the members.
+            let members = members::list(&mut connection).await.map_err(Error::sync)?;
+            for url in members.into_iter().flat_map(|member| member.client_urls) {
+                let is_downgrade = is_tls(&connection.endpoints[0]) && !is_tls(&url);
+                if !is_downgrade && !connection.endpoints.contains(&url) {
+                    connection.endpoints.push(url);
+                }
+            }
+        }
+        if global.debug {
+            complain(&format!("Cluster-Endpoints: {}", connection.endpoints.join(", ")))?;
+        }
+        Ok(connection)
+    }
+
+    /// Reads the flags and prompts for a missing password. Sends nothing to the cluster.
+    pub async fn unsynced(global: &Global) -> Result<Self, Error> {
+        let [cert, key, ca] = global.tls_files();
+        let mut files = target::files(&cert, &key, &ca)?;
+        let mut endpoints = global.endpoints();
+        if let Some((domain, is_insecure)) = global.discovery() {
+            let name = setting(&None, "ETCDCTL_DISCOVERY_SRV_NAME").unwrap_or_default();
+            endpoints =
+                dns::client_urls(&domain, &name, is_insecure).await.map_err(Error::plain)?;
+            files.server_name = Some(domain).filter(|_| !is_insecure);
+        }
+        if endpoints.is_empty() {
+            return Err(Error::plain("client: no endpoints available (see --endpoints)"));
+        }
+        if files != ClientFiles::default() {
+            tls_client(&files).map_err(Error::plain)?;
+        }
+        let authorization = password::login(&global.username(), None, "Password: ")?.map(|login| {
+            let basic = format!("Basic {}", STANDARD.encode(format!("{}:{}", login.0, login.1)));
+            HeaderValue::from_str(&basic).expect("base64 is valid in a header")
+        });
+        Ok(Self {
+            endpoints,
+            files,
+            authorization,
+            header_timeout: global.timeout,
+            total_timeout: global.total_timeout,
+            is_debug: global.debug,
+        })
+    }
+
+    /// Sends a request to the first endpoint that responds. A write that may have arrived is never sent again.
+    pub async fn send(&mut self, request: &Request) -> Result<Reply, RequestError> {
+        if request.target.len() > TARGET_BYTES_MAX {
+            let text =
+                format!("the key and the compared value exceed {TARGET_BYTES_MAX} bytes in a URL");
+            return Err(RequestError::Refused(text));
+        }
+        let limit = if request.is_watch { Duration::ZERO } else { self.total_timeout };
+        within(limit, self.send_to_any(request)).await.unwrap_or(Err(RequestError::Deadline))
+    }
+
+    /// The body of `GET path` at `url`, whatever its status. Sends no password.
+    pub async fn get_at(&self, url: &str, path: &str) -> Result<Bytes, String> {
+        let get = async {
+            let request = http::Request::get(path).body(Bytes::new()).expect("a constant path");
+            let response = self.connect(url).await?.send(request).await.map_err(cause)?;
+            response.body(SMALL_BODY_BYTES_MAX).await.map_err(cause)
+        };
+        within(self.total_timeout, get).await.unwrap_or(Err(RequestError::Deadline.to_string()))
+    }
+
+    async fn send_to_any(&mut self, request: &Request) -> Result<Reply, RequestError> {
+        let mut causes = Vec::new();
+        for _ in 0..self.endpoints.len() {
+            match self.send_to(&self.endpoints[0], request).await {
+                Ok((status, reply)) if status.is_success() => return Ok(reply),
+                Ok((status, reply))
+                    if status.is_server_error() && request.method == Method::GET =>
+                {
+                    causes.push(format!("{}: {}", self.endpoints[0], refusal(status, &reply)));
+                }
+                Ok((status, reply)) => return Err(refusal(status, &reply)),
+                Err(Attempt { cause, was_sent: true }) if request.method != Method::GET => {
+                    causes.push(format!("{cause} (the write may have been applied)"));
+                    break;
+                }
+                Err(attempt) => causes.push(attempt.cause),
+            }
+            self.endpoints.rotate_left(1);
+        }
+        Err(RequestError::Unavailable(causes))
+    }
+
+    async fn send_to(&self, url: &str, request: &Request) -> Result<(StatusCode, Reply), Attempt> {
+        let late = || format!("client: endpoint {url} exceeded header timeout");
+        let sent = |cause| Attempt { cause, was_sent: true };
+        if self.is_debug {
+            let Request { method, target, body, .. } = request;
+            let data = if body.is_empty() { String::new() } else { format!(" -d {body:?}") };
+            let _ = complain(&format!("cURL Command: curl -X {method} {url}{target}{data}"));
+        }
+        let connected = within(self.header_timeout, self.connect(url)).await;
+        let connected = connected.unwrap_or_else(|| Err(late()));
+        let connection = connected.map_err(|cause| Attempt { cause, was_sent: false })?;
+        // A proxy may hold back the headers of a watch until its event.
+        let limit = if request.is_watch { Duration::ZERO } else { self.header_timeout };
+        let response = within(limit, connection.send(self.to_http(request))).await;
+        let response = response.ok_or_else(|| sent(late()))?.map_err(cause).map_err(sent)?;
+        let (status, index) = (response.status, etcd_index(&response));
+        let has_keys = status.is_success() && request.target.starts_with(super::keys::PREFIX);
+        let bytes_max = if has_keys { BODY_BYTES_MAX } else { SMALL_BODY_BYTES_MAX };
+        let body = response.body(bytes_max).await.map_err(cause).map_err(sent)?;
+        Ok((status, Reply { index, body }))
+    }
+
+    async fn connect(&self, url: &str) -> Result<http1::Connection, String> {
+        let tls = is_tls(url).then(|| tls_client(&self.files)).transpose()?;
+        let opened = http1::Connection::open(url, &Credentials { tls, token: None }).await;
+        opened.map_err(|error| match error {
+            SetupError::Call(error) => cause(error),
+            other => other.to_string(),
+        })
+    }
+
+    fn to_http(&self, request: &Request) -> http::Request<Bytes> {
+        let mut builder = http::Request::builder().method(&request.method).uri(&request.target);
+        if !request.body.is_empty() {
+            builder = builder.header(CONTENT_TYPE, request.content_type);
+        }
+        if let Some(authorization) = &self.authorization {
+            builder = builder.header(AUTHORIZATION, authorization);
+        }
+        builder
+            .body(request.body.clone().into())
+            .expect("the target is encoded and its length checked")
+    }
+}
+
+/// Percent-encodes all but the unreserved characters of RFC 3986.
+pub fn encoded(bytes: &[u8]) -> String {
+    bytes.iter().fold(String::new(), |mut text, byte| {
+        match byte.is_ascii_alphanumeric() || b"-._~".contains(byte) {
+            true => text.push(char::from(*byte)),
+            false => write!(text, "%{byte:02X}").expect("writing to a string cannot fail"),
+        }
+        text
+    })
+}
+
+/// The error that a response with a failing status stands for.
+fn refusal(status: StatusCode, reply: &Reply) -> RequestError {
+    match reply.json::<ErrorBody>() {
+        Ok(body) if body.error_code != 0 => RequestError::Key(body),
+        Ok(body) if !body.message.is_empty() => RequestError::Refused(body.message),
+        _ if status == StatusCode::NOT_FOUND => RequestError::Refused(
+            "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint \
+             (the members need --enable-v2)"
+                .to_owned(),
+        ),
+        _ => RequestError::Refused(format!("unexpected status code {}", status.as_u16())),
+    }
+}
+
+fn etcd_index(response: &Response) -> u64 {
+    let header = response.headers.get("x-etcd-index");
+    header.and_then(|value| value.to_str().ok()?.parse().ok()).unwrap_or_default()
+}
+
+fn is_tls(url: &str) -> bool {
+    url.starts_with("https://") || url.starts_with("unixs://")
+}
+
+fn tls_client(files: &ClientFiles) -> Result<tls::Client, String> {
+    let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
+    tls::Client::open(files.clone(), policy)
+        .map_err(|error| format!("{error} (see --ca-file, --cert-file and --key-file)"))
+}
+
+fn cause(error: CallError) -> String {
+    match error {
+        // In Go's spelling, which scripts search for.
+        CallError::Transport(text) => without_number(&text).replace("Connection r", "connection r"),
+        other => other.to_string(),
+    }
+}
+
+/// `None` when the future takes longer than `limit`; a limit of zero is no limit.
+async fn within<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T> {
+    match limit.is_zero() {
+        true => Some(future.await),
+        false => tokio::time::timeout(limit, future).await.ok(),
+    }
+}

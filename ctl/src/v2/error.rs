@@ -1,0 +1,109 @@
+//! The messages and exit codes of the v2 commands.
+
+use std::io;
+
+use serde::Deserialize;
+use thiserror::Error;
+
+use crate::failure::Failure;
+
+/// etcdctl's exit codes for the v2 API.
+const FAILED: i32 = 1;
+const BAD_CONNECTION: i32 = 2;
+const NO_SUCH_COMMAND: i32 = 3;
+const SERVER_ERROR: i32 = 4;
+const UNHEALTHY: i32 = 5;
+
+/// How a command fails.
+#[derive(Debug)]
+pub struct Error {
+    /// The exit code.
+    pub code: i32,
+    /// All that is printed on stderr; may be empty.
+    pub text: String,
+}
+
+/// Why a request gave no result.
+#[derive(Debug, Error)]
+pub enum RequestError {
+    /// The server refused a request for keys.
+    #[error("{}: {} ({}) [{}]", .0.error_code, .0.message, .0.cause, .0.index)]
+    Key(ErrorBody),
+    /// The server refused another request, or its response is unusable.
+    #[error("{0}")]
+    Refused(String),
+    /// No endpoint responded; holds the cause for each one that was tried.
+    #[error("{}", unavailable(.0))]
+    Unavailable(Vec<String>),
+    /// `--total-timeout` has passed.
+    #[error("context deadline exceeded")]
+    Deadline,
+}
+
+/// The JSON body of an error response. Only errors of keys have more than a message.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ErrorBody {
+    pub error_code: u32,
+    pub message: String,
+    pub cause: String,
+    pub index: u64,
+}
+
+impl Error {
+    /// A message without a prefix, as the member, user and role commands have them.
+    pub fn plain(text: impl ToString) -> Self {
+        Self { code: FAILED, text: text.to_string() }
+    }
+
+    /// Wrong arguments of a key command.
+    pub fn arguments(text: &str) -> Self {
+        Self { code: FAILED, text: format!("Error:  {text}") }
+    }
+
+    /// An unknown command word.
+    pub fn no_such_command(name: &str) -> Self {
+        Self { code: NO_SUCH_COMMAND, text: format!("No help topic for '{name}'") }
+    }
+
+    /// A failure of the first request, which fetches the endpoints.
+    pub fn sync(error: RequestError) -> Self {
+        match error {
+            RequestError::Unavailable(_) | RequestError::Deadline => {
+                Self { code: BAD_CONNECTION, ..Self::server(error) }
+            }
+            _ => Self::server(error),
+        }
+    }
+
+    /// A failed request of a key command.
+    pub fn server(error: RequestError) -> Self {
+        Self { code: SERVER_ERROR, text: format!("Error:  {error}") }
+    }
+
+    /// The verdict of `cluster-health`, which is on stdout already.
+    pub fn unhealthy() -> Self {
+        Self { code: UNHEALTHY, text: String::new() }
+    }
+}
+
+impl From<Failure> for Error {
+    fn from(failure: Failure) -> Self {
+        match failure.is_to_be_said() {
+            true => Self::plain(failure),
+            false => Self { code: failure.code(), text: String::new() },
+        }
+    }
+}
+
+/// An error of writing to stdout.
+impl From<io::Error> for Error {
+    fn from(error: io::Error) -> Self {
+        Failure::Output(error).into()
+    }
+}
+
+fn unavailable(causes: &[String]) -> String {
+    let causes = causes.iter().enumerate().map(|(at, cause)| format!("; error #{at}: {cause}"));
+    format!("client: etcd cluster is unavailable or misconfigured{}", causes.collect::<String>())
+}
