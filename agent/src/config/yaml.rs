@@ -13,8 +13,11 @@ use serde::de::{
 /// The key that puts another mapping's entries into this one (YAML 1.1, as etcd reads it).
 pub(super) const MERGE: &str = "<<";
 
-/// Opening brackets in a text. The parser's time grows with the square of their nesting, and it applies its own
-/// limit of 128 levels only after it has scanned everything.
+/// Nesting of brackets. The parser has the same limit, but applies it only after a scan whose time grows with the
+/// nesting times the length of the text.
+const BRACKET_LEVELS_MAX: usize = 128;
+
+/// Opening brackets in a text. Levels are counted without parsing, so closing brackets in quotes can hide some.
 const BRACKETS_MAX: usize = 1024;
 
 /// Size of a document with its aliases expanded: its scalars, and [`NODE_BYTES`] for each key and value.
@@ -65,11 +68,7 @@ pub(super) struct Document {
 /// # Errors
 /// When it is not YAML, is nested too deeply, or is too large with its aliases expanded.
 pub(super) fn parse(text: &str) -> Result<Document, serde_yaml::Error> {
-    if text.matches(['[', '{']).count() > BRACKETS_MAX {
-        return Err(Error::custom(format_args!(
-            "it has more than {BRACKETS_MAX} opening brackets; check that it is the right file"
-        )));
-    }
+    check_brackets(text).map_err(serde_yaml::Error::custom)?;
     let mut documents = serde_yaml::Deserializer::from_str(text);
     let Some(first) = documents.next() else {
         return Ok(Document { root: Node::Null, has_more: false });
@@ -84,6 +83,24 @@ pub(super) fn parse(text: &str) -> Result<Document, serde_yaml::Error> {
         None => Node::Null,
     };
     Ok(Document { root, has_more })
+}
+
+fn check_brackets(text: &str) -> Result<(), String> {
+    let (mut level, mut opened) = (0_usize, 0);
+    for byte in text.bytes() {
+        match byte {
+            b'[' | b'{' => (level, opened) = (level + 1, opened + 1),
+            b']' | b'}' => level = level.saturating_sub(1),
+            _ => {}
+        }
+        if level > BRACKET_LEVELS_MAX || opened > BRACKETS_MAX {
+            return Err(format!(
+                "it has more than {BRACKETS_MAX} opening brackets, or {BRACKET_LEVELS_MAX} levels of them; \
+                 check that it is the right file"
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// An upper bound of the length of any number in the text. A visitor is not told how long a number was.
@@ -307,7 +324,8 @@ mod tests {
         }
         for (text, expected) in [
             ("[".repeat(1 << 20), "opening brackets"),
-            ("{a: ".repeat(200) + &"}".repeat(200), "recursion limit"),
+            ("{a: ".repeat(200) + &"}".repeat(200), "opening brackets"),
+            ("[']', ".repeat(2000), "opening brackets"),
             ("- ".repeat(5000), "recursion limit"),
             ("a: &a [*a]".to_owned(), "recursion limit"),
             (doubling, "expand too far"),
