@@ -136,7 +136,7 @@ impl DataSearch<'_> {
 
 /// `member`, or a renamed one such as `member.bak`.
 fn is_data_directory(path: &Path) -> bool {
-    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(MEMBER))
+    path.file_name().is_some_and(|name| name.to_string_lossy().split('.').next() == Some(MEMBER))
 }
 
 fn is_data_file(path: &Path, level: usize) -> bool {

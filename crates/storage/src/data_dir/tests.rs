@@ -85,7 +85,7 @@ fn directory_with(files: &[&str]) -> tempfile::TempDir {
 
 #[test]
 fn files_of_other_programs_do_not_prevent_a_first_start_and_are_kept() {
-    let files = ["config", "name", ".gitkeep", "members.txt", "snapshot.db", "tls/ca.pem"];
+    let files = ["config", "name", ".gitkeep", "members.txt", "snapshot.db", "tls/member1/a.pem"];
     let temporary = directory_with(&files);
     fs::create_dir(temporary.path().join("wal")).unwrap();
     let data = DataDir::open(temporary.path()).unwrap();
@@ -106,6 +106,7 @@ fn misplaced_or_partly_lost_data_are_never_taken_for_an_empty_directory() {
         ("state-00000001.db", "state-00000001.db"),
         ("default.etcd/member/snap/db", "default.etcd/member"),
         ("member.bak/identity", "member.bak"),
+        ("member-old/snap/db", "member-old"),
         ("member.etcd-77/snap/db", "member.etcd-77"),
         ("member/acknowledged", "acknowledged"),
         ("proxy/cluster", "proxy/cluster"),
