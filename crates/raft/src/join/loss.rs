@@ -7,8 +7,11 @@ use crate::marker::Agent;
 use crate::peer::Holding;
 use crate::upkeep::Platform;
 
-/// Somebody who may have data and is not among those `present`: a member that there was, unless the platform
-/// knows that it is gone, or one that there is to be.
+/// Returns a member that may still have data and is not among those `present`: a former member, unless the
+/// platform knows that it is gone, or one that the platform expects.
+///
+/// Each process accounts for one member only, and by name. Addresses are reused, so a process at a member's
+/// address says nothing about that member's disk. Only a member whose name is unknown is matched by address.
 pub(super) fn absentee(
     members: &[Agent],
     present: &[&Agent],
@@ -18,15 +21,37 @@ pub(super) fn absentee(
         !member.name.is_empty()
             && platform.existing_names.iter().any(|it| !it.contains(&member.name))
     };
-    let is_absent =
-        |member: &&Agent| !is_gone(member) && !present.iter().any(|it| it.stands_for(member));
-    if let Some(member) = members.iter().find(is_absent) {
+    let mut absent = distinct(members.iter().filter(|member| !is_gone(member)));
+    let mut unmatched = distinct(present.iter().copied());
+    let rules: [fn(&Agent, &Agent) -> bool; 3] = [
+        |member, it| it.name == member.name && it.is_at(&member.peer_urls),
+        |member, it| it.name == member.name && !member.name.is_empty(),
+        |member, it| member.name.is_empty() && it.is_at(&member.peer_urls),
+    ];
+    for accounts_for in rules {
+        absent.retain(|member| {
+            let found = unmatched.iter().position(|it| accounts_for(member, it));
+            found.map(|at| unmatched.swap_remove(at)).is_none()
+        });
+    }
+    if let Some(member) = absent.first() {
         return Some(format!("{} at {}", member.name, member.peer_urls.join(",")));
     }
     let names: BTreeSet<&String> = present.iter().map(|it| &it.name).collect();
     let named = platform.desired_names.iter().flatten().find(|name| !names.contains(name));
     let size = platform.admitted_size().filter(|size| names.len() < *size);
     named.cloned().or_else(|| size.map(|size| format!("one of {size} members")))
+}
+
+/// Drops repetitions: a process may answer at several addresses, and a member may be listed by several sources.
+fn distinct<'a>(agents: impl Iterator<Item = &'a Agent>) -> Vec<&'a Agent> {
+    let mut distinct: Vec<&Agent> = Vec::new();
+    for agent in agents {
+        if !distinct.iter().any(|it| it.name == agent.name && it.is_at(&agent.peer_urls)) {
+            distinct.push(agent);
+        }
+    }
+    distinct
 }
 
 /// A running member that hears of no leader.
@@ -40,11 +65,23 @@ pub(super) struct Leaderless {
     pub(super) voters: Vec<BTreeSet<u64>>,
     /// All members, learners too: one may have got its vote without this member hearing of it.
     pub(super) members: Vec<Agent>,
+    /// The members according to the witness, which may be ahead of this member or behind it.
+    pub(super) witnessed: Vec<Agent>,
+}
+
+/// What automatic recovery does on a member without a leader.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum LossVerdict {
+    /// A quorum has its data, or another member has to act.
+    Stay,
+    /// This member has the newest log among too few, but the named member may still have data.
+    Await(String),
+    /// Every member answers, too few have data for a quorum, and this member has the newest log.
+    Recover,
 }
 
 impl Leaderless {
-    /// Whether everybody answers, too few have data for a quorum, and nobody has more than this member.
-    pub(super) fn is_to_recover(&self, answers: &[Answer], platform: &Platform) -> bool {
+    pub(super) fn verdict(&self, answers: &[Answer], platform: &Platform) -> LossVerdict {
         let mut holders = BTreeSet::from([self.member]);
         for answer in answers {
             match (answer.holding(), answer.found.speaker) {
@@ -57,13 +94,63 @@ impl Leaderless {
                 {
                     holders.insert(speaker.member);
                 }
-                _ => return false,
+                _ => return LossVerdict::Stay,
             }
         }
         let present: Vec<&Agent> =
             answers.iter().filter_map(Answer::agent).chain([&self.agent]).collect();
         let is_lost =
             |voters: &BTreeSet<u64>| voters.intersection(&holders).count() <= voters.len() / 2;
-        self.voters.iter().any(is_lost) && absentee(&self.members, &present, platform).is_none()
+        if !self.voters.iter().any(is_lost) {
+            return LossVerdict::Stay;
+        }
+        let running = answers.iter().filter(|it| it.running().is_some());
+        let running: Vec<&Agent> = running.filter_map(Answer::agent).chain([&self.agent]).collect();
+        // A running member reports the address that the membership has for it, which identifies it even after
+        // a rename.
+        let renamed = |member: &Agent| {
+            let own = running.iter().find(|it| {
+                it.is_at(&member.peer_urls)
+                    && self.members.iter().all(|known| known.name != it.name)
+            });
+            own.map_or(member, |own| *own).clone()
+        };
+        let members: Vec<Agent> = self.members.iter().map(renamed).collect();
+        let witnessed: Vec<Agent> =
+            self.witnessed.iter().filter(|it| !self.members.contains(it)).cloned().collect();
+        let absent = [members, witnessed].iter().find_map(|all| absentee(all, &present, platform));
+        absent.map_or(LossVerdict::Recover, LossVerdict::Await)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each word is a name and an address, such as `b2`; `_` is no name.
+    fn agents(words: &str) -> Vec<Agent> {
+        let agent = |word: &str| Agent {
+            name: word[..1].replace('_', ""),
+            peer_urls: vec![word[1..].to_owned()],
+        };
+        words.split(' ').map(agent).collect()
+    }
+
+    #[test]
+    fn a_process_accounts_for_one_member_and_an_address_proves_nothing() {
+        for (members, present, absent) in [
+            ("a1 b2 c3", "a1 b3 c2", None),
+            ("a1 b2 c3", "a1 b3", Some("c at 3")),
+            ("a1 b2 c3", "a1 b2 x3", Some("c at 3")),
+            ("a1 b2 _3", "a1 b2 x3", None),
+            ("a1 b2 _3", "a1 b3 b3", Some(" at 3")),
+            ("a1 b2 b3", "a1 b3 b3", Some("b at 2")),
+            ("a1 b2 b2", "a1 b2", None),
+        ] {
+            let answering = agents(present);
+            let answering: Vec<&Agent> = answering.iter().collect();
+            let found = absentee(&agents(members), &answering, &Platform::default());
+            assert_eq!(found.as_deref(), absent, "{members} with {present}");
+        }
     }
 }

@@ -7,7 +7,7 @@ use storage::{BootRecord, KnownCluster};
 
 use super::debounce::Debounce;
 use super::long_wait::{LongWait, STUCK_AFTER};
-use super::loss::Leaderless;
+use super::loss::{Leaderless, LossVerdict};
 use super::probe::{PROBE_TIMEOUT, probe};
 use super::{BootSettings, PAUSE_MIN, SeedSource};
 use crate::config::Config;
@@ -121,36 +121,56 @@ impl Monitor {
         loop {
             self.pause().await;
             debounce.next_round();
-            let is_lost = !self.shared.sees_quorum() && self.is_to_recover().await;
-            if is_lost && debounce.has_lasted("quorum loss", self.upkeep.timers.scaled(after)) {
-                return self.shared.stopped(StopReason::QuorumLost);
-            }
+            let limit = self.upkeep.timers.scaled(after);
+            let verdict = if self.shared.sees_quorum() { None } else { self.loss_verdict().await };
+            let wait = match verdict {
+                Some(LossVerdict::Recover) if debounce.has_lasted("quorum loss", limit) => {
+                    return self.shared.stopped(StopReason::QuorumLost);
+                }
+                Some(LossVerdict::Await(member)) if debounce.has_lasted(&member, limit) => {
+                    Some(format!(
+                        "no quorum, and no automatic recovery because {member} does not answer and may still \
+                         have data; start it, or run quorate admin recover if its disk is lost"
+                    ))
+                }
+                _ => None,
+            };
+            self.upkeep.waits.set("quorum_loss", wait);
         }
     }
 
-    async fn is_to_recover(&self) -> bool {
-        let (shared, mut members) = (&self.shared, self.members());
+    /// `None` when the facts cannot be gathered.
+    async fn loss_verdict(&self) -> Option<LossVerdict> {
+        let (shared, members, mut witnessed) = (&self.shared, self.members(), Vec::new());
         let cluster = shared.local.cluster;
         if let Some(witness) = self.boot.witness.as_deref() {
             // It has to fence the old cluster, and may know members that this one has not heard of.
-            let Ok((_, known)) = marker::read(witness, WITNESS_TIMEOUT).await else { return false };
-            members.extend(
+            let (_, known) = marker::read(witness, WITNESS_TIMEOUT).await.ok()?;
+            witnessed.extend(
                 known.into_iter().filter(|it| it.cluster.0 == cluster).flat_map(|it| it.members),
             );
         }
         let mut seeds = blocking(|| (self.seeds)());
-        seeds.extend(members.iter().flat_map(|member| member.peer_urls.clone()));
+        seeds.extend(members.iter().chain(&witnessed).flat_map(|member| member.peer_urls.clone()));
         let mut answers = probe(&shared.local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
         let Presence { agent, token, holding: Holding::Running(own) } = Presence::of(shared) else {
-            return false;
+            return None;
         };
         answers.retain(|it| {
             it.presence.iter().all(|it| !tokens_differ(it.token.as_ref(), token.as_ref()))
         });
-        let Some(last) = own.last else { return false };
+        let last = own.last?;
         let voters = shared.membership().get_joint_config().clone();
-        let own = Leaderless { cluster, member: shared.local.member, agent, last, voters, members };
-        own.is_to_recover(&answers, &self.upkeep.platform.borrow())
+        let own = Leaderless {
+            cluster,
+            member: shared.local.member,
+            agent,
+            last,
+            voters,
+            members,
+            witnessed,
+        };
+        Some(own.verdict(&answers, &self.upkeep.platform.borrow()))
     }
 }
 

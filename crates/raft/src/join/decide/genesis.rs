@@ -74,8 +74,8 @@ fn formed(now: &Situation<'_>, boot: &Surroundings, marker: &Marker) -> Action {
     let present: Vec<&Agent> =
         now.answers.iter().filter_map(Answer::agent).chain([&boot.agent]).collect();
     let founders = if is_forced && boot.fault.is_none() { &boot.founders[..] } else { &[] };
-    let awaited = [&marker.members, founders].concat();
-    if let Some(absent) = absentee(&awaited, &present, &boot.platform) {
+    let absent = |awaited| absentee(awaited, &present, &boot.platform);
+    if let Some(absent) = absent(&marker.members).or_else(|| absent(founders)) {
         return Action::Wait(format!(
             "{used}; {absent} does not answer and may have them; start it, or restore a backup"
         ));

@@ -3,7 +3,7 @@
 
 use super::tests::{FOUNDER, answer};
 use super::*;
-use crate::join::loss::Leaderless;
+use crate::join::loss::{Leaderless, LossVerdict};
 use crate::join::space::SpaceNeeded;
 use crate::machine::Lineage;
 use crate::marker::{FirstMember, Id};
@@ -369,8 +369,9 @@ fn a_majority_is_lost_only_when_everybody_says_so_and_the_longest_log_goes_on() 
             last: (2, 5),
             voters,
             members: agents(),
+            witnessed: Vec::new(),
         };
-        own.is_to_recover(answers, platform)
+        own.verdict(answers, platform) == LossVerdict::Recover
     };
     let unknown = Platform::default();
     assert!(recovers(3, &[empty("b"), holder("c", Holding::Corrupt)], &unknown));
