@@ -55,6 +55,9 @@ _quorate() {
             quorate__subcmd__admin,lock)
                 cmd="quorate__subcmd__admin__subcmd__lock"
                 ;;
+            quorate__subcmd__admin,recover)
+                cmd="quorate__subcmd__admin__subcmd__recover"
+                ;;
             quorate__subcmd__admin,remove)
                 cmd="quorate__subcmd__admin__subcmd__remove"
                 ;;
@@ -846,7 +849,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__admin)
-            opts="-h --socket --timeout-s --help status leave remove compact defragment disarm reset-password lock"
+            opts="-h --socket --timeout-s --help status leave remove compact defragment disarm reset-password recover lock"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1011,6 +1014,36 @@ _quorate() {
             fi
             case "${prev}" in
                 --ttl-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__recover)
+            opts="-h --confirm --bump-revision --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --confirm)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --bump-revision)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

@@ -98,6 +98,15 @@ enum Verb {
         #[arg(long)]
         v2: bool,
     },
+    /// Recover from quorum loss: compare the survivors and print a plan, or carry out a confirmed plan.
+    Recover {
+        /// The plan's confirmation token. Makes this member the only member of a new cluster.
+        #[arg(long, value_name = "token")]
+        confirm: Option<String>,
+        /// How far to raise the revision, by default 1000000000; 0 keeps revisions and history.
+        #[arg(long, value_name = "count", requires = "confirm")]
+        bump_revision: Option<i64>,
+    },
     /// One member at a time: take and give back locks that all members agree on.
     #[command(subcommand, alias = "turn", disable_help_subcommand = true)]
     Lock(Lock),
@@ -191,6 +200,10 @@ fn request(verb: Verb) -> (Method, String, Option<Value>) {
         Verb::ResetPassword { user, v2 } => {
             post("/v1/reset-password", json!({ "user": user, "v2": v2 }))
         }
+        Verb::Recover { confirm: None, .. } => (Method::GET, "/v1/recovery".to_owned(), None),
+        Verb::Recover { confirm, bump_revision } => {
+            post("/v1/recovery", json!({ "confirm": confirm, "bump_revision": bump_revision }))
+        }
         // The path has the first name of locks: a member of any release knows it.
         Verb::Lock(Lock::Take { name, ttl_s }) => {
             post("/v1/turn", json!({ "name": name, "ttl_s": ttl_s }))
@@ -264,6 +277,13 @@ mod tests {
                 "POST",
                 "/v1/turn",
                 Some(json!({ "name": "restart", "ttl_s": 5 })),
+            ),
+            ("recover", "GET", "/v1/recovery", None),
+            (
+                "recover --confirm 1f --bump-revision 0",
+                "POST",
+                "/v1/recovery",
+                Some(json!({ "confirm": "1f", "bump_revision": 0 })),
             ),
             ("lock release restart", "DELETE", "/v1/turn?name=restart", None),
             // What it was called first, and still is by charms.

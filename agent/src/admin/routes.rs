@@ -26,6 +26,8 @@ enum Call {
     ResetPassword,
     TakeLock,
     ReleaseLock,
+    PlanRecovery,
+    Recover,
 }
 
 /// Every path, with the methods it takes.
@@ -37,6 +39,7 @@ const ROUTES: &[(&str, &[(Method, Call)])] = &[
     ("/v1/defragment", &[(Method::POST, Call::Defragment)]),
     ("/v1/alarms/disarm", &[(Method::POST, Call::Disarm)]),
     ("/v1/reset-password", &[(Method::POST, Call::ResetPassword)]),
+    ("/v1/recovery", &[(Method::GET, Call::PlanRecovery), (Method::POST, Call::Recover)]),
     ("/v1/turn", &[(Method::POST, Call::TakeLock), (Method::DELETE, Call::ReleaseLock)]),
 ];
 
@@ -74,6 +77,8 @@ async fn dispatch(call: Call, lifecycle: &Arc<Lifecycle>, request: Request<Incom
         Call::Defragment => response::of(calls::defragment(lifecycle, request).await),
         Call::Disarm => response::of(calls::disarm(lifecycle, request).await),
         Call::ResetPassword => response::of(calls::reset_password(lifecycle, request).await),
+        Call::PlanRecovery => response::of(calls::plan_recovery(lifecycle).await),
+        Call::Recover => response::of(calls::recover(lifecycle, request).await),
         Call::TakeLock => response::of(calls::take_lock(lifecycle, request).await),
         Call::ReleaseLock => response::of(calls::release_lock(lifecycle, &request).await),
     }

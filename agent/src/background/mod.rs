@@ -4,6 +4,7 @@ pub mod cluster_version;
 pub mod compaction;
 pub mod corruption;
 pub mod disk_full;
+pub mod fork_alarm;
 pub mod latency_samples;
 pub mod leader_log;
 pub mod lease_expiry;

@@ -10,8 +10,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use parking_lot::Mutex;
-use raft::{LeaveError, OperatorWaits};
-use tokio::sync::{mpsc, oneshot, watch};
+use raft::{LeaveError, OperatorWaits, Recovered};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use crate::member::Member;
 use crate::member::certificates::Certificates;
@@ -70,6 +70,21 @@ impl LeaveRequest {
     }
 }
 
+/// A confirmed recovery from quorum loss, whose caller waits for the outcome.
+#[derive(Debug)]
+pub struct RecoveryRequest {
+    /// How far to raise the revision.
+    pub bump_revision: i64,
+    outcome: oneshot::Sender<Result<Recovered, String>>,
+}
+
+impl RecoveryRequest {
+    /// Sends the outcome. The caller may have hung up.
+    pub fn answer(self, outcome: Result<Recovered, String>) {
+        let _ = self.outcome.send(outcome);
+    }
+}
+
 /// The state of the process, the member while there is one, and the way to have it leave.
 pub struct Lifecycle {
     name: String,
@@ -80,6 +95,9 @@ pub struct Lifecycle {
     /// Set and taken away a few times in a life, never held across a wait.
     member: Mutex<Option<Arc<Member>>>,
     leave_requests: mpsc::Sender<LeaveRequest>,
+    /// Holds at most one request, until the process's own loop takes it.
+    recovery: Mutex<Option<RecoveryRequest>>,
+    recovery_requested: Notify,
     certificates: OnceLock<Arc<Certificates>>,
     waits: OperatorWaits,
 }
@@ -96,6 +114,8 @@ impl Lifecycle {
             has_served: AtomicBool::new(false),
             member: Mutex::new(None),
             leave_requests,
+            recovery: Mutex::new(None),
+            recovery_requested: Notify::new(),
             certificates: OnceLock::new(),
             waits: OperatorWaits::default(),
         };
@@ -188,6 +208,29 @@ impl Lifecycle {
         let (answer, outcome) = oneshot::channel();
         self.leave_requests.send(LeaveRequest(answer)).await.map_err(|_| ended())?;
         outcome.await.map_err(|_| ended())?
+    }
+
+    /// Asks the process to recover the cluster from this member, and waits until the new data directory is durable.
+    ///
+    /// # Errors
+    /// One line for the operator.
+    pub async fn recover(&self, bump_revision: i64) -> Result<Recovered, String> {
+        let (outcome, answer) = oneshot::channel();
+        *self.recovery.lock() = Some(RecoveryRequest { bump_revision, outcome });
+        self.recovery_requested.notify_one();
+        let dropped =
+            "another recovery is in progress or the process is exiting; see quorate admin status";
+        answer.await.map_err(|_| dropped.to_owned())?
+    }
+
+    /// Waits for the next call of [`Self::recover`].
+    pub async fn recovery_request(&self) -> RecoveryRequest {
+        loop {
+            if let Some(request) = self.recovery.lock().take() {
+                return request;
+            }
+            self.recovery_requested.notified().await;
+        }
     }
 }
 

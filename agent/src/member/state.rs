@@ -17,6 +17,8 @@ const EMPTY_BYTES: u64 = 16 << 10;
 pub struct AppliedState {
     out_of_space: AtomicBool,
     corrupt: AtomicBool,
+    /// This member's history has forked from the cluster's, so the alarm that names it never reaches it.
+    forked: AtomicBool,
     disk_has_room: AtomicBool,
     /// How many alarms stand; tells of every change of them.
     pub alarms: watch::Sender<usize>,
@@ -41,6 +43,7 @@ impl Default for AppliedState {
         Self {
             out_of_space: AtomicBool::new(false),
             corrupt: AtomicBool::new(false),
+            forked: AtomicBool::new(false),
             disk_has_room: AtomicBool::new(true),
             alarms: watch::Sender::new(0),
             version: Notify::new(),
@@ -62,7 +65,12 @@ impl AppliedState {
 
     /// The alarm CORRUPT is on for this member or for the whole cluster.
     pub fn is_corrupt(&self) -> bool {
-        self.corrupt.load(Ordering::Relaxed)
+        self.corrupt.load(Ordering::Relaxed) || self.forked.load(Ordering::Relaxed)
+    }
+
+    /// Fences this member after a fork, with the same effect as a CORRUPT alarm, or lifts the fence.
+    pub fn set_forked(&self, is_forked: bool) {
+        self.forked.store(is_forked, Ordering::Relaxed);
     }
 
     /// Whether log and database could still grow when the disk was last looked at.

@@ -80,9 +80,10 @@ pub use machine::FrozenState;
 pub use members::MemberInfo;
 pub use node::{Node, Status};
 pub use observers::{Observer, Observers};
-pub use peer::{PeerSocket, PeerStats, TransferProgress, TransferStats};
+pub use peer::{ForkStatus, PeerSocket, PeerStats, TransferProgress, TransferStats};
 pub use recovery::{
-    Findings, Other, RecoverError, Recovered, Situation, Survivor, Testimony, finish_interrupted,
+    Findings, MemberCondition, Other, REVISIONS_SKIPPED, RecoverError, Recovered, RecoveryPlan,
+    RecoveryVerdict, Situation, Survivor, Testimony, finish_interrupted,
 };
 pub use refusal::StartFault;
 pub use restored::{RestoredMember, restored_cluster_id, restored_membership, restored_position};

@@ -13,6 +13,7 @@ use api::etcdserverpb::{
     MemberAddRequest, MemberPromoteRequest, MemberRemoveRequest, MemberUpdateRequest,
 };
 use bytes::Bytes;
+use futures::future::{BoxFuture, LocalBoxFuture};
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex as SyncMutex;
 use prost::Message;
@@ -33,8 +34,9 @@ use crate::leadership::{Leadership, Leading};
 use crate::log::Pulse;
 use crate::machine::FrozenState;
 use crate::members::MemberInfo;
-use crate::peer::{Gate, LinkError, Local, Method, PeerStats, Pool};
+use crate::peer::{ForkStatus, Gate, LinkError, Local, Method, PeerStats, Pool};
 use crate::read_index::ReadIndex;
+use crate::recovery::{RecoverError, Recovered, RecoveryPlan, Survivor};
 use crate::snapshot_trigger::SnapshotTrigger;
 use crate::stop_reason::StopReason;
 use crate::suffrage::Suffrage;
@@ -247,6 +249,11 @@ impl Node {
     /// Tells when the leader or the term changes.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.clone()
+    }
+
+    /// Follows the forks that this member has detected.
+    pub fn forks(&self) -> watch::Receiver<ForkStatus> {
+        self.shared.local.forks.status.subscribe()
     }
 
     /// Client proposals of this member that are waiting for their outcome.
@@ -498,6 +505,29 @@ impl Node {
     /// at once for any other.
     pub async fn leave_quarantine(&self) {
         self.shared.leave_quarantine().await;
+    }
+
+    /// Asks the other members for the state of their logs, to decide on a recovery. Takes a few seconds at most.
+    pub fn recovery_plan(&self) -> BoxFuture<'_, RecoveryPlan> {
+        Box::pin(self.shared.recovery_plan())
+    }
+
+    /// Shuts this member down and recovers its data directory as [`Survivor::recover`] does. The directory stays
+    /// locked throughout. Blocks on the disk.
+    ///
+    /// # Errors
+    /// As [`Survivor::open`] and [`Survivor::recover`].
+    pub fn recover(
+        &self,
+        revisions_skipped: i64,
+        now_s: u64,
+    ) -> LocalBoxFuture<'_, Result<Recovered, RecoverError>> {
+        Box::pin(async move {
+            self.shutdown().await;
+            let local = &self.shared.local;
+            let survivor = Survivor::of(local.data_dir.clone())?;
+            survivor.recover(local.machine.store_options.clone(), revisions_skipped, now_s).await
+        })
     }
 
     /// What earlier members in this data directory left, oldest first.

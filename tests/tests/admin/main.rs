@@ -6,6 +6,7 @@ mod ask;
 mod join;
 mod leave;
 mod manager;
+mod recover;
 mod socket;
 mod status;
 mod turn;
@@ -21,5 +22,6 @@ fn main() -> ExitCode {
     turn::add(&mut suite);
     leave::add(&mut suite);
     join::add(&mut suite);
+    suite.on_ours("running_survivors_are_compared_and_recovered", None, recover::running_survivors);
     suite.main()
 }

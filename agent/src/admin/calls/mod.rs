@@ -5,6 +5,7 @@ mod defragment;
 mod disarm;
 mod leave;
 mod operator_lock;
+mod recovery;
 mod remove;
 mod reset_password;
 
@@ -16,6 +17,7 @@ pub use disarm::disarm;
 use http::StatusCode;
 pub use leave::leave;
 pub use operator_lock::{release_lock, take_lock};
+pub use recovery::{plan_recovery, recover};
 pub use remove::remove;
 pub use reset_password::reset_password;
 use serde::Deserialize;

@@ -10,6 +10,7 @@ mod peer_trust;
 mod probes;
 mod publish;
 mod readiness;
+mod recovering;
 mod restart;
 mod seeds;
 mod serving;
@@ -181,6 +182,9 @@ async fn serve_and_leave(
             running.stop().await;
             tracing::info!("stopped");
             Ok(())
+        }
+        End::Recover(request) => {
+            recovering::recover(running, request, &config, lifecycle, signals).await
         }
         End::Left(order) => {
             running.stop().await;

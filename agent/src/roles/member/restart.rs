@@ -47,6 +47,11 @@ impl Restart {
         is_due.then(|| Self { reason: reason.to_string(), is_finding })
     }
 
+    /// After a recovery through the admin socket, whether it succeeded or not.
+    pub fn after_recovery() -> Self {
+        Self { reason: "the member was stopped for a recovery".to_owned(), is_finding: false }
+    }
+
     /// Returns only when the program cannot be run.
     pub fn exec(self, lived: Duration, timers: Timers) -> ExitCode {
         let before = if lived < timers.scaled(PAUSE_MAX) + pause(timers) { count() } else { 0 };

@@ -4,7 +4,7 @@ use raft::StopReason;
 use tokio::sync::mpsc;
 
 use super::start::Running;
-use crate::member::lifecycle::{LeaveRequest, Lifecycle, State};
+use crate::member::lifecycle::{LeaveRequest, Lifecycle, RecoveryRequest, State};
 use crate::process::signals::Signals;
 
 /// Why the member serves no longer.
@@ -15,6 +15,8 @@ pub enum End {
     Fatal(StopReason),
     /// It has left the cluster; who wanted that waits for an answer.
     Left(LeaveRequest),
+    /// An operator has confirmed a recovery from quorum loss.
+    Recover(RecoveryRequest),
 }
 
 /// Waits for the end; leaving the cluster is tried as often as it is ordered.
@@ -29,6 +31,7 @@ pub async fn serve(
         let order = tokio::select! {
             signal = signals.next() => return End::Signal(signal),
             reason = &mut fatal => return End::Fatal(reason),
+            request = lifecycle.recovery_request() => return End::Recover(request),
             Some(order) = leave_requests.recv() => order,
         };
         lifecycle.enter(State::Leaving, "");

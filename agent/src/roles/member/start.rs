@@ -16,8 +16,8 @@ use super::probes::Probes;
 use super::supervisor::Supervisor;
 use super::{discovery, importing, publish, readiness, restart, settings};
 use crate::background::{
-    cluster_version, compaction, corruption, disk_full, latency_samples, leader_log, lease_expiry,
-    quota_alarm, stale_alarms, v2_expiry,
+    cluster_version, compaction, corruption, disk_full, fork_alarm, latency_samples, leader_log,
+    lease_expiry, quota_alarm, stale_alarms, v2_expiry,
 };
 use crate::config::Config;
 use crate::member::auth::Authenticator;
@@ -180,6 +180,7 @@ fn spawn_duties(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) 
     tasks.spawn(corruption::run_periodic(member.clone(), config.checks.periodic));
     tasks.spawn(corruption::run_at_compactions(member.clone(), config.checks.at_compactions));
     tasks.spawn(corruption::run_fence(member.clone()));
+    tasks.spawn(fork_alarm::run(member.clone()));
     tasks.spawn(stale_alarms::run(member.clone()));
     tasks.spawn(disk_full::run(member.clone()));
     tasks.spawn(v2_expiry::run(member.clone()));
@@ -260,6 +261,11 @@ impl Running {
     /// Where clients are served; the system has chosen the ports that were left open.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
+    }
+
+    /// A handle that outlives [`Self::stop`].
+    pub fn node(&self) -> Node {
+        self.member.node.clone()
     }
 
     /// Waits until the member cannot go on and says why.

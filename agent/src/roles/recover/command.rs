@@ -2,13 +2,11 @@
 
 use clap::error::ErrorKind;
 use clap::{ArgAction, CommandFactory, Parser};
+use raft::REVISIONS_SKIPPED;
 
 use crate::config::{ConfigError, usage_error};
 
 const PROGRAM: &str = "quorate recover";
-
-/// How far revisions leap, by default: further than lost members can have been ahead.
-const REVISIONS_SKIPPED: i64 = 1_000_000_000;
 
 /// What is to be done beside what the member's own settings say.
 #[derive(Clone, Debug, PartialEq, Eq)]

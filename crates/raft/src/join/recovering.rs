@@ -11,11 +11,8 @@ use super::{Backup, BootSettings, Finding, Joiner, Round, now_s};
 use crate::fail_point::fail_point;
 use crate::founding::BootstrapPolicy;
 use crate::machine::blocking;
-use crate::recovery::{self, Findings, Situation, Survivor};
+use crate::recovery::{self, Findings, REVISIONS_SKIPPED, Situation, Survivor};
 use crate::start::StartError;
-
-/// More revisions than the lost members can have made unseen.
-const REVISIONS_SKIPPED: i64 = 1_000_000_000;
 
 impl Joiner<'_> {
     /// Goes on from this member's data, when it has ended for that and the others are still lost.

@@ -4,12 +4,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 
-use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
+use openraft::{EntryPayload, OptionalSend};
 use parking_lot::Mutex;
 use storage::{Done, Log, LogPosition, LogRecord};
 use tokio::sync::oneshot;
 
+use super::history::LogHistory;
 use super::pulse::{Pulse, VoteWrite};
 use super::reader::LogReader;
 use crate::codec::{Wire, encode_payload, log_id};
@@ -28,6 +29,8 @@ pub(crate) struct LogStore {
     committed: Option<LogId>,
     snapshot_trigger: Arc<SnapshotTrigger>,
     pulse: Arc<Pulse>,
+    /// Shared with the fork detector.
+    history: Arc<Mutex<LogHistory>>,
 }
 
 impl LogStore {
@@ -54,6 +57,7 @@ impl LogStore {
             committed,
             snapshot_trigger,
             pulse: Arc::default(),
+            history: Arc::default(),
         })
     }
 
@@ -64,6 +68,14 @@ impl LogStore {
     ) -> Self {
         self.may_wait = Box::new(may_wait);
         self
+    }
+
+    /// Keeps `history`, which describes the log as it is now, up to date with every write.
+    pub(crate) fn recording(self, history: Arc<Mutex<LogHistory>>) -> Self {
+        if let Some(committed) = self.committed {
+            history.lock().commit(to_position(committed));
+        }
+        Self { history, ..self }
     }
 
     /// What this log has under way.
@@ -140,6 +152,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.committed = committed;
         if let Some(committed) = committed {
             self.reader.log.save_committed(to_position(committed));
+            self.history.lock().commit(to_position(committed));
             self.pulse.committed_up_to(committed.index);
         }
         Ok(())
@@ -163,13 +176,19 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let mut records = Vec::new();
         let mut bytes = 0;
         let mut recent = self.reader.recent.lock();
+        let mut history = self.history.lock();
         for entry in entries {
+            let command = match &entry.payload {
+                EntryPayload::Normal(command) => Some(command.id()),
+                _ => None,
+            };
+            history.append(to_position(entry.log_id), command);
             let (kind, payload) = encode_payload(&entry.payload);
             bytes += payload.len() as u64;
             records.push(LogRecord { position: to_position(entry.log_id), kind, payload });
             recent.push(entry);
         }
-        drop(recent);
+        drop((recent, history));
         self.snapshot_trigger.appended(bytes);
         let done = self.pulse.follow(Box::new(move |result| callback.io_completed(result)));
         if (self.may_wait)() {
@@ -182,6 +201,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
         self.reader.recent.lock().truncate_after(last.map(|id| id.index));
+        self.history.lock().truncate_after(last.map(|id| id.index));
         let (done, wait) = self.done();
         self.reader.log.truncate_after(last.map(to_position), done);
         wait.await
@@ -189,6 +209,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn purge(&mut self, upto: LogId) -> Result<(), io::Error> {
         self.reader.recent.lock().purge(upto.index);
+        self.history.lock().purge(to_position(upto));
         let (done, wait) = self.done();
         self.reader.log.purge(to_position(upto), done);
         wait.await

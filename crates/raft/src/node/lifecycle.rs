@@ -27,7 +27,7 @@ use crate::leadership::{Leadership, observe};
 use crate::machine::Machine;
 use crate::peer::{
     CALLS_QUEUED_MAX, Call, Gate, Local, Notice, Pool, answer_calls, keep_in_touch, keep_notes,
-    note_peers, serve,
+    note_peers, serve, track_forks,
 };
 use crate::read_index::{ReadIndex, ReadIndexTask};
 use crate::retention::{LogLimits, make_snapshots};
@@ -68,7 +68,8 @@ impl Node {
         // Before raft can open a connection.
         local.is_held.store(true, Ordering::Release);
         let pause = config.upkeep.timers.note_pause();
-        let notes = config.join.is_some().then(|| keep_notes(local.clone(), &opened.log, pause));
+        let notes = config.join.is_some().then(|| keep_notes(local.clone(), pause));
+        let log_store = opened.log_store.recording(local.load_history(&opened.log)?);
         let waiting = machine.clone();
         let (called, calls) = mpsc::channel(CALLS_QUEUED_MAX);
         let pool = Arc::new(Pool::new(local.clone(), move |by, notice| match notice {
@@ -80,7 +81,7 @@ impl Node {
             opened.member.0,
             opened.raft_config.clone(),
             crate::peer::NetworkFactory(pool.clone()),
-            opened.log_store,
+            log_store,
             Machine(machine),
         )
         .await
@@ -209,6 +210,7 @@ fn spawn_tasks(
     tasks.spawn(tasks::follow_removals(shared.clone()));
     tasks.spawn(tasks::ask_when_forgotten(shared.clone()));
     tasks.spawn(keep_in_touch(shared.clone()));
+    tasks.spawn(track_forks(shared.clone()));
     tasks.spawn(watch_disk(shared.clone()));
     for listener in listeners {
         tasks.spawn(serve(shared.clone(), listener));

@@ -53,6 +53,7 @@ async fn keep_in_touch_with(shared: Arc<Shared>, id: u64) -> u64 {
     let mut contact = Contact::new(Instant::now(), 2 * shared.election_timeout);
     while shared.is_member(id) {
         shared.note_high_water();
+        shared.refresh_fork_detector();
         let answers = shared.pool.requests(id).is_answered(pause).await;
         if answers {
             shared.local.traffic(id).answered();

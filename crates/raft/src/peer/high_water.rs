@@ -6,18 +6,19 @@
 //! what it had told a peer of its log could be older than that peer's mark.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::{Bytes, BytesMut};
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
-use storage::{BootRecord, Incarnation, Log, Standing};
+use storage::{BootRecord, Incarnation, LogPosition, Standing};
 use tokio::sync::Notify;
 
+use super::forks::HistoryReport;
 use super::message::Refusal;
 use super::pool::Local;
 use crate::codec::{DecodeError, Wire};
+use crate::log::to_position;
 use crate::machine::blocking;
 use crate::node::Shared;
 
@@ -45,6 +46,12 @@ impl Wire for Mark {
 }
 
 impl Mark {
+    /// Whether a log that ends at `last` lacks the marked entry. `term` is that entry's term, if the peer knows
+    /// it: an old copy may be long enough only because of uncommitted entries of an earlier term.
+    fn is_beyond(&self, last: LogPosition, term: Option<u64>) -> bool {
+        last.index < self.index || Some(last.term) < term
+    }
+
     fn of_line(line: &str) -> Option<Self> {
         let mut words = line.split(' ');
         let member = u64::from_str_radix(words.next()?, 16).ok()?;
@@ -58,16 +65,18 @@ impl Mark {
 pub(super) struct HighWater {
     indexes: Mutex<BTreeMap<(u64, [u8; 16]), u64>>,
     pub(super) changed: Notify,
-    /// Set in a member that operates itself; any other one only passes marks on.
-    own_log: OnceLock<Log>,
+    /// Set in a self-healing member, which rejoins after a rollback. Any other member catches up in place.
+    is_enforced: AtomicBool,
+    /// A rollback that is not enforced has been logged.
+    is_loss_logged: AtomicBool,
     is_rolled_back: AtomicBool,
 }
 
 impl HighWater {
-    /// Goes on from the lines of [`Self::lines`], and compares `log` with the marks from here on.
-    pub(super) fn enforce(&self, lines: &str, log: &Log) {
+    /// Restores the marks that [`Self::lines`] saved. From now on a rollback stops this member.
+    pub(super) fn enforce(&self, lines: &str) {
         self.raise(lines.lines().filter_map(Mark::of_line));
-        self.own_log.get_or_init(|| log.clone());
+        self.is_enforced.store(true, Ordering::Release);
     }
 
     pub(super) fn lines(&self) -> String {
@@ -77,7 +86,7 @@ impl HighWater {
     }
 
     /// The marks as peers get them.
-    pub(super) fn encoded(&self) -> Bytes {
+    fn encoded(&self) -> Bytes {
         self.marks().to_bytes()
     }
 
@@ -104,15 +113,25 @@ impl HighWater {
 }
 
 impl Local {
-    /// Takes in the marks that a peer has sent; one of the first release sends none.
+    /// The high-water marks and the log history, as every handshake and echo carries them.
+    pub(super) fn log_summary(&self) -> Bytes {
+        [self.high_water.encoded(), self.forks.report().to_bytes()].concat().into()
+    }
+
+    /// Processes a peer's [`Self::log_summary`]. Earlier releases send only the marks, or nothing.
     ///
     /// # Errors
-    /// When this member's disk was rolled back: it ends, and talks to nobody until then.
-    pub(super) fn hear_marks(&self, mut payload: Bytes) -> Result<(), Refusal> {
+    /// When the histories have forked, or this member's disk was rolled back. In the second case the member is
+    /// about to stop, and refuses every peer until then.
+    pub(super) fn hear_log_summary(&self, peer: u64, mut payload: Bytes) -> Result<(), Refusal> {
         let mut marks = Vec::<Mark>::parse(&mut payload).unwrap_or_default();
+        let report = HistoryReport::parse(&mut payload).ok();
+        // First, because the marks of another history say nothing about this one.
+        self.check_history(peer, report.as_ref())?;
         // Its own is not kept: nobody needs to hear it from this member.
         for own in marks.extract_if(.., |mark| mark.member == self.member) {
-            self.compare_log_with(own);
+            let term = report.as_ref().and_then(|it| it.history.committed_term_at(own.index));
+            self.compare_log_with(own, term);
         }
         marks.retain(|mark| !self.machine.is_removed(mark.member));
         self.high_water.raise(marks);
@@ -127,17 +146,30 @@ impl Local {
         self.high_water.is_rolled_back.load(Ordering::Acquire)
     }
 
-    fn compare_log_with(&self, mark: Mark) {
-        let Some(log) = self.high_water.own_log.get() else { return };
-        let logged = log.state().1.map(|position| position.index);
+    fn compare_log_with(&self, mark: Mark, term: Option<u64>) {
+        let logged = self.forks.history.lock().last();
         // A snapshot is acknowledged before the log is purged up to it.
-        let held = logged.max(self.machine.applied_index()).unwrap_or_default();
-        let has_lost = mark.incarnation == self.incarnation && held < mark.index;
-        if !has_lost || self.high_water.is_rolled_back.swap(true, Ordering::AcqRel) {
+        let last = logged.max(self.machine.applied().map(to_position)).unwrap_or_default();
+        if mark.incarnation != self.incarnation || !mark.is_beyond(last, term) {
             return;
         }
-        tracing::error!(held, acknowledged = mark.index, "this member's disk was rolled back");
-        let last = format!("{} {held}", log.state().1.map_or(0, |position| position.term));
+        let (marks, held, acknowledged) = (&self.high_water, last.index, mark.index);
+        if !marks.is_enforced.load(Ordering::Acquire) {
+            if !marks.is_loss_logged.swap(true, Ordering::AcqRel) {
+                tracing::error!(
+                    held,
+                    acknowledged,
+                    "this member has lost log entries that it had acknowledged, and fetches them again; \
+                     check that its disk honours fsync and was not rolled back"
+                );
+            }
+            return;
+        }
+        if marks.is_rolled_back.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        tracing::error!(held, acknowledged, "this member's disk was rolled back");
+        let last = format!("{} {held}", last.term);
         let noted = blocking(|| {
             self.data_dir.set_boot_record(BootRecord::RolledBack, Some(&last))?;
             // For a start that does not read the record: a plain one, or that of an earlier release.
@@ -180,6 +212,13 @@ mod tests {
         let water = HighWater::default();
         water.raise([mark(1, 1, 5), mark(1, 1, 9), mark(1, 1, 7), mark(1, 2, 3)]);
         assert_eq!(water.marks(), [mark(1, 1, 9), mark(1, 2, 3)]);
+    }
+
+    #[test]
+    fn a_long_log_of_an_older_term_does_not_reach_a_mark() {
+        let is_beyond = |term, index| mark(1, 1, 9).is_beyond(LogPosition { term, index }, Some(3));
+        assert!(is_beyond(3, 8) && is_beyond(2, 20));
+        assert!(!is_beyond(3, 9) && !is_beyond(4, 20));
     }
 
     #[test]

@@ -10,6 +10,7 @@ mod connection;
 mod contact;
 mod dial;
 mod discover;
+mod forks;
 mod frame;
 mod halves;
 mod high_water;
@@ -42,6 +43,8 @@ pub(crate) use discover::Speaker;
 pub(crate) use discover::{
     Discovered, DiscoveredMember, Founder, Word, ask, discover, discover_as, discover_at, survey,
 };
+pub use forks::ForkStatus;
+pub(crate) use forks::track_forks;
 pub(crate) use frame::{Frame, Kind};
 pub(crate) use install::Gate;
 pub(crate) use link::{Link, ProposalWay};

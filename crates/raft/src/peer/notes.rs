@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
-use storage::{Log, Note};
+use storage::Note;
 use tokio::sync::Notify;
 
 use super::pool::Local;
@@ -14,12 +14,8 @@ use crate::node::Shared;
 
 /// Has a member go on from its notes, at once. What is returned writes each when it has changed, `pause`
 /// apart, until it is dropped.
-pub(crate) fn keep_notes(
-    local: Arc<Local>,
-    log: &Log,
-    pause: Duration,
-) -> impl Future<Output = ()> + use<> {
-    local.high_water.enforce(&read(&local, Note::Acknowledged), log);
+pub(crate) fn keep_notes(local: Arc<Local>, pause: Duration) -> impl Future<Output = ()> + use<> {
+    local.high_water.enforce(&read(&local, Note::Acknowledged));
     let resolver = Arc::new(Resolver::new(&read(&local, Note::Addresses)));
     local.dialer.resolve_with(resolver.clone());
     async move {
@@ -58,7 +54,7 @@ pub(crate) async fn note_peers(shared: Arc<Shared>) {
     tokio::join!(follow, keep(local, Note::Peers, &changed, &lines, shared.election_timeout));
 }
 
-fn read(local: &Local, note: Note) -> String {
+pub(super) fn read(local: &Local, note: Note) -> String {
     blocking(|| local.data_dir.note(note)).unwrap_or_else(|error| {
         tracing::warn!(?note, %error, "a note on the peers is unreadable; it is learnt again");
         String::new()

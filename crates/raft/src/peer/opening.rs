@@ -51,7 +51,7 @@ impl Opener {
 
     /// What an echo carries.
     pub(super) fn marks(&self) -> bytes::Bytes {
-        self.local.high_water.encoded()
+        self.local.log_summary()
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -107,9 +107,9 @@ impl Opener {
                 let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
                 // Pinning a peer seen for the first time writes a file.
                 let checked = blocking(|| self.local.check_peer(&hello));
-                checked.and_then(|()| self.local.hear_marks(payload)).map_err(|refusal| {
-                    io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text)
-                })?;
+                checked.and_then(|()| self.local.hear_log_summary(hello.from, payload)).map_err(
+                    |refusal| io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text),
+                )?;
                 Ok(hello)
             }
             Kind::Refused => {

@@ -6,13 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, Once};
 use storage::{DataDir, Incarnation, KnownCluster, PinMismatch, Standing};
 use store::MemberId;
 use tokio::sync::watch;
 
 use super::connection::Notice;
 use super::dial::Dialer;
+use super::forks::ForkDetector;
 use super::high_water::HighWater;
 use super::link::Link;
 use super::message::{Hello, Refusal};
@@ -71,6 +72,9 @@ pub(crate) struct Local {
     /// The ways to each peer, the same for all its connections.
     paths: Mutex<HashMap<u64, Arc<Path>>>,
     pub(super) high_water: HighWater,
+    pub(crate) forks: ForkDetector,
+    /// Completes when the recovered cluster that replaces this one has been recorded on disk.
+    superseded: Once,
 }
 
 impl Local {
@@ -110,6 +114,8 @@ impl Local {
             traffic,
             paths,
             high_water: HighWater::default(),
+            forks: ForkDetector::default(),
+            superseded: Once::new(),
         }
     }
 
@@ -202,6 +208,7 @@ impl Local {
         self.held_hints.lock().retain(|id, _| keep(*id));
         self.hints.lock().retain(|id, _| keep(*id));
         self.high_water.retain(&keep);
+        self.forks.retain(&keep);
         self.complained.lock().retain(|id| keep(*id));
         // A leader talks to a joiner before the joiner knows it as a member.
         self.traffic.lock().retain(|id, traffic| keep(*id) || Arc::strong_count(traffic) > 1);
@@ -227,7 +234,7 @@ impl Local {
         stats
     }
 
-    /// What we say of ourselves to `target`, and the high-water marks behind it.
+    /// The handshake payload for `target`: this member's identity, followed by its log summary.
     pub(super) fn hello(&self, target: u64) -> Bytes {
         let hello = Hello {
             cluster: self.cluster,
@@ -236,7 +243,7 @@ impl Local {
             to: target,
             answers_echo: true,
         };
-        [hello.to_bytes(), self.high_water.encoded()].concat().into()
+        [hello.to_bytes(), self.log_summary()].concat().into()
     }
 
     /// Where a member is reached.
@@ -312,17 +319,23 @@ impl Local {
         is_surprise
     }
 
-    /// This member's cluster goes on as another one, without it. It ends at once: with others that come back
-    /// with their old data it would be a majority, and take writes that are lost.
+    /// Records that the cluster was recovered without this member, and stops the member at once: together with
+    /// other old members it could form a quorum and accept writes that would be lost.
+    ///
+    /// Every connection to the recovered cluster reports this at the same moment. Only the first caller writes, and
+    /// the others wait for it, so that the process cannot exit in the middle of the write.
     pub(crate) fn leave_to(&self, heir: KnownCluster) {
-        let cluster = format!("{:x}", heir.cluster);
-        tracing::warn!(cluster, "this member's cluster was recovered and goes on without it");
-        let noted = blocking(|| {
-            self.data_dir.leave_to(&heir).and_then(|()| self.data_dir.retire(Standing::Removed))
-        });
-        if let Err(error) = noted {
-            tracing::warn!(%error, "that is not on the disk of this member, which will ask again");
-        }
+        let record = || {
+            let cluster = format!("{:x}", heir.cluster);
+            tracing::warn!(cluster, "the cluster was recovered without this member");
+            let directory = &self.data_dir;
+            let recorded =
+                directory.leave_to(&heir).and_then(|()| directory.retire(Standing::Removed));
+            if let Err(error) = recorded {
+                tracing::warn!(%error, "cannot record the recovery; the next start asks again");
+            }
+        };
+        blocking(|| self.superseded.call_once(record));
         self.machine.waiters.give_up();
         self.hooks.fatal(StopReason::Superseded);
     }

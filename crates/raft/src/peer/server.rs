@@ -272,7 +272,7 @@ async fn welcome(shared: &Shared, stream: &mut Stream, mut payload: Bytes) -> io
     shared.local.check_released()?;
     // Pinning a peer seen for the first time writes a file.
     let checked = tokio::task::block_in_place(|| shared.local.check_peer(&hello));
-    match checked.and_then(|()| shared.local.hear_marks(payload)) {
+    match checked.and_then(|()| shared.local.hear_log_summary(hello.from, payload)) {
         Ok(()) => {
             let answer = shared.local.hello(hello.from);
             frame::write(stream, &Frame::new(Kind::Welcome, 0, answer)).await?;
@@ -363,7 +363,9 @@ impl Session {
                 // Its next hand-shake tells it why.
                 return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "it was removed"));
             }
-            if self.shared.local.is_rolled_back() {
+            if self.shared.local.is_rolled_back()
+                || self.shared.local.forks.is_forked_from(self.from)
+            {
                 return Err(io::ErrorKind::ConnectionAborted.into());
             }
             self.handle(frame).await?;
@@ -396,7 +398,7 @@ impl Session {
             Kind::Echo => {
                 self.shared
                     .local
-                    .hear_marks(frame.payload)
+                    .hear_log_summary(self.from, frame.payload)
                     .map_err(|it| io::Error::other(it.text))?;
                 self.shared.local.path(self.from).is_heard_over(&self.replies);
                 let reply = self.replies.send(Frame::new(Kind::Reply, frame.number, Bytes::new()));
@@ -420,9 +422,12 @@ impl Session {
 
     /// Hands an append to raft in the order of arrival; the replies follow in the same order.
     async fn append(&mut self, frame: Frame) -> io::Result<()> {
-        self.shared.local.hears();
         let Frame { number, payload, .. } = frame;
         let request = wire::take_append(&mut payload.clone()).map_err(io::Error::other)?;
+        if self.shared.local.overwrites_applied(self.from, &request) {
+            return Err(io::Error::other("the append contradicts an applied entry"));
+        }
+        self.shared.local.hears();
         let append = Append { number, payload, has_entries: !request.entries.is_empty() };
         let taken = self.appends().send((append, request)).await;
         taken.map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "raft takes no appends"))
@@ -504,6 +509,11 @@ async fn answer(shared: &Shared, from: u64, frame: Frame) -> Result<Frame, Decod
                 && !wire::take_vote_request(&mut payload.clone())?.leadership_transfer =>
         {
             Err(Error::Unavailable("this voter hears of its leader".to_owned()))
+        }
+        Kind::Vote | Kind::PreVote
+            if shared.lacks_committed_entries(&wire::take_vote_request(&mut payload.clone())?) =>
+        {
+            Err(Error::Unavailable("the candidate lacks committed entries".to_owned()))
         }
         Kind::Vote => {
             let request = wire::take_vote_request(&mut payload)?;

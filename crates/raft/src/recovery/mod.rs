@@ -8,6 +8,7 @@
 //!
 //! - [`mod@survivor`]: what the directory of a stopped member has, without changing it.
 //! - [`mod@others`]: whether the others are lost at all.
+//! - [`mod@survey`], [`mod@plan`]: the same question on a running member, which also compares the survivors' logs.
 //! - [`mod@rebuild`]: a directory for the recovered cluster, in the place of the old one.
 //! - [`mod@first_start`]: whether they have come back before the recovered cluster began.
 //! - [`mod@forced`]: etcd's flag.
@@ -19,8 +20,10 @@
 mod first_start;
 mod forced;
 mod others;
+mod plan;
 mod rebuild;
 mod stand_in;
+mod survey;
 mod survivor;
 
 use std::io;
@@ -31,7 +34,8 @@ use thiserror::Error;
 pub(crate) use first_start::check_parent;
 pub(crate) use forced::{become_only_member, check_lost};
 pub use others::{Other, Situation, Testimony};
-pub use rebuild::{Recovered, finish_interrupted};
+pub use plan::{MemberCondition, RecoveryPlan, RecoveryVerdict};
+pub use rebuild::{REVISIONS_SKIPPED, Recovered, finish_interrupted};
 pub(crate) use stand_in::{is_stand_in, stand_in};
 pub use survivor::{Findings, Survivor};
 

@@ -24,6 +24,9 @@ use crate::snapshot_trigger::SnapshotTrigger;
 use crate::types::{Entry, LogId, Membership, Peer, Vote};
 use crate::waiters::Waiters;
 
+/// The default revision bump of a recovery: more revisions than the lost members can have been ahead.
+pub const REVISIONS_SKIPPED: i64 = 1_000_000_000;
+
 /// What a recovery has made.
 #[derive(Clone, Debug)]
 pub struct Recovered {

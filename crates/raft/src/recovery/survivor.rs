@@ -1,6 +1,7 @@
 //! What a member that does not run has left, read without changing it.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use storage::{
@@ -23,7 +24,7 @@ pub(super) const READ_BYTES_MAX: u64 = 4 << 20;
 /// The directory of a member that may be recovered. Nobody else can use it meanwhile.
 pub struct Survivor {
     pub(super) path: PathBuf,
-    pub(super) directory: DataDir,
+    pub(super) directory: Arc<DataDir>,
     pub(super) identity: Identity,
     pub(super) log: StoredLog,
     pub(super) database: StoredState,
@@ -63,8 +64,15 @@ impl Survivor {
     pub fn open(config: &Config) -> Result<Self, RecoverError> {
         let path = config.data_dir.clone();
         let found = DataDir::inspect(&path, config.disk.log_dir.as_deref())?;
-        let found = found.and_then(|directory| Some((directory.identity()?, directory)));
-        let Some((identity, directory)) = found else { return Err(RecoverError::Nobody { path }) };
+        Self::of(Arc::new(found.ok_or(RecoverError::Nobody { path })?))
+    }
+
+    /// As [`Self::open`], for a directory that this process has locked and whose log and database are closed.
+    pub(crate) fn of(directory: Arc<DataDir>) -> Result<Self, RecoverError> {
+        let path = directory.path().to_owned();
+        let Some(identity) = directory.identity() else {
+            return Err(RecoverError::Nobody { path });
+        };
         let is_heir_silent = directory.boot_record(BootRecord::HeirSilent)?.is_some();
         if let Some(heir) = directory.heir()?.filter(|_| !is_heir_silent) {
             return Err(RecoverError::HasHeir { cluster: heir.cluster });

@@ -11,6 +11,8 @@ pub enum Note {
     Addresses,
     /// The peer URLs of the other members.
     Peers,
+    /// The terms of the committed log, and whether the member is fenced after a fork.
+    History,
 }
 
 impl Note {
@@ -19,6 +21,7 @@ impl Note {
             Self::Acknowledged => "acknowledged",
             Self::Addresses => "addresses",
             Self::Peers => "peers",
+            Self::History => "history",
         }
     }
 

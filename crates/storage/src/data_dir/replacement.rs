@@ -116,11 +116,12 @@ impl DataDir {
     }
 
     /// Puts the folder, which nobody uses any more, in the place of this directory's; returns where that
-    /// one is kept. `now_s` is the time, seconds since 1970, for its name.
+    /// one is kept. `now_s` is the time, seconds since 1970, for its name. Afterwards `self` describes the
+    /// old folder and must only be dropped.
     ///
     /// # Errors
     /// When something cannot be written or renamed; see [`Self::finish_replacement`].
-    pub fn replace(self, made: Replacement, now_s: u64) -> Result<PathBuf, DataDirError> {
+    pub fn replace(&self, made: Replacement, now_s: u64) -> Result<PathBuf, DataDirError> {
         let member = self.path.join(MEMBER);
         let owner =
             fs::metadata(&member).map_err(|error| DataDirError::io("reading", &member, &error))?;
@@ -244,6 +245,7 @@ mod tests {
         let made = replacement(&data);
         assert_eq!(names(disk.path()).len(), 2, "the log of the first attempt is gone");
         let kept = data.replace(made, 100).unwrap();
+        drop(data);
         assert_eq!(names(place.path()), ["member", "member.before-recovery-100"]);
         assert!(
             sealed::read(&kept.join(IDENTITY))

@@ -1,0 +1,321 @@
+//! Detects forked histories, and fences the side that has no quorum.
+//!
+//! Members exchange their [`LogHistory`] in every handshake and echo. Two members whose histories contradict each
+//! other exchange no raft messages, so neither can overwrite the other's data or confirm its reads. A member
+//! without a quorum that is contradicted by a leader with a quorum fences itself: it rejects client requests, also
+//! after a restart. Its data may be the only copy of acknowledged writes, so only an operator discards it.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::{Bytes, BytesMut};
+use openraft::raft::{AppendEntriesRequest, VoteRequest};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use storage::{DataDirError, Log, LogPosition, Note};
+use store::MemberId;
+use tokio::sync::watch;
+
+use super::message::Refusal;
+use super::pool::Local;
+use crate::codec::{DecodeError, Wire};
+use crate::log::{LogHistory, scan_history, to_position};
+use crate::machine::blocking;
+use crate::node::Shared;
+use crate::types::TypeConfig;
+
+/// Peers that are tracked: far more than a cluster has members.
+const PEERS_MAX: usize = 64;
+
+/// The kind under which a fork is reported as an operator wait.
+const WAIT_KIND: &str = "fork";
+
+/// The forks that a member has detected.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ForkStatus {
+    /// The peers whose history contradicts this member's, with the first log index that is known to differ.
+    pub peers: BTreeMap<MemberId, u64>,
+    /// Set while this member is fenced: the index at which it differs from the side that has a quorum.
+    pub fenced_at: Option<u64>,
+}
+
+/// A member's relation to a quorum.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum QuorumRole {
+    Leader,
+    Follower,
+    #[default]
+    None,
+}
+
+/// What a member tells its peers about its log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct HistoryReport {
+    /// The sender leads, and a quorum has answered it recently.
+    leads: bool,
+    pub(super) history: LogHistory,
+}
+
+impl Wire for HistoryReport {
+    fn put(&self, buffer: &mut BytesMut) {
+        self.leads.put(buffer);
+        self.history.put(buffer);
+    }
+    fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
+        Ok(Self { leads: bool::parse(bytes)?, history: LogHistory::parse(bytes)? })
+    }
+}
+
+impl ForkStatus {
+    /// Updates the status from a peer's report, and returns the fork index if the peer must be refused. Earlier
+    /// releases send no report. Pure.
+    fn compare(
+        &mut self,
+        (own, role): (&LogHistory, QuorumRole),
+        peer: MemberId,
+        report: Option<&HistoryReport>,
+    ) -> Option<u64> {
+        let Some(HistoryReport { leads, history }) = report else {
+            return self.peers.get(&peer).copied().or(self.fenced_at);
+        };
+        if let Some(index) = own.fork_index(history) {
+            self.record(role, peer, *leads, index);
+            return Some(index);
+        }
+        self.peers.remove(&peer);
+        if *leads && history.includes(own) {
+            self.fenced_at = None;
+        }
+        // A fenced member needs proof of agreement: a leader that has forgotten the forked terms would overwrite
+        // its data with a snapshot.
+        self.fenced_at.filter(|_| !history.includes(own) && !own.includes(history))
+    }
+
+    fn record(&mut self, role: QuorumRole, peer: MemberId, peer_leads: bool, index: u64) {
+        if self.peers.len() < PEERS_MAX {
+            self.peers.entry(peer).or_insert(index);
+        }
+        if peer_leads && role == QuorumRole::None {
+            self.fenced_at.get_or_insert(index);
+        }
+    }
+
+    /// The fact and the remedy, for the operator.
+    fn advice(&self) -> Option<String> {
+        if let Some(index) = self.fenced_at {
+            return Some(format!(
+                "this member is fenced: its history and the cluster's have forked at log index {index}, probably \
+                 because a disk was rolled back, and only this member may have some acknowledged writes; save a \
+                 snapshot of it, then remove the member (quorate admin remove) and let it rejoin"
+            ));
+        }
+        let (peer, index) = self.peers.first_key_value()?;
+        Some(format!(
+            "the histories of this member and member {peer} have forked at log index {index}, probably because a \
+             disk was rolled back; the side with a quorum continues, so start any stopped members, and see \
+             \"Resolve a forked history\" in docs/recovery.md"
+        ))
+    }
+}
+
+/// The content of the `history` note.
+#[derive(Default, Serialize, Deserialize)]
+struct SavedState {
+    history: LogHistory,
+    fenced_at: Option<u64>,
+}
+
+/// A member's own history and what it knows about the histories of its peers.
+#[derive(Default)]
+pub(crate) struct ForkDetector {
+    /// Updated by the log store, in the order of the log's writes.
+    pub(super) history: Arc<Mutex<LogHistory>>,
+    /// What should be on disk; see [`LogHistory::checkpoint`].
+    checkpoint: watch::Sender<LogHistory>,
+    pub(crate) status: watch::Sender<ForkStatus>,
+    /// Mirrors whether `status` lists any peer, so that the check for each frame takes no lock.
+    has_forked_peers: AtomicBool,
+    /// Refreshed with every round of echoes.
+    role: Mutex<QuorumRole>,
+    /// The commit index that each peer with the same history has reported.
+    peer_commits: Mutex<BTreeMap<u64, u64>>,
+}
+
+impl ForkDetector {
+    pub(super) fn report(&self) -> HistoryReport {
+        let leads = *self.role.lock() == QuorumRole::Leader;
+        HistoryReport { leads, history: self.history.lock().clone() }
+    }
+
+    /// Whether the history of `peer` is known to contradict this member's.
+    pub(crate) fn is_forked_from(&self, peer: u64) -> bool {
+        self.has_forked_peers.load(Ordering::Acquire)
+            && self.status.borrow().peers.contains_key(&MemberId(peer))
+    }
+
+    pub(super) fn retain(&self, keep: impl Fn(u64) -> bool) {
+        self.peer_commits.lock().retain(|peer, _| keep(*peer));
+        self.update(|status| status.peers.retain(|peer, _| keep(peer.0)));
+    }
+
+    fn update(&self, change: impl FnOnce(&mut ForkStatus)) {
+        self.status.send_if_modified(|status| {
+            let before = status.clone();
+            change(status);
+            self.has_forked_peers.store(!status.peers.is_empty(), Ordering::Release);
+            *status != before
+        });
+    }
+}
+
+impl Local {
+    /// Restores the history and the fence before raft starts. The log store keeps the result up to date.
+    ///
+    /// # Errors
+    /// When the log cannot be read.
+    pub(crate) fn load_history(&self, log: &Log) -> Result<Arc<Mutex<LogHistory>>, DataDirError> {
+        let note = super::notes::read(self, Note::History);
+        let saved: SavedState = serde_json::from_str(&note).unwrap_or_default();
+        self.forks.checkpoint.send_replace(saved.history.clone());
+        self.forks.update(|status| status.fenced_at = saved.fenced_at);
+        let mut history = blocking(|| scan_history(log, saved.history))?;
+        if let Some(applied) = self.machine.applied() {
+            history.commit(to_position(applied));
+        }
+        *self.forks.history.lock() = history;
+        Ok(self.forks.history.clone())
+    }
+
+    /// Compares a peer's history with this member's.
+    ///
+    /// # Errors
+    /// When the two must not exchange raft messages.
+    pub(super) fn check_history(
+        &self,
+        peer: u64,
+        report: Option<&HistoryReport>,
+    ) -> Result<(), Refusal> {
+        let forks = &self.forks;
+        let (own, role, mut fork) = (forks.history.lock().clone(), *forks.role.lock(), None);
+        forks.update(|status| fork = status.compare((&own, role), MemberId(peer), report));
+        let mut commits = forks.peer_commits.lock();
+        if let Some(index) = fork {
+            commits.remove(&peer);
+            let text = format!(
+                "the histories of members {:x} and {peer:x} have forked at log index {index}",
+                self.member
+            );
+            return Err(Refusal { removed: false, text, heir: None });
+        }
+        let Some(HistoryReport { leads, history }) = report else { return Ok(()) };
+        if let Some(committed) = history.committed().filter(|_| commits.len() < PEERS_MAX) {
+            commits.insert(peer, committed.index);
+        }
+        if *leads {
+            forks.history.lock().fill_from(history);
+        }
+        Ok(())
+    }
+
+    /// Whether an append puts an entry of a newer term at an index that this member has applied. openraft would
+    /// acknowledge it without comparing. This covers the time between two echoes, and leaders of earlier releases.
+    pub(super) fn overwrites_applied(
+        &self,
+        from: u64,
+        request: &AppendEntriesRequest<TypeConfig>,
+    ) -> bool {
+        let Some(applied) = self.machine.applied().map(to_position) else { return false };
+        if request.vote.leader_id().term <= applied.term {
+            return false;
+        }
+        let overwrites = |it: &LogPosition| it.index <= applied.index && it.term > applied.term;
+        // Only a committed entry proves a fork: a deposed leader may send an uncommitted one in a sound cluster.
+        if let Some(committed) = request.leader_commit.map(to_position).filter(overwrites) {
+            let role = *self.forks.role.lock();
+            self.forks.update(|status| status.record(role, MemberId(from), true, committed.index));
+            return true;
+        }
+        let entries = request.entries.iter().map(|entry| entry.log_id);
+        request.prev_log_id.into_iter().chain(entries).any(|id| overwrites(&to_position(id)))
+    }
+}
+
+impl Shared {
+    /// Gives the fork detector this member's current role, and schedules a checkpoint if the terms have changed.
+    pub(super) fn refresh_fork_detector(&self) {
+        let forks = &self.local.forks;
+        let role = match (self.leads_undisputed(), self.sees_quorum()) {
+            (true, _) => QuorumRole::Leader,
+            (false, true) => QuorumRole::Follower,
+            (false, false) => QuorumRole::None,
+        };
+        *forks.role.lock() = role;
+        if role == QuorumRole::Leader {
+            forks.update(|status| status.fenced_at = None);
+        }
+        let checkpoint = forks.history.lock().checkpoint();
+        forks.checkpoint.send_if_modified(|saved| std::mem::replace(saved, checkpoint) != *saved);
+    }
+
+    /// Whether a reachable voter has committed entries that both the candidate and this member lack. Such a
+    /// candidate can win only with the vote of a disk that was rolled back, and would fork the history.
+    pub(super) fn lacks_committed_entries(&self, candidate: &VoteRequest<TypeConfig>) -> bool {
+        let forks = &self.local.forks;
+        let own = forks.history.lock().last().map(|last| last.index);
+        let longer = own.max(candidate.last_log_id.map(|last| last.index));
+        let commits = forks.peer_commits.lock().clone();
+        self.membership().voter_ids().any(|voter| {
+            commits.get(&voter).copied() > longer
+                && self.local.unanswered(voter).is_some_and(|it| it < 2 * self.election_timeout)
+        })
+    }
+}
+
+/// Reports forks to the operator and keeps the history and the fence on disk, until the node stops.
+pub(crate) async fn track_forks(shared: Arc<Shared>) {
+    let local = &shared.local;
+    let (mut status, mut checkpoint) =
+        (local.forks.status.subscribe(), local.forks.checkpoint.subscribe());
+    let mut reported = ForkStatus::default();
+    let mut saved = None;
+    loop {
+        let now = status.borrow_and_update().clone();
+        log_changes(&reported, &now);
+        shared.upkeep.waits.set(WAIT_KIND, now.advice());
+        let due = (checkpoint.borrow_and_update().clone(), now.fenced_at);
+        reported = now;
+        // Nothing is written before there is something to remember.
+        if saved.as_ref().map_or(due != Default::default(), |saved| *saved != due) {
+            let state = SavedState { history: due.0.clone(), fenced_at: due.1 };
+            let line = serde_json::to_string(&state).expect("numbers are JSON") + "\n";
+            match blocking(|| local.data_dir.write_note(Note::History, &line)) {
+                Ok(()) => saved = Some(due),
+                // A full or failing disk is reported by the log and the database.
+                Err(error) => tracing::debug!(%error, "cannot save the log history"),
+            }
+        }
+        // The senders live as long as `shared`.
+        tokio::select! {
+            _ = status.changed() => {}
+            _ = checkpoint.changed() => {}
+        }
+    }
+}
+
+fn log_changes(before: &ForkStatus, now: &ForkStatus) {
+    for (peer, index) in now.peers.iter().filter(|(peer, _)| !before.peers.contains_key(peer)) {
+        tracing::error!(%peer, index, "forked history: a peer's log contradicts this member's");
+    }
+    match (before.fenced_at, now.fenced_at) {
+        (None, Some(index)) => tracing::error!(
+            index,
+            "forked history: the leader contradicts this member, which is fenced and keeps its data"
+        ),
+        (Some(_), None) => tracing::info!("this member's history has a quorum again: fence lifted"),
+        _ => {}
+    }
+}
