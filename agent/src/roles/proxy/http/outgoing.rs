@@ -6,7 +6,8 @@ use tls::ClientFiles;
 use crate::config::{Certificates, Config, Shown, Side, Url};
 
 /// The files for forwarded requests. As in etcd, those of the client flags, or of the peer flags when
-/// the client flags name no certificate.
+/// the client flags name no certificate. `--peer-auto-tls` says nothing about the members' client
+/// ports, so it never turns verification off here: requests carry passwords and tokens.
 pub fn for_requests(certificates: &Certificates) -> ClientFiles {
     let (client, peer) = (certificates.client.as_ref(), certificates.peer.as_ref());
     match (client, peer) {
@@ -14,7 +15,9 @@ pub fn for_requests(certificates: &Certificates) -> ClientFiles {
             let ca = client.trusted_ca.clone().or_else(|| peer.trusted_ca.clone());
             ClientFiles { ca, skip_verify: false, ..files(peer) }
         }
-        _ => client.or(peer).map(files).unwrap_or_default(),
+        (Some(client), _) => files(client),
+        (None, Some(peer)) => ClientFiles { skip_verify: false, ..files(peer) },
+        (None, None) => ClientFiles::default(),
     }
 }
 
@@ -65,10 +68,49 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
             "--trusted-ca-file only verifies the members; clients of this proxy need no certificate"
         );
     }
-    if for_member_list(&config.certificates).iter().any(|files| files.skip_verify) {
+    if for_requests(&config.certificates).skip_verify {
         tracing::warn!(
-            "with --auto-tls or --peer-auto-tls, members' certificates are not verified"
+            "with --auto-tls, members' certificates are not verified; to verify them, use \
+             --cert-file and --key-file instead"
+        );
+    }
+    if config.certificates.peer.as_ref().is_some_and(|peer| files(peer).skip_verify) {
+        tracing::warn!(
+            "with --peer-auto-tls, the source of the member list is not verified; to verify it, \
+             add --peer-trusted-ca-file"
         );
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn auto_tls(trusted_ca: Option<&str>) -> Option<Side> {
+        Some(Side {
+            shown: Some(Shown::Made { directory: "made".into(), hosts: Vec::new(), years: 1 }),
+            outgoing: None,
+            trusted_ca: trusted_ca.map(Into::into),
+            revoked: None,
+            names_users: false,
+            checks_origin: true,
+            policy: tls::Policy::default(),
+        })
+    }
+
+    #[test]
+    fn only_auto_tls_without_a_ca_sends_requests_to_unverified_members() {
+        let skips = |client, peer| for_requests(&Certificates { client, peer }).skip_verify;
+        assert!(skips(auto_tls(None), None));
+        assert!(!skips(auto_tls(Some("ca.pem")), auto_tls(None)));
+        assert!(!skips(None, auto_tls(None)));
+        assert!(!skips(None, None));
+    }
+
+    #[test]
+    fn peer_auto_tls_gets_the_member_list_from_self_signed_peers() {
+        let files = for_member_list(&Certificates { client: None, peer: auto_tls(None) });
+        assert!(files[0].skip_verify);
+    }
 }
