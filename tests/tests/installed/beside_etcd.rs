@@ -46,6 +46,10 @@ async fn upgrades() {
     assert_eq!(install(&system), RESTARTED);
     listens(107);
     assert_eq!(install(&system), HELD_BACK);
+    // As with a drop-in that sets another user or other ports.
+    fs::write(system.path("serving"), "").unwrap();
+    assert_eq!(install(&system), RESTARTED);
+    fs::remove_file(system.path("serving")).unwrap();
     let settings = system.path("etc/quorate/quorate.yaml");
     let other_ports = fs::read_to_string(&settings).unwrap().replace(":23", ":123");
     fs::write(settings, other_ports).unwrap();
@@ -57,14 +61,16 @@ fn socket(connection: &str, uid: u32) -> String {
     format!("   0: {connection} 00000000:00000000 00:00000000 00000000 {uid:5}        0 4711 1\n")
 }
 
-/// A system whose `systemctl` succeeds for this one query about etcd.service.
+/// A system whose `systemctl` succeeds for this one query about etcd.service, and calls our unit
+/// active while the file /serving exists.
 fn with_systemd(etcd_unit: &str) -> System {
     let system = System::new();
     for folder in ["dev", "proc/net", "run/systemd/system"] {
         fs::create_dir_all(system.path(folder)).unwrap();
     }
     let record = r#"echo "$*" >>/calls"#;
-    let answer = format!(r#"[ "$2 $3" = "{etcd_unit} etcd.service" ]"#);
+    let serving = r#"[ "$2 $3" = "is-active quorate.service" ] && [ -e /serving ]"#;
+    let answer = format!(r#"{serving} || [ "$2 $3" = "{etcd_unit} etcd.service" ]"#);
     for (name, line) in
         [("deb-systemd-helper", record), ("deb-systemd-invoke", record), ("systemctl", &answer)]
     {
