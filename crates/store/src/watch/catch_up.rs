@@ -264,11 +264,15 @@ impl CatchUp {
     /// # Errors
     /// When history cannot be read, which is fatal for the member.
     pub fn read(self, past: &dyn Past) -> Result<Replay, HistoryError> {
-        let (events, reached) = match self.recent {
+        let (mut events, mut reached) = match self.recent {
             Some(events) => (events, self.to),
             None => scan(past, self.from, self.to, self.bytes_max)?,
         };
-        resolve_previous(past, &events, &self.previous)?;
+        let resolved = resolve_previous(past, &events, &self.previous, self.bytes_max)?;
+        if resolved < events.len() {
+            reached = events[resolved].revision().main - 1;
+            events.truncate(resolved);
+        }
         Ok(Replay { turn: self.turn, from: self.from, reached, events })
     }
 }
@@ -294,27 +298,36 @@ fn scan(
     Ok((events, reached))
 }
 
+/// Loads previous versions for whole revisions until they take `bytes_max`: a small deletion can
+/// replace a large value. Returns the number of events covered, at least the first revision's.
 fn resolve_previous(
     past: &dyn Past,
     events: &[Arc<Event>],
     wanted: &PreviousWanted,
-) -> Result<(), HistoryError> {
+    bytes_max: usize,
+) -> Result<usize, HistoryError> {
     if matches!(wanted, PreviousWanted::Of(spans) if spans.is_empty()) {
-        return Ok(());
+        return Ok(events.len());
     }
     // Read after the scan: a version that compaction may have removed meanwhile is not reported.
     let compacted = past.compact_revision();
     let mut latest: HashMap<&[u8], &Event> = HashMap::new();
-    for event in events {
+    let mut bytes = 0;
+    for (position, event) in events.iter().enumerate() {
+        if bytes > bytes_max && event.revision().main != events[position - 1].revision().main {
+            return Ok(position);
+        }
         let key = event.record().view().key;
         if wanted.includes(key) {
             let seen = latest.insert(key, event);
             if !event.knows_previous() {
-                event.set_previous(previous_of(past, event, seen, compacted)?);
+                let previous = previous_of(past, event, seen, compacted)?;
+                bytes += previous.as_ref().map_or(0, Record::memory_bytes);
+                event.set_previous(previous);
             }
         }
     }
-    Ok(())
+    Ok(events.len())
 }
 
 /// The version an event replaced. etcd reads the key at the revision before, so there is none when

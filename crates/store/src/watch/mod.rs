@@ -70,7 +70,8 @@ pub struct Limits {
     pub fragment_bytes_max: usize,
     /// Revisions one catch-up turn covers (etcd's batch).
     pub catch_up_revisions_max: i64,
-    /// Bytes of records one catch-up turn reads; it ends with the revision that exceeds them.
+    /// Bytes of records, and again of previous versions, that one catch-up turn reads; it ends
+    /// with the revision that exceeds them.
     pub catch_up_bytes_max: usize,
 }
 

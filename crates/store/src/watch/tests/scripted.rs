@@ -92,6 +92,26 @@ fn cold_limits() -> Limits {
 }
 
 #[test]
+fn a_catch_up_turn_loads_a_bounded_amount_of_previous_values() {
+    let mut scene = Scene::new(Limits { catch_up_bytes_max: 5000, ..cold_limits() });
+    for key in *b"abcd" {
+        scene.put(key, &[0; 10_000]);
+    }
+    scene.write(&[(b'a', None), (b'b', None)]);
+    scene.write(&[(b'c', None)]);
+    scene.write(&[(b'd', None)]);
+    scene.create(WatchCreateRequest { prev_kv: true, ..from(6) });
+    assert_eq!(scene.sent(), ["0 @8 created"]);
+    for expected in [" a-6 b-6", " c-7", " d-8"] {
+        let replay = scene.hub.plan(0).unwrap().read(&scene.model).unwrap();
+        scene.hub.replay(replay, 0);
+        let sent = scene.sent();
+        assert!(sent.len() == 1 && sent[0].ends_with(expected), "{sent:?}");
+    }
+    assert!(scene.hub.plan(0).is_none());
+}
+
+#[test]
 fn ids_count_from_zero_and_skip_what_is_taken() {
     let mut scene = Scene::new(Limits::default());
     for request in [all_keys(), with_id(1), all_keys(), with_id(1), with_id(7)] {
