@@ -18,9 +18,12 @@ pub struct PeerListener {
     pub socket: PeerSocket,
     /// What it lets in.
     pub door: Door,
-    /// A certificate that names addresses or hosts lets in only who connects from there.
-    pub checks_origin: bool,
+    /// When set, a certificate with SANs is accepted only from an address that matches one of them.
+    pub origin_check: Option<ReverseLookup>,
 }
+
+/// Returns every host name of an address; none if the lookup fails.
+pub type ReverseLookup = fn(std::net::IpAddr) -> futures::future::BoxFuture<'static, Vec<String>>;
 
 /// The settings of one member; names follow etcd's flags.
 #[derive(Debug)]

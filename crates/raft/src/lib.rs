@@ -65,7 +65,7 @@ mod watchdog;
 mod witness;
 
 pub use check::check;
-pub use config::{Config, DiskSettings, PeerListener};
+pub use config::{Config, DiskSettings, PeerListener, ReverseLookup};
 pub use controller::{LeaveError, Operation, OperationKind, RemovalReason, RemoveError, Tombstone};
 pub use durations::{DurationCounts, DurationHistogram};
 pub use fail_point::fail_point;

@@ -60,6 +60,8 @@ impl Sockets {
         let names_users = config.certificates.client.as_ref().is_some_and(|side| side.names_users);
         let checks_origin =
             config.certificates.peer.as_ref().is_some_and(|side| side.checks_origin);
+        let names_of: raft::ReverseLookup = |address| Box::pin(client::dns::names_of(address));
+        let origin_check = checks_origin.then_some(names_of);
 
         let listener = |port: Port, bound: Bound<'_>| -> anyhow::Result<_> {
             let door = bound.door(&certificates, port.as_str())?;
@@ -76,7 +78,7 @@ impl Sockets {
                 Listening::Tcp(listener) => listener.into(),
                 Listening::Unix(listener, file) => PeerSocket::Unix(listener, Box::new(file)),
             };
-            Ok(PeerListener { socket, door, checks_origin })
+            Ok(PeerListener { socket, door, origin_check })
         });
         let peers = peers.collect::<anyhow::Result<_>>()?;
         Ok(Self { clients, peers, certificates })

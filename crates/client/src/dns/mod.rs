@@ -1,9 +1,10 @@
-//! SRV record lookup, for finding the members of a cluster by domain.
+//! SRV record lookup, for finding the members of a cluster by domain, and reverse lookup.
 //!
 //! The C library has no safe interface for SRV records. simple-dns encodes and decodes the packets, and this module
 //! queries the name servers of `/etc/resolv.conf` with that file's search list, as Go's resolver does for etcd.
 
 mod resolver_config;
+mod reverse;
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -14,6 +15,7 @@ use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
 
 use resolver_config::ResolverConfig;
+pub use reverse::names_of;
 
 /// Largest UDP response; a longer one is fetched over TCP.
 const PACKET_BYTES_MAX: usize = 4096;
@@ -75,13 +77,14 @@ async fn search(config: &ResolverConfig, name: &str) -> Result<Vec<Service>, Str
     let mut failure = None;
     let candidates = config.candidates(name);
     for candidate in &candidates {
-        match ask_all(config, candidate).await {
+        match ask_all(config, candidate, TYPE::SRV).await {
             Ok(Answer::Records(records)) => return Ok(records),
             Ok(Answer::Unavailable) => {
                 return Err(format!(
                     "{candidate}: the service is declared unavailable (target \".\")"
                 ));
             }
+            Ok(Answer::Names(_)) => {}
             Ok(Answer::None(why)) => why.clone_into(&mut reason),
             Err(why) => failure = failure.or(Some(why)),
         }
@@ -90,10 +93,10 @@ async fn search(config: &ResolverConfig, name: &str) -> Result<Vec<Service>, Str
 }
 
 /// Queries the name servers in turn until one gives a definite response.
-async fn ask_all(config: &ResolverConfig, name: &str) -> Result<Answer, String> {
+async fn ask_all(config: &ResolverConfig, name: &str, kind: TYPE) -> Result<Answer, String> {
     let mut last = "no name server is configured".to_owned();
     for server in config.servers.iter().cycle().take(config.servers.len() * config.attempts) {
-        match timeout(config.timeout, ask(*server, name)).await {
+        match timeout(config.timeout, ask(*server, name, kind)).await {
             Ok(Ok(answer)) => return Ok(answer),
             Ok(Err(error)) => last = format!("name server {server}: {error}"),
             Err(_) => last = format!("name server {server} does not respond"),
@@ -106,15 +109,17 @@ async fn ask_all(config: &ResolverConfig, name: &str) -> Result<Answer, String> 
 #[derive(Debug, PartialEq, Eq)]
 enum Answer {
     Records(Vec<Service>),
+    /// The targets of PTR records.
+    Names(Vec<String>),
     /// Every record has the target `.`: the domain does not offer the service (RFC 2782).
     Unavailable,
     None(&'static str),
 }
 
-async fn ask(server: SocketAddr, name: &str) -> Result<Answer, String> {
+async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, String> {
     let text = |error: std::io::Error| error.to_string();
     let id = rand::random();
-    let question = question(id, name).map_err(|error| error.to_string())?;
+    let question = question(id, name, kind).map_err(|error| error.to_string())?;
     let any: SocketAddr = match server {
         SocketAddr::V4(_) => (Ipv4Addr::UNSPECIFIED, 0).into(),
         SocketAddr::V6(_) => (std::net::Ipv6Addr::UNSPECIFIED, 0).into(),
@@ -153,11 +158,11 @@ async fn ask_at_length(server: SocketAddr, question: &[u8]) -> std::io::Result<V
     Ok(packet)
 }
 
-fn question(id: u16, name: &str) -> simple_dns::Result<Vec<u8>> {
+fn question(id: u16, name: &str, kind: TYPE) -> simple_dns::Result<Vec<u8>> {
     let mut packet = Packet::new_query(id);
     packet.set_flags(PacketFlag::RECURSION_DESIRED);
     let name = Name::new(name)?;
-    packet.questions.push(Question::new(name, TYPE::SRV.into(), CLASS::IN.into(), false));
+    packet.questions.push(Question::new(name, kind.into(), CLASS::IN.into(), false));
     packet.build_bytes_vec()
 }
 
@@ -193,7 +198,11 @@ fn read(id: u16, packet: &[u8]) -> Result<Option<Reading>, String> {
     });
     let mut records: Vec<Service> = records.collect();
     if records.is_empty() {
-        return Ok(Some(Reading::Whole(Answer::None("it has no SRV records"))));
+        let names = reverse::targets(&packet);
+        return Ok(Some(Reading::Whole(match names.is_empty() {
+            true => Answer::None("it has no SRV records"),
+            false => Answer::Names(names),
+        })));
     }
     records.retain(|record| !record.host.is_empty());
     records.sort_by_key(|record| record.priority);
@@ -261,7 +270,7 @@ mod tests {
 
     #[test]
     fn the_target_dot_is_no_member() {
-        let query = question(7, NAME).expect("a packet");
+        let query = question(7, NAME, TYPE::SRV).expect("a packet");
         let unavailable = read(7, &answer(&query, &[(".", 0)]));
         assert_eq!(unavailable, Ok(Some(Reading::Whole(Answer::Unavailable))));
         let one = Service { host: "a".to_owned(), port: 2380, priority: 0 };
@@ -326,7 +335,7 @@ mod tests {
 
     #[test]
     fn no_record_is_an_answer_too() {
-        let question = question(7, NAME).expect("a packet");
+        let question = question(7, NAME, TYPE::SRV).expect("a packet");
         let none = read(7, &answer(&question, &[]));
         assert_eq!(none, Ok(Some(Reading::Whole(Answer::None("it has no SRV records")))));
     }

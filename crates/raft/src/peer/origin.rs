@@ -8,10 +8,12 @@ use std::future::Future;
 use std::net::{IpAddr, ToSocketAddrs};
 use std::time::Duration;
 
-use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use tls::PeerCertificate;
-use tokio::sync::{OnceCell, Semaphore};
+use tokio::sync::Semaphore;
+
+use crate::config::ReverseLookup;
 
 /// Names that are looked up for one connection; more in one certificate are left out.
 const NAMES_MAX: usize = 16;
@@ -28,7 +30,11 @@ static LOOK_UPS: Semaphore = Semaphore::const_new(NAMES_MAX);
 ///
 /// # Errors
 /// What does not fit, in one line.
-pub(super) async fn check(certificate: &PeerCertificate, from: IpAddr) -> Result<(), String> {
+pub(super) async fn check(
+    certificate: &PeerCertificate,
+    from: IpAddr,
+    names_of: ReverseLookup,
+) -> Result<(), String> {
     let from = from.to_canonical();
     let PeerCertificate { dns_names, ip_addresses, .. } = certificate;
     if dns_names.is_empty() && ip_addresses.is_empty() {
@@ -37,9 +43,15 @@ pub(super) async fn check(certificate: &PeerCertificate, from: IpAddr) -> Result
     if ip_addresses.iter().any(|address| address.to_canonical() == from) {
         return Ok(());
     }
-    let reverse = OnceCell::new();
-    let names = dns_names.iter().take(NAMES_MAX);
-    if any(names.map(|name| stands_for(name, from, &reverse))).await {
+    let matches_any =
+        |names: &[String]| names.iter().any(|name| dns_names.iter().any(|san| covers(san, name)));
+    // The system's resolver knows more sources than DNS, but returns only one name.
+    let by_system = async { matches_any(name_of(from).await.as_slice()) };
+    let by_reverse = async { matches_any(&names_of(from).await) };
+    let exact = dns_names.iter().filter(|name| !name.starts_with("*.")).take(NAMES_MAX);
+    let forward = exact.map(|name| async move { addresses_of(name).await.contains(&from) }.boxed());
+    let lookups: Vec<_> = forward.chain([by_reverse.boxed(), by_system.boxed()]).collect();
+    if !dns_names.is_empty() && any(lookups.into_iter()).await {
         return Ok(());
     }
     Err(format!(
@@ -63,15 +75,11 @@ async fn any<F: Future<Output = bool>>(answers: impl Iterator<Item = F>) -> bool
     tokio::time::timeout(LOOK_UPS_LIMIT, found).await.unwrap_or(false)
 }
 
-/// Whether a name in a certificate is one of the address; `reverse` keeps the address's own name, which
-/// is looked up once.
-async fn stands_for(name: &str, from: IpAddr, reverse: &OnceCell<Option<String>>) -> bool {
-    match name.strip_prefix("*.") {
-        Some(domain) => {
-            let own = reverse.get_or_init(|| name_of(from)).await;
-            own.as_ref().is_some_and(|own| is_below(own, domain))
-        }
-        None => addresses_of(name).await.contains(&from),
+/// Whether a DNS SAN, which may be a wildcard, covers a name from a reverse lookup.
+fn covers(san: &str, name: &str) -> bool {
+    match san.strip_prefix("*.") {
+        Some(domain) => is_below(name, domain),
+        None => name.trim_end_matches('.').eq_ignore_ascii_case(san),
     }
 }
 
@@ -125,7 +133,18 @@ mod tests {
     }
 
     async fn comes_from(addresses: &[&str], names: &[&str]) -> Result<(), String> {
-        check(&certificate(addresses, names), IpAddr::from([127, 0, 0, 1])).await
+        let names_of: ReverseLookup = |_| {
+            let names = ["first.one.invalid", "second.two.invalid.", "Third.invalid"];
+            async move { names.map(str::to_owned).to_vec() }.boxed()
+        };
+        check(&certificate(addresses, names), IpAddr::from([127, 0, 0, 1]), names_of).await
+    }
+
+    #[tokio::test]
+    async fn any_reverse_name_of_the_address_may_match() {
+        for san in ["*.one.invalid", "*.two.invalid", "third.invalid"] {
+            assert_eq!(comes_from(&[], &[san]).await, Ok(()), "{san}");
+        }
     }
 
     #[tokio::test]

@@ -92,7 +92,7 @@ impl Reception {
     }
 
     async fn listen(&self, listener: &PeerListener) {
-        let entrance = Entrance::new(listener.door.clone(), listener.checks_origin);
+        let entrance = Entrance::new(listener.door.clone(), listener.origin_check);
         let pool = transport::open_files::slots().peers;
         let openings = Openings::new(pool.handshakes_max(CONNECTIONS_MAX));
         let mut conversations = FuturesUnordered::new();

@@ -31,7 +31,7 @@ use super::traffic::Traffic;
 use super::transfer::Transfer;
 use super::{discover, origin, web};
 use crate::codec::{DecodeError, Wire};
-use crate::config::PeerListener;
+use crate::config::{PeerListener, ReverseLookup};
 use crate::controller::{Announcement, Claim, ClaimAnswer};
 use crate::machine::SnapshotData;
 use crate::node::Shared;
@@ -64,8 +64,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Serves a listener until the node stops.
 pub(crate) async fn serve(shared: Arc<Shared>, listener: PeerListener) {
-    let PeerListener { socket, door, checks_origin } = listener;
-    let entrance = Entrance::new(door, checks_origin);
+    let PeerListener { socket, door, origin_check } = listener;
+    let entrance = Entrance::new(door, origin_check);
     let pool = transport::open_files::slots().peers;
     let openings = Openings::new(pool.handshakes_max(OPENINGS_MAX));
     // Dropped with this task: no connection outlives the node.
@@ -96,21 +96,22 @@ pub(crate) async fn serve(shared: Arc<Shared>, listener: PeerListener) {
 #[derive(Clone)]
 pub(super) struct Entrance {
     door: Door,
-    checks_origin: bool,
+    origin_check: Option<ReverseLookup>,
     /// Addresses told about in the log already, so that a lasting refusal is one line.
     complained: Arc<SyncMutex<HashSet<IpAddr>>>,
 }
 
 impl Entrance {
-    pub(super) fn new(door: Door, checks_origin: bool) -> Self {
-        Self { door, checks_origin, complained: Arc::default() }
+    pub(super) fn new(door: Door, origin_check: Option<ReverseLookup>) -> Self {
+        Self { door, origin_check, complained: Arc::default() }
     }
 
     pub(super) async fn enter(&self, stream: TcpStream) -> io::Result<Stream> {
         let from = super::socket::prepare(&stream)?;
         let entered = self.door.enter(stream).await.map_err(io::Error::other)?;
-        if let (Some(certificate), Some(from)) = (entered.peer.filter(|_| self.checks_origin), from)
-            && let Err(reason) = origin::check(&certificate, from).await
+        if let (Some(certificate), Some(from), Some(names_of)) =
+            (entered.peer, from, self.origin_check)
+            && let Err(reason) = origin::check(&certificate, from, names_of).await
         {
             self.door.count_refused();
             self.complain(from, &reason);

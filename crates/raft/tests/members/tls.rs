@@ -66,7 +66,7 @@ impl Issued {
     fn secure(&self, config: Config, takes_plain: bool) -> Config {
         let door = |listener: PeerListener| PeerListener {
             door: Door::tls(self.server(), takes_plain),
-            checks_origin: true,
+            origin_check: Some(|_| Box::pin(async { Vec::new() })),
             ..listener
         };
         let peer_listeners = config.peer_listeners.into_iter().map(door).collect();

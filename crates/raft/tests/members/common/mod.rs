@@ -79,7 +79,7 @@ pub async fn listeners(count: usize) -> Vec<(TcpListener, String)> {
 
 /// A socket that lets in plain connections.
 pub fn plain(socket: TcpListener) -> PeerListener {
-    PeerListener { socket: socket.into(), door: tls::Door::plain(), checks_origin: false }
+    PeerListener { socket: socket.into(), door: tls::Door::plain(), origin_check: None }
 }
 
 pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -> Config {
