@@ -1,4 +1,4 @@
-//! Raised alarms and what they forbid.
+//! Active alarms and the operations they block.
 
 use std::collections::BTreeSet;
 
@@ -8,27 +8,27 @@ use api::etcdserverpb::{AlarmMember, AlarmType, RequestOp, TxnRequest};
 
 use crate::command::Op;
 
-/// The member an alarm names that is not about one of them.
+/// The member ID of an alarm that applies to the whole cluster.
 pub const WHOLE_CLUSTER: u64 = 0;
 
-/// Whether there is such an alarm: "none" is no type, it only asks for all of them.
+/// Whether the alarm type can be raised. `NONE` cannot: it only selects all alarms in a query.
 pub(crate) fn is_raisable(alarm: i32) -> bool {
     matches!(AlarmType::try_from(alarm), Ok(AlarmType::Nospace | AlarmType::Corrupt))
 }
 
-/// The alarms that stand, by type and member.
+/// The active alarms, ordered by type and member ID.
 #[derive(Default)]
 pub(crate) struct Alarms {
     raised: BTreeSet<(i32, u64)>,
 }
 
 impl Alarms {
-    /// Raises an alarm; `true` when it did not stand before.
+    /// Raises an alarm. Returns `true` if it was not active before.
     pub fn raise(&mut self, alarm: AlarmMember) -> bool {
         self.raised.insert((alarm.alarm, alarm.member_id))
     }
 
-    /// Clears an alarm; `true` when it stood.
+    /// Clears an alarm. Returns `true` if it was active.
     pub fn clear(&mut self, alarm: AlarmMember) -> bool {
         self.raised.remove(&(alarm.alarm, alarm.member_id))
     }
@@ -42,8 +42,8 @@ impl Alarms {
             .collect()
     }
 
-    /// Whether nobody can say any more which data is right. A corrupt member that is named refuses
-    /// its clients by itself (decision 0010) and applies what the others apply.
+    /// Whether CORRUPT is raised for the whole cluster, so that no member's data is known to be right. A member with
+    /// its own CORRUPT alarm rejects its clients itself (decision 0010) and keeps applying the log.
     fn is_cluster_corrupt(&self) -> bool {
         self.raised.contains(&(AlarmType::Corrupt as i32, WHOLE_CLUSTER))
     }
@@ -52,8 +52,7 @@ impl Alarms {
         self.raised.iter().any(|(alarm, _)| *alarm == of_type as i32)
     }
 
-    /// Refuses what the standing alarms forbid: everything on keys and leases when the cluster is
-    /// corrupt, what takes space when there is none.
+    /// Rejects key and lease operations under a cluster-wide CORRUPT alarm, and operations that add data under NOSPACE.
     pub fn check(&self, op: &Op) -> Result<(), Error> {
         if self.raised.is_empty() {
             return Ok(());

@@ -24,10 +24,10 @@ use crate::store::Store;
 use crate::transaction::Transaction;
 use crate::v2;
 
-/// What a command came to. Headers carry only the revision; who answers fills in the rest.
+/// The result of applying a command. Headers carry only the revision; the request handler fills in the rest.
 pub type Outcome = Result<Reply, Error>;
 
-/// The answer to an applied command.
+/// The response to an applied command.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
     /// To [`Op::Put`].
@@ -36,9 +36,9 @@ pub enum Reply {
     DeleteRange(DeleteRangeResponse),
     /// To [`Op::Txn`].
     Txn(TxnResponse),
-    /// To one of the three above, when the response is too large to be built while applying.
+    /// To a put, deletion or transaction whose response is too large to build while applying.
     Deferred(Box<Deferred>),
-    /// To [`Op::Compact`]: history is given up logically; rows go later.
+    /// To [`Op::Compact`]. The compaction is only logical so far; rows are removed later.
     Compact(CompactionResponse),
     /// To [`Op::LeaseGrant`].
     LeaseGrant(LeaseGrantResponse),
@@ -48,26 +48,26 @@ pub enum Reply {
     Alarm(AlarmResponse),
     /// To [`Op::Auth`].
     Auth(AuthReply),
-    /// To [`Op::V2`]: the write, or what the tree has against it.
+    /// To [`Op::V2`]: the resulting event, or the v2 error.
     V2(Result<Arc<v2::Event>, v2::Error>),
-    /// To what members tell each other.
+    /// To internal commands, which return no data.
     Empty,
 }
 
-/// The answer to an operation on users and roles.
+/// The response to an operation on users and roles.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AuthReply {
-    /// All that most of etcd's answers hold.
+    /// The response header, the only field in most of etcd's auth responses.
     pub header: Option<ResponseHeader>,
-    /// The auth revision after it.
+    /// The auth revision after the operation.
     pub auth_revision: u64,
 }
 
-/// What an operation inside `apply` can fail with: an answer for the client, or the end.
+/// An error inside `apply`: either returned to the client, or fatal to the member.
 pub(crate) enum Failure {
     /// The command is rejected and has changed nothing.
     Rejected(Error),
-    /// The member cannot go on.
+    /// Reading the history failed, so the member must exit.
     History(HistoryError),
 }
 
@@ -86,7 +86,7 @@ impl From<HistoryError> for Failure {
 /// Longest time to live, seconds (etcd's limit).
 pub const LEASE_TTL_S_MAX: i64 = 9_000_000_000;
 
-/// A header that carries the revision and leaves the rest to who answers.
+/// A header with only the revision set. The request handler fills in the rest.
 pub(crate) fn header(revision: i64) -> Option<ResponseHeader> {
     Some(ResponseHeader { revision, ..Default::default() })
 }
@@ -164,7 +164,7 @@ impl Store {
                 Ok(Reply::Empty)
             }
             Op::Downgrade(target) => self.apply_downgrade(target.as_ref(), changes),
-            // The raft layer has kept it; nothing here depends on it.
+            // The raft layer stores this record; the store's state does not depend on it.
             Op::MembershipRecord(_) => Ok(Reply::Empty),
             Op::Auth(op) => self.apply_auth(op, changes),
             Op::V2(request) => Ok(self.apply_v2(request, changes, collector)),
@@ -179,7 +179,7 @@ impl Store {
         Ok(Reply::Auth(AuthReply { header: header(self.current), auth_revision }))
     }
 
-    /// What has come to its end is a matter between members: nobody waits for those events.
+    /// Applies a v2 write. Expiry is an internal command with no waiting client, so its reply is empty.
     fn apply_v2(
         &mut self,
         request: &v2::Request,
@@ -198,7 +198,7 @@ impl Store {
         reply
     }
 
-    /// What a put needs to find: the lease it names, and the key if it is to keep something of it.
+    /// Checks that the put's lease exists, and that the key exists if `ignore_value` or `ignore_lease` is set.
     pub(crate) fn check_put_against_state(&self, request: &PutRequest) -> Result<(), Error> {
         let lease = LeaseId(request.lease);
         if lease != LeaseId::NONE && !self.leases.contains(lease) {
@@ -252,8 +252,8 @@ impl Store {
         }))
     }
 
-    /// Each lease takes its keys with it in a revision of its own. Several come from the leader's
-    /// expiry and may have been revoked by a client meanwhile; one alone is a client's question.
+    /// Revokes each lease and deletes its keys in a separate revision. A batch comes from the leader's expiry, so
+    /// leases that a client has revoked meanwhile are skipped. A single unknown lease is an error for the client.
     fn apply_lease_revoke(
         &mut self,
         leases: &[LeaseId],
@@ -278,7 +278,8 @@ impl Store {
         Ok(Reply::LeaseRevoke(LeaseRevokeResponse { header: header(self.current) }))
     }
 
-    /// One way down at a time: of two that are begun or ended at once the later is turned away.
+    /// Starts or ends a downgrade. Only one can be in progress: of two concurrent starts or ends, the later is
+    /// rejected.
     fn apply_downgrade(
         &mut self,
         target: Option<&String>,
@@ -294,13 +295,13 @@ impl Store {
         Ok(Reply::Empty)
     }
 
-    /// Answers as etcd does: the alarm raised, whether or not it stood; the alarm cleared, nothing
-    /// if it did not stand.
+    /// Responds as etcd does: activation returns the alarm even if it was already active; deactivation returns the
+    /// alarm only if it was active.
     fn apply_alarm(&mut self, request: &AlarmRequest, changes: &mut Vec<Change>) -> AlarmResponse {
         let alarm = AlarmMember { member_id: request.member_id, alarm: request.alarm };
         let alarms = match request.action() {
             AlarmAction::Get => self.alarms.list(request.alarm),
-            // etcd ignores the first and stops at the second.
+            // etcd ignores type `NONE` and crashes on an unknown type; both are ignored here.
             AlarmAction::Activate if !is_raisable(request.alarm) => Vec::new(),
             AlarmAction::Activate => {
                 if self.alarms.raise(alarm) {

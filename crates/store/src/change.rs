@@ -11,7 +11,7 @@ use crate::lease_checkpoint::CheckpointChange;
 use crate::record::Record;
 use crate::v2;
 
-/// Whether a row is a version of a key or its end.
+/// Whether a row is a put or a tombstone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RowKind {
     /// A write.
@@ -25,7 +25,7 @@ pub enum RowKind {
 pub enum Previous {
     /// The key did not exist.
     None,
-    /// The value is still at hand.
+    /// The previous record is in memory.
     Hot(Record),
     /// The value has been evicted from memory and is found under this revision.
     Cold(Revision),
@@ -34,13 +34,13 @@ pub enum Previous {
 /// One change of one key: a row of the database and an event for watchers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
-    /// Where in history; unique.
+    /// The row's unique position in the history.
     pub revision: Revision,
     /// Write or deletion.
     pub kind: RowKind,
-    /// What is stored and sent.
+    /// The encoded key-value pair, as stored on disk and sent to clients.
     pub record: Record,
-    /// What was there before.
+    /// The version of the key that this row replaced.
     pub previous: Previous,
 }
 
@@ -49,19 +49,19 @@ pub struct Row {
 pub enum Change {
     /// Insert the row.
     Row(Row),
-    /// History up to this main revision was given up. The rows to remove follow later, in steps,
-    /// as [`Change::RowsRemoved`]; this one makes the mark survive a restart.
+    /// The history was logically compacted at this main revision. Persisting the revision makes the compaction survive
+    /// a restart; the rows are removed later, in batches, by [`Change::RowsRemoved`].
     Compacted(i64),
     /// Physical compaction: these rows are no longer reachable.
     RowsRemoved(Vec<Revision>),
-    /// A lease came into being or changed.
+    /// A lease was granted or changed.
     Lease {
         /// The lease.
         id: LeaseId,
         /// Granted time to live, seconds.
         ttl_s: i64,
     },
-    /// A lease is gone; its keys went with rows of their own.
+    /// A lease was revoked. The deletions of its keys are separate [`Change::Row`] entries.
     LeaseRemoved(LeaseId),
     /// The lease clock or the recorded deadline of a lease changed.
     LeaseCheckpoint(CheckpointChange),
@@ -71,25 +71,25 @@ pub enum Change {
     AlarmCleared(AlarmMember),
     /// A member published its name and client URLs.
     MemberAttributes(MemberAttributes),
-    /// A member left; what it published is forgotten.
+    /// A member was removed: delete its published attributes.
     MemberRemoved(MemberId),
     /// The cluster version was decided, "3.7.0" for instance.
     ClusterVersion(String),
-    /// The cluster goes down to this version, or no longer does.
+    /// A downgrade to this version started, or with `None` the downgrade ended.
     Downgrade(Option<String>),
-    /// Something about users, roles or tokens.
+    /// A change to users, roles or tokens.
     Auth(AuthChange),
     /// A write to the tree of the v2 API.
     V2(Arc<v2::Applied>),
 }
 
-/// What a member says of itself once it runs (etcd's member attributes).
+/// The name and client URLs that a member publishes once it is running (etcd's member attributes).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MemberAttributes {
     /// The member.
     pub member: MemberId,
     /// Its human-readable name.
     pub name: String,
-    /// Where clients reach it.
+    /// The advertised client URLs.
     pub client_urls: Vec<String>,
 }

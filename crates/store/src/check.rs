@@ -1,4 +1,4 @@
-//! Checks of a request that need no state: made once, before it is proposed or read.
+//! Stateless request validation, done once before a request is proposed or served.
 
 use std::collections::BTreeSet;
 
@@ -48,12 +48,12 @@ pub fn check_delete_range(request: &DeleteRangeRequest) -> Result<(), Error> {
     if request.key.is_empty() { Err(Error::EmptyKey) } else { Ok(()) }
 }
 
-/// Checks a transaction with everything in it: at most `max_txn_ops` comparisons, and operations
-/// in each branch; nested transactions have what the longest list of their parent leaves.
+/// Validates a transaction recursively. The comparisons and each branch may have at most `max_txn_ops` entries; the
+/// limit of a nested transaction is reduced by the length of its parent's longest list.
 ///
 /// # Errors
-/// `TooManyOps`, `EmptyKey`, `KeyNotFound` for an operation that is none, `DuplicateKey`, and those
-/// of the operations.
+/// `TooManyOps`, `EmptyKey`, `KeyNotFound` for an empty operation, `DuplicateKey`, and the errors of the individual
+/// operations.
 pub fn check_txn(request: &TxnRequest, max_txn_ops: usize) -> Result<(), Error> {
     check_shape(request, max_txn_ops)?;
     for ops in [&request.success, &request.failure] {
@@ -104,9 +104,9 @@ impl Deleted<'_> {
     }
 }
 
-/// Refuses keys that would be changed twice. The order matters, it is etcd's: deletions of this
-/// level, then nested transactions one by one, then puts of this level. So a put in one nested
-/// transaction and a deletion in a later one pass, the other way round they do not.
+/// Rejects keys that would be modified twice. Checks in etcd's order: this level's deletions, then each nested
+/// transaction, then this level's puts. So a put in one nested transaction followed by a deletion in a later one is
+/// accepted, while the reverse order is rejected.
 fn touched(ops: &[RequestOp]) -> Result<Touched<'_>, Error> {
     let mut level = Touched { puts: BTreeSet::new(), deletes: deletes(ops).collect() };
     for op in ops {
@@ -140,7 +140,7 @@ impl<'a> Touched<'a> {
         Ok(())
     }
 
-    /// Adds a nested transaction. Only one of its branches runs, so what both write is no conflict.
+    /// Adds a nested transaction. Only one of its branches runs, so a key that both branches write is no conflict.
     fn take_in(&mut self, nested: &'a TxnRequest) -> Result<(), Error> {
         let success = touched(&nested.success)?;
         let failure = touched(&nested.failure)?;

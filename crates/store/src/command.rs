@@ -1,4 +1,4 @@
-//! What stands in the log: a versioned command, who is behind it and who waits for its outcome.
+//! The payload of a raft log entry: a versioned command with its origin and proposal ID.
 //!
 //! ```text
 //! offset  size  field
@@ -11,9 +11,9 @@
 //!      .     n  body: for most kinds the client's own request, byte for byte
 //! ```
 //!
-//! Version 1, from before there were users, has no origin; it reads as a member's.
+//! Version 1, which predates authentication, has no origin and is decoded as issued by a member.
 //!
-//! A member refuses a version or kind it does not know: it could only guess.
+//! A member rejects an unknown version or kind, because it cannot apply the command correctly.
 
 use std::fmt;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ pub const COMMAND_VERSION: u8 = 2;
 /// The version without an origin, still read.
 const VERSION_WITHOUT_ORIGIN: u8 = 1;
 
-/// What comes before the origin.
+/// Length of the fixed fields that precede the origin.
 const HEADER_BYTES: usize = 18;
 
 /// The protobuf key of field 1000, length-delimited. A member's transaction that consists of this field is a
@@ -45,12 +45,12 @@ const HEADER_BYTES: usize = 18;
 /// share a cluster with members that write checkpoints.
 const LEASE_CHECKPOINT_KEY: [u8; 2] = [0xc2, 0x3e];
 
-/// Names a proposal so that its outcome finds the client that waits for it.
+/// Identifies a proposal, so that its outcome can be routed to the waiting client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct CommandId {
     /// The member whose client waits.
     pub member: MemberId,
-    /// Unique on that member since its process started, and apart from earlier processes.
+    /// Unique on that member, including across restarts.
     pub sequence: u64,
 }
 
@@ -63,11 +63,11 @@ pub enum Op {
     DeleteRange(DeleteRangeRequest),
     /// Compare, then act.
     Txn(TxnRequest),
-    /// Give up history.
+    /// Compact the history.
     Compact(CompactionRequest),
     /// Grant a lease; the proposer has filled in the id and raised the TTL to the minimum.
     LeaseGrant(LeaseGrantRequest),
-    /// Revoke leases, each in a revision of its own; unknown ones are an error only when alone.
+    /// Revoke leases, each in its own revision. An unknown lease is an error only if it is the only one listed.
     LeaseRevoke(Vec<LeaseId>),
     /// The leader records lease deadlines.
     LeaseCheckpoint(LeaseCheckpoint),
@@ -77,19 +77,18 @@ pub enum Op {
     MemberAttributes(MemberAttributes),
     /// The leader decides the cluster version.
     ClusterVersion(String),
-    /// The leader records what it is about to do with the members. Opaque here: the raft layer
-    /// keeps it beside the membership (docs/formats/peer.md), the store's state does not change.
+    /// The leader records an intended membership change. Opaque to the store, whose state does not change; the raft
+    /// layer keeps the record with the membership (docs/formats/peer.md).
     MembershipRecord(Bytes),
-    /// Change users or roles, or let a token count.
+    /// Change users or roles, or register a token.
     Auth(AuthOp),
-    /// Begin the way down to this version, "3.6.0" for instance; `None` ends it, whether it was
-    /// given up or has been gone.
+    /// Start a downgrade to this version, for example "3.6.0". `None` ends a cancelled or completed downgrade.
     Downgrade(Option<String>),
     /// Write to the tree of the v2 API.
     V2(v2::Request),
 }
 
-/// The kinds as they stand in the log. Numbers are never reused.
+/// The command kind byte in a log entry. Numbers are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum CommandKind {
@@ -111,13 +110,13 @@ pub enum CommandKind {
     MemberAttributes = 8,
     /// Body: the version as UTF-8.
     ClusterVersion = 9,
-    /// Body: the raft layer's own.
+    /// Body: opaque bytes defined by the raft layer.
     MembershipRecord = 10,
-    /// Body: one byte that says what, then one of etcd's messages.
+    /// Body: one byte for the auth operation, then its payload.
     Auth = 11,
     /// Body: the target version as UTF-8; empty for none.
     Downgrade = 12,
-    /// Body: the tree's own (docs/formats/command.md). Members of the first release do not know it.
+    /// Body: an encoded v2 request (docs/formats/command.md). Members running the first release do not know this kind.
     V2 = 13,
 }
 
@@ -147,7 +146,7 @@ impl CommandKind {
     }
 }
 
-/// A command is not one this build can apply.
+/// Why this build cannot decode a command.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum CommandError {
     /// Shorter than its header.
@@ -176,9 +175,8 @@ struct Inner {
 }
 
 impl Command {
-    /// Builds a command from a client's request bytes: copied once, right-sized, and decoded from
-    /// that copy so that keys and values share its memory. `user` is who the client is, when it has
-    /// said so.
+    /// Builds a command from a client's request bytes: copied once, right-sized, and decoded from that copy so that
+    /// keys and values share its memory. `user` is the authenticated user, if any.
     ///
     /// # Errors
     /// When the request does not parse.
@@ -197,19 +195,17 @@ impl Command {
         Ok(Self(Arc::new(Inner { encoded, id, origin, op })))
     }
 
-    /// Builds a command of a client from its value. `user` is who the client is, when it has said
-    /// so.
+    /// Builds a client command from a decoded operation. `user` is the authenticated user, if any.
     pub fn of_client(id: CommandId, user: Option<&AuthInfo>, op: Op) -> Self {
         Self::with_origin(id, Origin::Client(user.cloned()), op)
     }
 
-    /// Builds a command of the member's own, for which nobody's permission is asked. What a client
-    /// wants done must never come through here.
+    /// Builds an internal command, which bypasses permission checks. Never use this for a client request.
     pub fn new(id: CommandId, op: Op) -> Self {
         Self::with_origin(id, Origin::Member, op)
     }
 
-    /// Builds a command from its value.
+    /// Builds a command from a decoded operation and an explicit origin.
     pub fn with_origin(id: CommandId, origin: Origin, op: Op) -> Self {
         let encoded = encode(id, &origin, &op);
         Self(Arc::new(Inner { encoded, id, origin, op }))
@@ -251,29 +247,29 @@ impl Command {
         &self.0.encoded
     }
 
-    /// Who waits.
+    /// The proposal ID, which routes the outcome to the waiting client.
     pub fn id(&self) -> CommandId {
         self.0.id
     }
 
-    /// Who is behind it.
+    /// Whether a member or a client issued the command.
     pub fn origin(&self) -> &Origin {
         &self.0.origin
     }
 
-    /// The user behind it, when a client has said who it is.
+    /// The authenticated user that issued the command, if any.
     pub fn auth(&self) -> Option<&AuthInfo> {
         self.0.origin.user()
     }
 
-    /// What to do.
+    /// The decoded operation.
     pub fn op(&self) -> &Op {
         &self.0.op
     }
 }
 
 impl fmt::Display for Command {
-    /// Kind and size, never contents: this reaches logs.
+    /// Prints only the kind and size, never the contents, because the output is logged.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = self.0.encoded.get(1).copied().unwrap_or_default();
         write!(f, "command kind {kind}, {} bytes", self.0.encoded.len())
@@ -476,7 +472,7 @@ mod tests {
         }
     }
 
-    /// Logs of before there were users must still be applied, and nobody asked for permission.
+    /// Log entries that predate authentication must still be applied, without a permission check.
     #[test]
     fn a_command_without_an_origin_is_read_as_a_members() {
         let with_origin = Command::new(ID, Op::Put(put()));

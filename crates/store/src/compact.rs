@@ -1,4 +1,4 @@
-//! Physical compaction: removing, in small steps, the rows that logical compaction gave up.
+//! Physical compaction: removes, in small steps, the rows that logical compaction made unreachable.
 
 use crate::change::Change;
 use crate::index::TrimCursor;
@@ -6,9 +6,9 @@ use crate::store::{NOT_COMPACTED, Store};
 
 /// How far physical removal has come.
 pub(crate) struct Trim {
-    /// A whole walk over the index has been finished for this main revision.
+    /// The main revision of the last completed pass over the index.
     done: i64,
-    /// The walk under way and the revision it trims at.
+    /// The pass in progress: its compaction revision and its position.
     running: Option<(i64, TrimCursor)>,
 }
 
@@ -19,11 +19,11 @@ impl Trim {
 }
 
 impl Store {
-    /// One step: removes at most `rows_max` rows that compaction does not leave and no reader
-    /// at `upto` or above can want. `false`: nothing is left to do for now.
+    /// Removes at most `rows_max` compacted rows that no reader at revision `upto` or later needs. Returns `false` when
+    /// nothing is left to do for now.
     ///
-    /// A walk keeps the revision it started with. A reader pinned later is at or above that
-    /// revision already: it could not have started below the compacted one.
+    /// A pass keeps the revision it started with. That is safe for readers pinned later, because a read cannot start
+    /// below the compacted revision.
     pub(crate) fn compact_step(
         &mut self,
         upto: i64,

@@ -1,6 +1,5 @@
-//! What a request may add to the store, for the quota check before it is proposed. Estimates on
-//! etcd's terms: the sum of the parts, the greater branch of a transaction. Also the memory that a
-//! command takes beyond its encoding.
+//! Estimates how much a request adds to the store, for the quota check before it is proposed. As in etcd, costs are
+//! summed, and a transaction costs as much as its larger branch. Also estimates the memory of a decoded command.
 
 use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::{Compare, PutRequest, RequestOp, ResponseOp, TxnRequest};

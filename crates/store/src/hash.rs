@@ -1,4 +1,4 @@
-//! The hash members compare to find out whether they hold the same.
+//! The key-value hash (`HashKV`) that members compare to detect corruption.
 
 use std::ops::ControlFlow;
 
@@ -19,26 +19,25 @@ use crate::store::FreshRow;
 /// A hash and what it covers. Hashes are comparable between members when both revisions agree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HashKv {
-    /// etcd's sum over every row after the compaction, and those before it that a read at
-    /// `hash_revision` finds: the same keys written the same way have the
-    /// same hash there, and in a backup.
+    /// etcd's checksum over all rows after the compaction revision, plus the older rows visible at `hash_revision`. The
+    /// same write history gives the same hash in etcd and in a backup.
     pub hash: u32,
-    /// The compaction the rows were left by; -1 for none.
+    /// The compaction revision at the time of hashing; -1 if never compacted.
     pub compact_revision: i64,
     /// Main revision of the last row covered.
     pub hash_revision: i64,
 }
 
-/// What etcd's hash begins with: where the rows stand in its database.
+/// The name of etcd's bbolt bucket for rows, which is the first input to its hash.
 const BUCKET: &[u8] = b"key";
 
-/// Rows whose reachability is asked for under one hold of the lock.
+/// Rows checked for reachability per lock acquisition.
 const CHECKED_ROWS_MAX: usize = 256;
 
-/// Hashes the rows up to `revision`, 0 for now. Which rows count follows from the two revisions alone:
-/// those that compaction gave up do not, whether or not they have been removed already.
+/// Hashes the rows up to `revision` (0 for the current revision). The result depends only on that revision and the
+/// compaction revision: compacted rows are excluded even if they have not been physically removed yet.
 ///
-/// Members compare this one, of several releases too: it never changes.
+/// Members of different releases compare this hash, so its definition must never change.
 pub(crate) fn hash_kv(shared: &SharedStore, revision: i64) -> Result<HashKv, ReadError> {
     let view = Shared::new(shared, None);
     let hash = Scope::new(&view, revision, None)
@@ -46,8 +45,8 @@ pub(crate) fn hash_kv(shared: &SharedStore, revision: i64) -> Result<HashKv, Rea
     hash.map_err(Stop::into_error)
 }
 
-/// As [`hash_kv`], the way etcd answers its clients: where no key is left at `revision`, the rows
-/// before the compaction count as the compaction left them.
+/// Like [`hash_kv`], but matches etcd's client responses: if no key exists at `revision`, all older rows that survived
+/// the compaction are included.
 pub(crate) fn hash_for_clients(shared: &SharedStore, revision: i64) -> Result<HashKv, ReadError> {
     let view = Shared::new(shared, None);
     let hash = Scope::new(&view, revision, None).and_then(|mut scope| {
@@ -57,9 +56,9 @@ pub(crate) fn hash_for_clients(shared: &SharedStore, revision: i64) -> Result<Ha
     hash.map_err(Stop::into_error)
 }
 
-/// What a compaction at `revision` finds, when the one before it was at `before`: etcd's answer at that
-/// revision from then on. None of its rows may have been removed yet. `row_taken` is called after every
-/// row and says whether to go on.
+/// Computes the hash of a compaction at `revision`, where `before` is the previous compaction revision. etcd returns
+/// this hash for `revision` from then on. Must run before the compaction removes any row. `row_taken` is called after
+/// each row and returns whether to continue.
 pub(crate) fn hash_compaction(
     shared: &SharedStore,
     before: i64,
@@ -76,7 +75,7 @@ pub(crate) fn hash_compaction(
     hash.map_err(Stop::into_error)
 }
 
-/// Whether any key exists at a revision; a revision that cannot be read any more is taken to have some.
+/// Whether any key exists at `revision`. Returns `true` if the revision can no longer be read.
 fn has_keys(shared: &SharedStore, revision: i64) -> bool {
     let everything = Bytes::from_static(b"\0");
     let request = RangeRequest {
@@ -94,17 +93,17 @@ fn has_keys(shared: &SharedStore, revision: i64) -> bool {
 struct Scope {
     main: i64,
     compacted: i64,
-    /// No key is there at `main`. etcd then has nothing to tell by which rows a compaction has given
-    /// up, and takes all it finds.
+    /// No key exists at `main`. etcd's set of revisions to keep is then empty, so etcd filters nothing and hashes every
+    /// row it finds.
     nothing_is_kept: bool,
-    /// Up to here the history has every row.
+    /// The history has every row up to this main revision.
     settled: i64,
-    /// The rows after that.
+    /// The rows after `settled`, which the history may not have yet.
     fresh: Vec<FreshRow>,
 }
 
 impl Scope {
-    /// Up to `revision`, after the last compaction or another one before it.
+    /// Covers rows up to `revision`. `compacted` overrides the store's compaction revision with an earlier one.
     fn new(view: &Shared<'_>, revision: i64, compacted: Option<i64>) -> Result<Self, Stop> {
         view.with(|store| {
             let compacted = compacted.unwrap_or(store.compacted);
@@ -114,8 +113,8 @@ impl Scope {
                 revision if revision < compacted => return Err(Error::Compacted.into()),
                 revision => revision,
             };
-            // Nothing above the compaction can go while this runs, so the index goes on telling which
-            // rows the compaction left.
+            // The pin blocks physical compaction beyond `compacted`, so the index keeps showing which rows survived
+            // that compaction.
             view.pin(compacted)?;
             let (settled, fresh) = store.fresh_rows();
             let fresh = fresh.iter().filter(|(revision, ..)| revision.main <= main);
@@ -175,7 +174,7 @@ struct Hasher<'a> {
     main: i64,
     compacted: i64,
     nothing_is_kept: bool,
-    /// Rows of which it is not known yet whether they count.
+    /// Rows at or below the compaction revision that still need a reachability check.
     unchecked: Vec<FreshRow>,
     crc: u32,
 }
@@ -218,8 +217,8 @@ impl Hasher<'_> {
         Ok(())
     }
 
-    /// As the row stands in etcd's database: revision, `t` behind a deletion's, and the `KeyValue`, of a
-    /// deletion with the key alone.
+    /// Hashes the row as etcd's database stores it: the revision (with a `t` suffix for a tombstone), then the
+    /// `KeyValue` (only the key for a tombstone).
     fn add(&mut self, revision: Revision, kind: RowKind, record: &Record) {
         let mut name = [b'_'; 18];
         name[..8].copy_from_slice(&revision.main.to_be_bytes());

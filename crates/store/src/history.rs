@@ -8,7 +8,7 @@ use crate::change::RowKind;
 use crate::ids::Revision;
 use crate::record::Record;
 
-/// The rows on disk, with those on their way there.
+/// Read access to the rows on disk, including those not yet committed.
 ///
 /// Whatever was handed out as a [`crate::Change::Row`] can be read back at once, committed to the
 /// database or not. Calls block on I/O; they are made off the asynchronous threads or for few rows.
@@ -16,8 +16,8 @@ pub trait History: Send + Sync {
     /// The record of one row.
     ///
     /// # Errors
-    /// When the row cannot be read; its absence is an error too, because only revisions the index
-    /// knows are asked for.
+    /// When the row cannot be read; its absence is an error too, because callers request only revisions that are in the
+    /// index.
     fn load(&self, revision: Revision) -> Result<Record, HistoryError>;
 
     /// Visits the rows with `from <= main <= to` in order of revision until told to stop.
@@ -32,7 +32,7 @@ pub trait History: Send + Sync {
     ) -> Result<(), HistoryError>;
 }
 
-/// A row could not be read. The member cannot go on: its state is no longer what it agreed to.
+/// A row could not be read. This is fatal: the member's state no longer matches the replicated log.
 #[derive(Clone, Debug, Error)]
 pub enum HistoryError {
     /// The index names a row that the database does not have.

@@ -1,11 +1,10 @@
-//! The leases that exist and the keys attached to them. Deadlines are the leader's business
-//! ([`crate::Lessor`]): they depend on a clock.
+//! Leases and their attached keys. Deadlines depend on a clock, so the leader tracks them in [`crate::Lessor`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::LeaseId;
 
-/// A lease as every member knows it.
+/// The replicated state of a lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaseInfo {
     /// Granted time to live, seconds.

@@ -167,7 +167,7 @@ mod tests {
             store.lease_checkpoints.begin_term(&mut Vec::new());
             apply(&mut store, LeaseCheckpoint::default());
         }
-        // An earlier release leads this term. It may renew the lease without a word.
+        // An earlier release leads this term, and may renew the lease without clearing its checkpoint.
         store.lease_checkpoints.begin_term(&mut Vec::new());
         assert_eq!(store.lease_checkpoints.deadlines_ms, [(A, 9)].into());
         store.lease_checkpoints.begin_term(&mut Vec::new());

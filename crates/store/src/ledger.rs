@@ -1,14 +1,13 @@
-//! How many bytes the store holds, counted so that every member counts the same.
+//! Deterministic accounting of the store's size, so that every member computes the same quota usage.
 
 use std::collections::VecDeque;
 
-/// The sum of the record lengths of all rows that compaction has left, whether or not a member has
-/// got round to removing the others: physical progress differs from member to member, the quota
-/// must not.
+/// The total record length of all rows that survive logical compaction. Physical removal is ignored, because its
+/// progress differs between members and quota usage must not.
 ///
-/// A row becomes unreachable when compaction reaches the revision that replaced it and has passed
-/// its own; for a deletion the second is enough. Both are known when they happen, so compaction
-/// only has to add up.
+/// A row becomes unreachable once compaction has reached the revision that replaced it and passed the row's own
+/// revision; a tombstone needs only the latter. Both revisions are known at write time, so a compaction only has to sum
+/// precomputed amounts.
 #[derive(Default)]
 pub(crate) struct Ledger {
     in_use: u64,
@@ -26,8 +25,8 @@ impl Ledger {
         self.in_use += bytes;
     }
 
-    /// A row written earlier goes when compaction reaches `main`. Calls come nearly in order: at
-    /// most two revisions back from the greatest.
+    /// Records that compaction at `main` will free `bytes`. Calls arrive nearly in order: `main` is at most two below
+    /// the greatest revision seen.
     pub fn doom(&mut self, main: i64, bytes: u64) {
         let later = self.doomed.iter().rev().take_while(|(other, _)| *other > main).count();
         let position = self.doomed.len() - later;
@@ -37,7 +36,7 @@ impl Ledger {
         }
     }
 
-    /// History up to `main` was given up.
+    /// Subtracts the bytes freed by a compaction at `main`.
     pub fn compacted(&mut self, main: i64) {
         while let Some((at, bytes)) = self.doomed.front().copied() {
             if at > main {

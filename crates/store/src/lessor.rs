@@ -6,14 +6,13 @@ use std::ops::Bound;
 
 use crate::ids::LeaseId;
 
-/// Deadlines of all leases. Times are milliseconds of a clock that never goes back; the caller
-/// brings them.
+/// Deadlines of all leases. The caller supplies all times, in milliseconds of a monotonic clock.
 #[derive(Default)]
 pub struct Lessor {
     leases: BTreeMap<LeaseId, Held>,
-    /// The next look at each lease, soonest first. A renewal does not touch it: when the look comes
-    /// and the deadline has moved, the lease is queued again. Entries that do not agree with
-    /// `Held::look_ms` are left over from removed leases.
+    /// The next expiry check of each lease, soonest first. A renewal does not update the queue: if the deadline has
+    /// moved when the check is due, the lease is queued again. Entries that do not match `Held::look_ms` are stale
+    /// leftovers of removed leases.
     queue: BinaryHeap<Reverse<(u64, LeaseId)>>,
     /// Leases whose deadline is in the log, or may get there.
     checkpointed: BTreeSet<LeaseId>,
@@ -30,11 +29,10 @@ struct Held {
     renewed_ms: u64,
 }
 
-/// An expired lease that is still there is named again after this long: its revocation may have
-/// been lost with a proposal.
+/// An expired lease that still exists is reported again after this long, in case its revocation proposal was lost.
 const RETRY_MS: u64 = 3_000;
 
-/// Left-overs in the queue beyond the number of leases before it is built anew.
+/// Stale queue entries tolerated, beyond one per lease, before the queue is rebuilt.
 const QUEUE_SLACK: usize = 1024;
 
 impl Lessor {
@@ -62,7 +60,7 @@ impl Lessor {
         }
     }
 
-    /// This member does not lead any more: it knows no deadlines.
+    /// Drops all deadlines when this member loses leadership.
     pub fn demote(&mut self) {
         *self = Self::default();
     }
@@ -100,8 +98,8 @@ impl Lessor {
         }
     }
 
-    /// Gives a lease its full time again and returns that, seconds. `None` for one that does not
-    /// exist or has expired: it is about to be revoked, and promising more would be a lie.
+    /// Resets the lease's deadline and returns its TTL in seconds. Returns `None` if the lease does not exist, or has
+    /// expired and is about to be revoked.
     pub fn renew(&mut self, id: LeaseId, now_ms: u64) -> Option<i64> {
         let held = self.leases.get_mut(&id).filter(|held| held.deadline_ms > now_ms)?;
         held.deadline_ms = held.deadline_ms.max(end_of(held.ttl_s, now_ms));
@@ -165,8 +163,8 @@ impl Lessor {
         self.leases.get(&id).map(|held| held.deadline_ms.saturating_sub(now_ms))
     }
 
-    /// Leases that have expired, soonest first, at most `max`. Each is named again only after
-    /// three seconds, unless removed before.
+    /// Returns up to `max` expired leases, earliest first. A lease that is not removed is returned again after three
+    /// seconds.
     pub fn expired(&mut self, now_ms: u64, max: usize) -> Vec<LeaseId> {
         let mut expired = Vec::new();
         while expired.len() < max
@@ -187,7 +185,7 @@ impl Lessor {
         expired
     }
 
-    /// All leases, those that end soonest first.
+    /// All leases, earliest deadline first.
     pub fn sorted_by_expiry(&self) -> Vec<LeaseId> {
         let mut leases: Vec<_> =
             self.leases.iter().map(|(id, held)| (held.deadline_ms, *id)).collect();

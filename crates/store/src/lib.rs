@@ -1,10 +1,9 @@
 //! The replicated state machine: keys with their history, leases, alarms, members, users and roles,
 //! and the matching of watchers.
 //!
-//! Every member applies the same commands in the same order and must arrive at the same state, so
-//! nothing here may read a clock, touch a file, draw a random number or wait: what is needed of
-//! those arrives inside the command or through [`History`]. `storage` writes down what [`Change`]
-//! says, `raft` feeds commands in, the agent reads.
+//! Every member applies the same commands in the same order and must arrive at the same state, so nothing here may read
+//! a clock, touch a file, draw a random number or wait: such inputs arrive inside the command or through [`History`].
+//! `raft` supplies the commands, `storage` persists each [`Change`], and the agent serves reads.
 
 mod alarm;
 mod apply;

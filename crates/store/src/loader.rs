@@ -12,16 +12,15 @@ use crate::record::{MalformedRecord, Record};
 use crate::store::{Options, Store};
 use crate::v2;
 
-/// Takes rows and the rest in any order, except that rows come in order of revision, and makes the
-/// store they describe. Rows that compaction gave up but that were not removed yet are taken too;
-/// they are scheduled for removal again.
+/// Rebuilds a store from persisted state. Rows must be added in revision order; everything else in any order. Compacted
+/// rows that were not physically removed yet are loaded too, and scheduled for removal again.
 pub struct Loader {
     store: Store,
     last: Revision,
     rows: usize,
 }
 
-/// Rows between two looks at the memory budget.
+/// Rows loaded between two checks of the memory budget.
 const SLICE_ROWS: usize = 1024;
 
 impl Store {
@@ -32,14 +31,13 @@ impl Store {
 }
 
 impl Loader {
-    /// A row of the database.
+    /// Loads a row from the database.
     ///
     /// # Errors
-    /// When the bytes are no record.
+    /// When the bytes are not a valid record.
     ///
     /// # Panics
-    /// When its revision is not greater than that of the row before: what came after would be
-    /// attributed to the wrong time.
+    /// When `revision` is not greater than the previous row's, because the index would then order versions wrongly.
     pub fn row(
         &mut self,
         revision: Revision,
@@ -64,7 +62,7 @@ impl Loader {
         Ok(())
     }
 
-    /// A lease that exists.
+    /// Loads a lease.
     pub fn lease(&mut self, id: LeaseId, ttl_s: i64) {
         self.store.leases.grant(id, ttl_s);
     }
@@ -74,17 +72,17 @@ impl Loader {
         self.store.lease_checkpoints = checkpoints;
     }
 
-    /// The mark of the last compaction.
+    /// Sets the revision of the last compaction.
     pub fn compacted(&mut self, revision: i64) {
         self.store.compacted = revision;
     }
 
-    /// An alarm that stands.
+    /// Loads an active alarm.
     pub fn alarm(&mut self, alarm: AlarmMember) {
         self.store.alarms.raise(alarm);
     }
 
-    /// What a member has published.
+    /// Loads a member's published name and client URLs.
     pub fn member(&mut self, attributes: MemberAttributes) {
         self.store.members.insert(attributes.member, attributes);
     }
@@ -94,12 +92,12 @@ impl Loader {
         self.store.cluster_version = Some(version);
     }
 
-    /// Something of users and roles, in any order.
+    /// Loads one piece of auth state, in any order.
     pub fn auth(&mut self, state: AuthChange) {
         self.store.auth.load(state);
     }
 
-    /// The version the cluster is on its way down to.
+    /// Sets the target version of the downgrade in progress.
     pub fn downgrade(&mut self, target: String) {
         self.store.downgrade = Some(target);
     }
@@ -125,7 +123,7 @@ impl Loader {
         self.store.current = self.store.current.max(revision);
     }
 
-    /// The store.
+    /// Finishes loading and returns the store.
     pub fn finish(mut self) -> Store {
         self.store.attach_leases();
         self.store.auth.refresh_all();
@@ -136,7 +134,7 @@ impl Loader {
 }
 
 impl Store {
-    /// Leases may have come after the rows that name them.
+    /// Attaches keys to their leases. Runs last, because a lease may be loaded after the rows that refer to it.
     fn attach_leases(&mut self) {
         let attached = self.index.all().filter(|entry| entry.lease() != LeaseId::NONE);
         for entry in attached {

@@ -5,34 +5,34 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// Most readers at a time that need more than one hold of the lock.
+/// Maximum concurrent reads that span more than one lock acquisition.
 const PINS_MAX: usize = 10_000;
 
-/// Compactions a pin outlives. A reader that lets more go by has stopped reading; it must not keep
-/// rows for ever.
+/// Number of compactions a pin survives. An older pin is invalidated, so that a stalled reader cannot retain rows
+/// forever.
 const COMPACTIONS_MAX: u64 = 2;
 
-/// The revisions in use. A mutex beside the store's lock: taken for a moment, by readers that hold
-/// the shared lock and by compaction that holds the exclusive one.
+/// The revisions pinned by readers. Has its own mutex, taken briefly by readers that hold the store's shared lock and
+/// by compaction, which holds the exclusive lock.
 #[derive(Default)]
 pub(crate) struct Pins(Mutex<Book>);
 
 #[derive(Default)]
 struct Book {
-    /// Main revision and a running number -> the compactions there had been.
+    /// Maps (main revision, pin number) to the value of `compactions` when the pin was taken.
     pinned: BTreeMap<(i64, u64), u64>,
     next: u64,
     compactions: u64,
 }
 
-/// A revision kept readable as long as this lives and is not too old.
+/// Protects a revision from physical compaction until the pin is dropped or invalidated.
 pub(crate) struct Pin {
     pins: Arc<Pins>,
     key: (i64, u64),
 }
 
 impl Pins {
-    /// Pins a revision; `None` when too many readers do.
+    /// Pins a revision. Returns `None` if `PINS_MAX` pins are already held.
     pub fn pin(self: &Arc<Self>, main: i64) -> Option<Pin> {
         let mut book = self.0.lock();
         if book.pinned.len() >= PINS_MAX {
@@ -45,7 +45,7 @@ impl Pins {
         Some(Pin { pins: self.clone(), key })
     }
 
-    /// History was given up; pins that have seen too many of this are void.
+    /// Counts a compaction and invalidates pins that have outlived more than `COMPACTIONS_MAX` compactions.
     pub fn compacted(&self) {
         let mut book = self.0.lock();
         book.compactions += 1;
@@ -53,7 +53,7 @@ impl Pins {
         book.pinned.retain(|_, taken| *taken >= oldest);
     }
 
-    /// The store was exchanged; no pin means anything any more.
+    /// Invalidates all pins after the store has been replaced.
     pub fn void_all(&self) {
         self.0.lock().pinned.clear();
     }

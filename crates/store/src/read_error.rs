@@ -7,10 +7,10 @@ use crate::history::HistoryError;
 /// Why a read failed.
 #[derive(Clone, Debug, Error)]
 pub enum ReadError {
-    /// What to tell the client.
+    /// An etcd error to return to the client.
     #[error(transparent)]
     Etcd(#[from] api::Error),
-    /// The database failed; the member cannot go on.
+    /// The database failed, so the member must exit.
     #[error(transparent)]
     History(#[from] HistoryError),
 }

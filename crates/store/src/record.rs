@@ -91,7 +91,7 @@ impl Record {
         RecordView::parse(&self.0).expect("checked when the record was made")
     }
 
-    /// The same record as a message of its own, for answers that are built field by field.
+    /// Decodes the record into a `KeyValue`, for responses that are built as structs.
     pub fn to_key_value(&self) -> KeyValue {
         let view = self.view();
         KeyValue {
@@ -154,7 +154,7 @@ impl<'a> RecordView<'a> {
     }
 }
 
-/// Nearly all have at most four bytes, and need none of the library's checks.
+/// Decodes a varint. Nearly all have at most four bytes and take a fast path without prost's checks.
 #[inline(always)]
 fn take_int(bytes: &mut &[u8]) -> Result<i64, MalformedRecord> {
     let mut value = 0;

@@ -1,4 +1,4 @@
-//! The store behind its lock: one writer, many readers, nobody for long.
+//! The store behind a read-write lock, with one writer and many readers that each hold the lock only briefly.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
@@ -24,13 +24,12 @@ use crate::response::{Collector, Delivery};
 use crate::store::Store;
 use crate::txn::{Path, branch};
 
-/// A [`Store`] that one task changes and everybody reads.
+/// A [`Store`] with one writing task and any number of readers.
 pub struct SharedStore {
     store: RwLock<Store>,
     history: Arc<dyn History>,
     pins: Arc<Pins>,
-    /// Copies of the store's own numbers, written under the exclusive lock, so that asking for
-    /// them waits for nobody.
+    /// Copies of the store's fields, written under the exclusive lock, so that they can be read without locking.
     current: AtomicI64,
     compacted: AtomicI64,
     auth_enabled: AtomicBool,
@@ -38,7 +37,7 @@ pub struct SharedStore {
 }
 
 impl SharedStore {
-    /// Puts a store behind a lock, together with where its older versions are found.
+    /// Wraps a store in a lock. `history` supplies the versions that are not in memory.
     pub fn new(store: Store, history: Arc<dyn History>) -> Self {
         Self {
             current: AtomicI64::new(store.current),
@@ -54,12 +53,11 @@ impl SharedStore {
     /// Applies commands in log order under one exclusive lock. One outcome per command is appended
     /// to `outcomes`; what the commands changed is appended to `changes`, in order.
     ///
-    /// The rows in `changes` must be with the history before the next call: until then the store
-    /// keeps them in memory, afterwards it may ask for them.
+    /// The rows in `changes` must be readable from the history before the next call. Until then the store keeps them in
+    /// memory; afterwards it may load them from the history.
     ///
     /// # Errors
-    /// When a version that is not in memory cannot be loaded. The state is then half changed and
-    /// the member must end.
+    /// When a version that is not in memory cannot be loaded. The state is then half changed and the member must exit.
     pub fn apply(
         &self,
         commands: &[Command],
@@ -109,7 +107,7 @@ impl SharedStore {
         self.auth_enabled.store(store.auth.is_enabled(), Ordering::Release);
     }
 
-    /// The membership changed: what members other than `keep` have published is forgotten.
+    /// After a membership change, deletes the published attributes of all members that are not in `keep`.
     pub fn members_retain(&self, keep: &[MemberId], changes: &mut Vec<Change>) {
         self.store.write().members_retain(keep, changes);
     }
@@ -129,7 +127,7 @@ impl SharedStore {
         self.compacted.load(Ordering::Acquire)
     }
 
-    /// Whether clients have to say who they are, as of the last batch of commands; takes no lock.
+    /// Whether authentication is enabled, as of the last batch of commands; takes no lock.
     pub fn auth_is_enabled(&self) -> bool {
         self.auth_enabled.load(Ordering::Acquire)
     }
@@ -139,18 +137,18 @@ impl SharedStore {
         self.auth_revision.load(Ordering::Acquire)
     }
 
-    /// Looks at the store under the shared lock; keep it short.
+    /// Calls `look` under the shared lock. Keep it short, because it blocks the apply path.
     pub fn read<R>(&self, look: impl FnOnce(&Store) -> R) -> R {
         look(&self.store.read())
     }
 
-    /// Answers a Range, encoded. The revision in the header is the store's; its other fields are
-    /// taken from `header`. Long ranges let go of the lock in between and still see one revision.
-    /// May wait for the history: not for an asynchronous thread.
+    /// Serves a Range and returns the encoded response. The header has the store's revision and the other fields of
+    /// `header`. A long range releases the lock between batches but still reads a single revision. May block on the
+    /// history, so do not call it on an async executor thread.
     ///
     /// # Errors
-    /// `Compacted`, `FutureRevision`, `Corrupt`; `TooManyRequests` when thousands of long ranges
-    /// are under way; and when the history fails.
+    /// `Compacted`, `FutureRevision`, `Corrupt`; `TooManyRequests` when thousands of long ranges are in progress; and
+    /// when reading the history fails.
     pub fn range(
         &self,
         request: &RangeRequest,
@@ -159,8 +157,8 @@ impl SharedStore {
         range::respond(&Shared::new(self, None), request, header).map_err(Stop::into_error)
     }
 
-    /// As [`Self::range`], at once and without waiting for anything but the lock. `None` when that
-    /// takes more than `quick` allows or a row that is not in memory: then the others are for it.
+    /// Like [`Self::range`], but blocks only on the lock. Returns `None` if the response exceeds `quick` or needs a row
+    /// that is not in memory; the caller then falls back to [`Self::range`] or [`Self::range_pieces`].
     ///
     /// # Errors
     /// As [`Self::range`].
@@ -178,8 +176,8 @@ impl SharedStore {
         }
     }
 
-    /// As [`Self::range`], with the answer made while it is sent. Finding out how long it will be may
-    /// wait for the history: not for an asynchronous thread.
+    /// Like [`Self::range`], but encodes the response while it is sent. Computing its length may block on the history,
+    /// so do not call this on an async executor thread.
     ///
     /// # Errors
     /// As [`Self::range`].
@@ -191,11 +189,10 @@ impl SharedStore {
         RangePieces::start(self, request, header).map_err(Stop::into_error)
     }
 
-    /// Answers a RangeStream: messages of about `chunk_bytes_max` bytes, all of one revision.
+    /// Serves a RangeStream: messages of about `chunk_bytes_max` bytes, all read at one revision.
     ///
     /// # Errors
-    /// As [`Self::range`]; `Unimplemented` with another order than that of keys or with revision
-    /// bounds.
+    /// As [`Self::range`]; `Unimplemented` for a custom sort order or revision filters.
     pub fn range_stream(
         self: &Arc<Self>,
         request: RangeRequest,
@@ -205,12 +202,12 @@ impl SharedStore {
         RangeChunks::start(self, &request, header, chunk_bytes_max)
     }
 
-    /// Answers a transaction that has only ranges, at one revision, with [`Reply::Txn`] or, past
-    /// `inline_bytes_max`, [`Reply::Deferred`]. May wait for the history.
+    /// Serves a transaction that has only ranges, at one revision, with [`Reply::Txn`] or, past `inline_bytes_max`,
+    /// [`Reply::Deferred`]. May wait for the history.
     ///
     /// # Errors
-    /// As [`Self::range`]; `Internal` when the branch taken is not only ranges: such a transaction
-    /// belongs into the log.
+    /// As [`Self::range`]; `Internal` when the branch taken contains anything but ranges: such a transaction must go
+    /// through the raft log.
     pub fn txn_read_only(
         &self,
         request: &TxnRequest,
@@ -250,12 +247,12 @@ impl SharedStore {
         Ok(collector.finish(reply, |_| view.into_pin()))
     }
 
-    /// One step of physical compaction: forgets at most `rows_max` rows that compactions up to `upto` gave up
-    /// and names them in `changes`, for the database to remove. `false`: nothing is left to do now.
-    /// Called where `apply` is called, so that the removal reaches the database after the rows.
+    /// One step of physical compaction: drops from the index at most `rows_max` rows compacted at or below `upto`, and
+    /// lists them in `changes` for the database to delete. Returns `false` when nothing is left to do for now. Call
+    /// from the task that calls `apply`, so that the deletion reaches the database after the rows themselves.
     pub fn compact_step(&self, upto: i64, rows_max: usize, changes: &mut Vec<Change>) -> bool {
         let mut store = self.store.write();
-        // Under the exclusive lock: no reader can pin between this question and the removal.
+        // The exclusive lock prevents a reader from pinning a revision between this check and the removal.
         let upto = self.pins.lowest().map_or(upto, |pin| pin.min(upto));
         store.compact_step(upto, rows_max, changes)
     }
@@ -268,7 +265,7 @@ impl SharedStore {
         crate::hash::hash_kv(self, revision)
     }
 
-    /// As [`Self::hash_kv`], for clients: what etcd answers them.
+    /// Like [`Self::hash_kv`], but returns the value that etcd gives its clients.
     ///
     /// # Errors
     /// As [`Self::hash_kv`].
@@ -276,12 +273,12 @@ impl SharedStore {
         crate::hash::hash_for_clients(self, revision)
     }
 
-    /// What a compaction at `revision` finds, when the one before it was at `before`; to be asked for
-    /// before any of its rows is removed. `row_taken` is called after every row and says whether to go
-    /// on.
+    /// Computes the hash of a compaction at `revision`, where `before` is the previous compaction revision. Must be
+    /// called before the compaction removes any row. `row_taken` is called after each row and returns whether to
+    /// continue.
     ///
     /// # Errors
-    /// As [`Self::hash_kv`]; `Stopped` when it is not to go on.
+    /// As [`Self::hash_kv`]; `Stopped` when `row_taken` returns false.
     pub fn hash_compaction(
         &self,
         before: i64,
@@ -291,8 +288,7 @@ impl SharedStore {
         crate::hash::hash_compaction(self, before, revision, row_taken)
     }
 
-    /// A snapshot was installed: its state takes the place of this one. Ranges under way fail with
-    /// `Compacted`.
+    /// Replaces the state with that of an installed snapshot. Ranges in progress fail with `Compacted`.
     pub fn replace(&self, store: Store) {
         let mut current = self.store.write();
         *current = store;

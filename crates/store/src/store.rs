@@ -1,4 +1,4 @@
-//! All replicated state, and how a version of a key enters it.
+//! The replicated state, and the write path that adds a new version of a key.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,14 +19,13 @@ use crate::record::Record;
 use crate::response::Budget;
 use crate::v2;
 
-/// What the store may use and how it counts.
+/// Memory and request limits of the store.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Bytes of newest records kept in memory; beyond it those not read lately are dropped and
-    /// come from the [`History`] when wanted. Exceeded by what one slice of commands writes.
+    /// Cache size for the newest records, in bytes. Above it, records that were not read recently are evicted and later
+    /// loaded from the [`History`] on demand. May be exceeded by the writes of one batch of commands.
     pub value_bytes_max: u64,
-    /// Most operations in a list of a transaction; the store itself does not look at it, the
-    /// request check does ([`crate::check_txn`]).
+    /// Maximum entries in one list of a transaction. Enforced by [`crate::check_txn`], not by the store itself.
     pub max_txn_ops: usize,
     /// Bytes for the row lists of all deferred and sorted responses in progress. Local to this
     /// member: it never decides whether a command is applied.
@@ -46,10 +45,10 @@ pub(crate) const NOT_COMPACTED: i64 = -1;
 /// An empty store is at revision 1; the first write makes 2.
 pub(crate) const FIRST_REVISION: i64 = 1;
 
-/// Room kept for the rows of a slice; a larger slice gives its memory back.
+/// Capacity of `Store::fresh` retained between batches of commands; any excess is freed.
 const FRESH_ROWS_KEPT: usize = 16 * 1024;
 
-/// A row as the history will have it.
+/// A recently applied row, in the form in which the history returns it.
 pub(crate) type FreshRow = (Revision, RowKind, Record);
 
 /// All replicated state of one member; [`crate::SharedStore`] puts it behind a lock.
@@ -58,7 +57,7 @@ pub struct Store {
     pub(crate) index: Index,
     /// Main revision of the last transaction that changed something.
     pub(crate) current: i64,
-    /// History below this main revision was given up.
+    /// The history below this main revision has been logically compacted.
     pub(crate) compacted: i64,
     pub(crate) trim: Trim,
     pub(crate) leases: Leases,
@@ -67,15 +66,15 @@ pub struct Store {
     pub(crate) auth: Auth,
     pub(crate) members: BTreeMap<MemberId, MemberAttributes>,
     pub(crate) cluster_version: Option<String>,
-    /// The version the cluster is on its way down to.
+    /// The target version of the downgrade in progress.
     pub(crate) downgrade: Option<String>,
     pub(crate) ledger: Ledger,
     pub(crate) v2: v2::Tree,
     pub(crate) response_budget: Arc<Budget>,
-    /// Rows of the slice of commands applied last, ascending: the caller may not have handed them
-    /// to the database yet, so the history may not have them. Emptied when the next slice comes.
+    /// Rows of the last applied slice (batch) of commands, ascending. The caller may not have passed them to the
+    /// database yet, so the history may lack them. Cleared when the next slice begins.
     fresh: Vec<FreshRow>,
-    /// The revision before that slice.
+    /// The store's revision before the last slice of commands.
     slice_start: i64,
 }
 
@@ -113,8 +112,8 @@ impl Store {
         self.compacted
     }
 
-    /// Bytes of all rows that compaction has left, and of the v2 keys, for the quota. The same on every
-    /// member at the same place in the log, whatever each has physically removed or holds in memory.
+    /// Bytes of all uncompacted rows plus the v2 keys, for the quota. Equal on all members at the same log index,
+    /// regardless of physical compaction or caching.
     pub fn bytes_in_use(&self) -> u64 {
         self.ledger.in_use() + self.v2.bytes_in_use()
     }
@@ -134,17 +133,17 @@ impl Store {
         self.index.live()
     }
 
-    /// The alarms that stand, by type and member.
+    /// The active alarms, ordered by type and member ID.
     pub fn alarms(&self) -> Vec<AlarmMember> {
         self.alarms.list(AlarmType::None as i32)
     }
 
-    /// What members have published, in order of id.
+    /// The published attributes of all members, ordered by member ID.
     pub fn members(&self) -> Vec<MemberAttributes> {
         self.members.values().cloned().collect()
     }
 
-    /// What one member has published.
+    /// The name and client URLs that member `id` has published.
     pub fn member(&self, id: MemberId) -> Option<&MemberAttributes> {
         self.members.get(&id)
     }
@@ -154,7 +153,7 @@ impl Store {
         self.cluster_version.as_deref()
     }
 
-    /// The version the cluster is on its way down to; `None` when it is on no such way.
+    /// The target version of the downgrade in progress, if any.
     pub fn downgrade_target(&self) -> Option<&str> {
         self.downgrade.as_deref()
     }
@@ -169,8 +168,8 @@ impl Store {
         self.leases.all()
     }
 
-    /// A new slice of commands comes: everything handed out before is with the history now, so
-    /// records may be dropped from memory.
+    /// Starts a new slice (batch) of commands. All earlier rows are now readable from the history, so their records may
+    /// be evicted.
     pub(crate) fn begin_slice(&mut self) {
         self.fresh.clear();
         self.fresh.shrink_to(FRESH_ROWS_KEPT);
@@ -212,13 +211,13 @@ impl Store {
         }
     }
 
-    /// The record of an older version when it is still at hand.
+    /// The record of `revision`, if it was written in the last slice of commands.
     pub(crate) fn fresh(&self, revision: Revision) -> Option<&Record> {
         let position = self.fresh.binary_search_by_key(&revision, |(revision, ..)| *revision);
         position.ok().map(|position| &self.fresh[position].2)
     }
 
-    /// The rows that the history may not have yet, and the main revision up to which it has all.
+    /// Returns the main revision up to which the history is complete, and the newer rows that it may still lack.
     pub(crate) fn fresh_rows(&self) -> (i64, &[FreshRow]) {
         (self.slice_start, &self.fresh)
     }
@@ -251,7 +250,7 @@ impl Store {
         self.index.get(key).filter(|entry| entry.is_live())
     }
 
-    /// Forgets what members other than these have published.
+    /// Deletes the published attributes of all members that are not in `keep`.
     pub(crate) fn members_retain(&mut self, keep: &[MemberId], changes: &mut Vec<Change>) {
         let gone: Vec<MemberId> =
             self.members.keys().copied().filter(|member| !keep.contains(member)).collect();

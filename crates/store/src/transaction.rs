@@ -12,8 +12,8 @@ use crate::record::{Record, RecordView};
 use crate::response::Collector;
 use crate::store::Store;
 
-/// Changes the store; later operations see earlier ones. There is no way back: whatever can be
-/// refused is refused before the first change.
+/// A write transaction in which later operations see earlier ones. There is no rollback, so all checks must pass before
+/// the first change.
 pub(crate) struct Transaction<'a> {
     pub store: &'a mut Store,
     pub history: &'a dyn History,
@@ -34,7 +34,7 @@ impl<'a> Transaction<'a> {
         Self { store, history, changes, main, sub: 0 }
     }
 
-    /// The revision is consumed only if something changed.
+    /// Ends the transaction and returns the store's revision, which advances only if something changed.
     pub fn end(self) -> i64 {
         let revision = self.revision();
         self.store.current = revision;

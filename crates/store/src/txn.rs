@@ -1,5 +1,4 @@
-//! Transactions: all comparisons first, then everything that can be refused, then the operations
-//! in order.
+//! Transactions: evaluates all comparisons, then validates the chosen operations, then runs them in order.
 
 use std::cmp::Ordering;
 
@@ -63,8 +62,8 @@ impl Store {
         Ok(())
     }
 
-    /// Every key of the range must match. A range without keys is compared as one key that does
-    /// not exist: all its numbers are 0, and its value equals and differs from nothing.
+    /// Every key in the range must match. An empty range is compared as one missing key: its numeric fields are 0, and
+    /// every comparison of its value fails.
     fn compare_holds(
         &self,
         compare: &Compare,
@@ -181,7 +180,7 @@ fn compare_matches(compare: &Compare, view: &RecordView<'_>) -> bool {
         Ok(CompareResult::NotEqual) => ordering != Ordering::Equal,
         Ok(CompareResult::Greater) => ordering == Ordering::Greater,
         Ok(CompareResult::Less) => ordering == Ordering::Less,
-        // What etcd does with a comparison it does not know.
+        // As in etcd, an unknown comparison operator succeeds.
         Err(_) => true,
     }
 }

@@ -1,5 +1,5 @@
-//! Changing users and roles. As elsewhere, an operation that is refused changes nothing. Which ones
-//! move the auth revision is etcd's choice, because tokens of clients hang on it.
+//! Applies changes to users and roles. A rejected operation changes nothing. The same operations as in etcd advance the
+//! auth revision, because the validity of client tokens depends on it.
 
 use api::Error;
 use api::authpb::Permission;
@@ -48,8 +48,7 @@ impl Auth {
         }
     }
 
-    /// Whether a client may have an operation applied: authenticating is for everybody, the rest
-    /// for who has the root role.
+    /// Checks permission for an auth operation: any client may authenticate, the rest requires the root role.
     pub(crate) fn check_op(&self, who: Option<&AuthInfo>, op: &AuthOp) -> Result<(), Error> {
         match op {
             AuthOp::Authenticate { .. } => Ok(()),
@@ -239,7 +238,7 @@ impl Auth {
         if !self.enabled {
             return Err(Error::AuthNotEnabled);
         }
-        // The password that was compared may be an old one.
+        // The password may have changed since the proposer verified it.
         if checked_revision != self.revision {
             return Err(Error::AuthOldRevision);
         }
@@ -271,7 +270,7 @@ impl Auth {
         self.roles.insert(role.name.clone(), role);
     }
 
-    /// A role means something else from now on to all who have it.
+    /// Stores a changed role and recomputes the permissions of every user who has it.
     fn change_role(&mut self, role: Role, changes: &mut Vec<AuthChange>) {
         let name = role.name.clone();
         self.put_role(role, changes);
@@ -290,7 +289,7 @@ fn names_keys(key: &[u8], range_end: &[u8]) -> bool {
     !key.is_empty() && (range_end.is_empty() || range_end == b"\0" || key < range_end)
 }
 
-/// A copy that does not keep the whole command in memory.
+/// Copies the permission so that it does not keep the command's whole buffer alive.
 fn own(permission: &Permission) -> Permission {
     Permission {
         perm_type: permission.perm_type,

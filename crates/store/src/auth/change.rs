@@ -1,4 +1,4 @@
-//! What an operation on users and roles changed: rows for the database, news for who keeps tokens.
+//! The effects of an operation on users and roles: database updates, and notifications for the token provider.
 
 use super::op::Token;
 use super::user::{Role, User};
@@ -6,31 +6,31 @@ use super::user::{Role, User};
 /// One change of users and roles. Only [`AuthChange::is_stored`] ones reach the database.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AuthChange {
-    /// Whether clients are asked who they are.
+    /// Authentication was enabled or disabled.
     Enabled(bool),
     /// The auth revision moved.
     Revision(u64),
-    /// A user came into being or changed.
+    /// A user was added or changed.
     User(User),
-    /// A user is gone.
+    /// The user with this name was deleted.
     UserRemoved(String),
-    /// A role came into being or changed.
+    /// A role was added or changed.
     Role(Role),
-    /// A role is gone.
+    /// The role with this name was deleted.
     RoleRemoved(String),
-    /// A user may show this token from now on, on every member.
+    /// A simple token was issued and is now valid on every member.
     TokenAssigned {
-        /// The user.
+        /// The user that the token authenticates.
         user: String,
         /// The token.
         token: Token,
     },
-    /// The tokens of one user, or of all for `None`, are worth nothing any more.
+    /// The tokens of one user, or of all users for `None`, are invalidated.
     TokensRevoked(Option<String>),
 }
 
 impl AuthChange {
-    /// Whether it is state; tokens live in the memory of the members only, as in etcd.
+    /// Whether the change is persisted. Tokens are kept only in the members' memory, as in etcd.
     pub fn is_stored(&self) -> bool {
         !matches!(self, Self::TokenAssigned { .. } | Self::TokensRevoked(_))
     }

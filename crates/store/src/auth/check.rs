@@ -1,8 +1,7 @@
-//! Who may do what to which keys.
+//! Permission checks.
 //!
-//! Asked twice for everything that changes something: when the request comes in, and again at its
-//! place in the log, so that what was revoked before it counts. The rules are etcd's, with those of
-//! its security fixes of 2026.
+//! Every write is checked twice: when the request arrives, and again when it is applied, so that a revocation earlier
+//! in the log takes effect. The rules are etcd's, including its security fixes of 2026.
 
 use api::Error;
 use api::etcdserverpb::alarm_request::AlarmAction;
@@ -18,17 +17,17 @@ use crate::command::Op;
 use crate::ids::LeaseId;
 use crate::store::Store;
 
-/// The user behind a request, if it has said who it is.
+/// The authenticated user of a request; `None` for an anonymous request.
 type Who<'a> = Option<&'a AuthInfo>;
 
 impl Auth {
-    /// What the user may do to keys.
+    /// Returns the user's merged key permissions.
     fn rights(&self, who: Who<'_>) -> Result<&Rights, Error> {
         let info = who.ok_or(Error::UserEmpty)?;
         if info.revision < self.revision {
             return Err(Error::AuthOldRevision);
         }
-        // A user that has been deleted since is told no more than that.
+        // A user deleted since authenticating gets only "permission denied".
         let account = self.users.get(&*info.user).ok_or(Error::PermissionDenied)?;
         Ok(&account.rights)
     }
@@ -56,7 +55,7 @@ impl Auth {
         self.check(who, Act::Write, key, range_end)
     }
 
-    /// Whether the user may have the answer to a range.
+    /// Checks that the user may read the keys of a range request.
     ///
     /// # Errors
     /// As [`Self::check_read`].
@@ -64,7 +63,7 @@ impl Auth {
         self.check_read(who, &request.key, &request.range_end)
     }
 
-    /// Whether the user may delete the range, and see what it deletes if it asks to.
+    /// Checks that the user may delete the range, and read it if `prev_kv` is set.
     ///
     /// # Errors
     /// As [`Self::check_read`].
@@ -80,8 +79,7 @@ impl Auth {
         Ok(())
     }
 
-    /// Whether the user may watch the range, as the request names it: an empty key is the first
-    /// possible one.
+    /// Checks that the user may watch the range. An empty key means the smallest possible key.
     ///
     /// # Errors
     /// As [`Self::check_read`].
@@ -90,8 +88,8 @@ impl Auth {
         self.check_read(who, key, range_end)
     }
 
-    /// Whether the user has the root role. Its auth revision does not matter: who has the role now
-    /// could say so again (etcd's rule).
+    /// Checks that the user has the root role. As in etcd, a stale auth revision is accepted: a user who has the role
+    /// now could simply authenticate again.
     ///
     /// # Errors
     /// While enabled: `UserEmpty` without a user, `UserNotFound`, `PermissionDenied`.
@@ -102,7 +100,7 @@ impl Auth {
         if self.account(who)?.rights.is_root() { Ok(()) } else { Err(Error::PermissionDenied) }
     }
 
-    /// Whether there is a user that exists, for what any user may ask.
+    /// Checks that the request comes from an existing user, for operations open to all users.
     ///
     /// # Errors
     /// While enabled: `UserEmpty` without a user, `UserNotFound`.
@@ -113,7 +111,7 @@ impl Auth {
         Ok(())
     }
 
-    /// Whether the user may look at a user: itself, or any when it has the root role.
+    /// Checks that the caller may read user `name`: the caller is that user or has the root role.
     ///
     /// # Errors
     /// As [`Self::check_admin`].
@@ -124,7 +122,7 @@ impl Auth {
         }
     }
 
-    /// Whether the user may look at a role: one of its own, or any when it has the root role.
+    /// Checks that the caller may read `role`: the caller has that role or the root role.
     ///
     /// # Errors
     /// As [`Self::check_admin`].
@@ -140,14 +138,14 @@ impl Auth {
     }
 }
 
-/// Checks that need to know which keys hang on which lease.
+/// Permission checks that depend on which keys are attached to a lease.
 impl Store {
     /// Users and roles.
     pub fn auth(&self) -> &Auth {
         &self.auth
     }
 
-    /// Whether a client may have a command carried out, by the state at its place in the log.
+    /// Checks a client's permission for a command against the state at the command's log position.
     pub(crate) fn check_permitted(&self, who: Who<'_>, op: &Op) -> Result<(), Error> {
         if !self.auth.enabled {
             return Ok(());
@@ -171,13 +169,13 @@ impl Store {
             | Op::MembershipRecord(_)
             | Op::Downgrade(_)
             | Op::LeaseCheckpoint(_)
-            // Roles grant v3 keys; until they grant others, these are for who may do everything.
+            // Roles cover only v3 keys so far, so these operations require the root role.
             | Op::V2(_) => self.auth.check_admin(who),
         }
     }
 
-    /// Whether the user may put: the key; every key on the lease it names, because whoever may
-    /// attach could take part in deleting them; and what it asks to see of before.
+    /// Checks permission for a put: write access to the key, read access too if `prev_kv` is set, and write access to
+    /// every key on the put's lease, because a user of the lease could take part in deleting those keys.
     ///
     /// # Errors
     /// As [`Auth::check_read`].
@@ -202,7 +200,7 @@ impl Store {
         if !self.auth.enabled {
             return Ok(());
         }
-        // One with nothing in it still needs a user.
+        // An empty transaction still requires an authenticated user.
         self.auth.rights(who)?;
         request.compare.iter().try_for_each(|compare| self.check_compare(who, compare))?;
         let mut ops = request.success.iter().chain(&request.failure);
@@ -223,7 +221,7 @@ impl Store {
         }
     }
 
-    /// Whether the user may revoke a lease: it must be allowed to delete what hangs on it.
+    /// Checks permission to revoke a lease: the user needs write access to all attached keys.
     ///
     /// # Errors
     /// As [`Auth::check_read`].
@@ -231,7 +229,7 @@ impl Store {
         self.check_lease(who, Act::Write, lease)
     }
 
-    /// Whether the user may prolong a lease: it keeps keys alive that it must be allowed to write.
+    /// Checks permission to renew a lease: the user needs write access to all attached keys.
     ///
     /// # Errors
     /// As [`Auth::check_read`].
@@ -239,7 +237,8 @@ impl Store {
         self.check_lease(who, Act::Write, lease)
     }
 
-    /// Whether the user may learn what is known of a lease: with it go the names of its keys.
+    /// Checks permission for `LeaseTimeToLive`, which reveals key names: the user needs read access to all attached
+    /// keys.
     ///
     /// # Errors
     /// As [`Auth::check_read`].
@@ -247,7 +246,7 @@ impl Store {
         self.check_lease(who, Act::Read, lease)
     }
 
-    /// Whether the user may list the leases: it must be allowed to read what hangs on any.
+    /// Checks permission to list leases: the user needs read access to the keys attached to every lease.
     ///
     /// # Errors
     /// As [`Auth::check_read`].
@@ -259,7 +258,7 @@ impl Store {
         leases.try_for_each(|(lease, _)| self.check_lease_keys(who, Act::Read, lease))
     }
 
-    /// A lease without keys, or that does not exist, takes a user that exists.
+    /// Requires an existing user even if the lease has no keys or does not exist.
     fn check_lease(&self, who: Who<'_>, act: Act, lease: LeaseId) -> Result<(), Error> {
         if !self.auth.enabled {
             return Ok(());
@@ -268,8 +267,7 @@ impl Store {
         self.check_lease_keys(who, act, lease)
     }
 
-    /// The user is looked up once for all keys: there may be very many on a lease, and this is asked
-    /// wherever one more is put on it.
+    /// Looks the user up once for all keys: a lease can have very many, and every put with the lease runs this check.
     fn check_lease_keys(&self, who: Who<'_>, act: Act, lease: LeaseId) -> Result<(), Error> {
         if !self.auth.enabled || lease == LeaseId::NONE {
             return Ok(());

@@ -1,17 +1,17 @@
-//! A set of keys as disjoint stretches, to answer whether it covers another stretch.
+//! A set of keys stored as disjoint intervals, for testing whether it covers a key range.
 
 use bytes::Bytes;
 
-/// Where a stretch of keys ends; not part of it.
+/// The exclusive end of a key interval.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum End {
     /// Before this key.
     Before(Bytes),
-    /// Nowhere: greater than every key.
+    /// Unbounded: greater than every key.
     Open,
 }
 
-/// The keys from one on up to an end.
+/// A half-open key interval.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Stretch {
     pub start: Bytes,
@@ -19,9 +19,9 @@ pub(crate) struct Stretch {
 }
 
 impl Stretch {
-    /// As key and range_end name it on the wire: no end for the one key, a zero byte for everything
-    /// from the key on. The end of the one key is the next possible key: an empty range_end must
-    /// never come to mean "from this key on" (GHSA-xg4h-6gfc-h4m8).
+    /// Converts a request's key and range_end: an empty range_end means one key, a zero byte means all keys from `key`
+    /// on. A single key ends at the next possible key, because an empty range_end must never be treated as unbounded
+    /// (GHSA-xg4h-6gfc-h4m8).
     pub fn from_wire(key: &[u8], range_end: &[u8]) -> Self {
         let end = match range_end {
             [] => End::Before([key, b"\0"].concat().into()),
@@ -39,12 +39,12 @@ impl Stretch {
 /// A set of keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Intervals {
-    /// Ascending; there is at least one key between a stretch and the next.
+    /// Ascending, with a gap of at least one key between neighbouring intervals.
     stretches: Vec<Stretch>,
 }
 
 impl Intervals {
-    /// The union of the stretches.
+    /// The union of the intervals.
     pub fn union(stretches: impl IntoIterator<Item = Stretch>) -> Self {
         let mut sorted: Vec<_> =
             stretches.into_iter().filter(|stretch| !stretch.is_empty()).collect();
@@ -64,8 +64,8 @@ impl Intervals {
         Self { stretches: merged }
     }
 
-    /// Whether every key of the range is in the set. A range that names no key at all, because its
-    /// end is not after its start, counts as its start (what etcd's interval tree comes to).
+    /// Whether every key of the range is in the set. An empty range (end not after start) is treated as its start key,
+    /// which matches etcd's interval tree.
     pub fn cover(&self, key: &[u8], range_end: &[u8]) -> bool {
         let at = self.stretches.partition_point(|stretch| stretch.start.as_ref() <= key);
         let Some(stretch) = at.checked_sub(1).map(|at| &self.stretches[at]) else { return false };
@@ -86,7 +86,7 @@ impl Intervals {
     }
 }
 
-/// Whether nothing lies between an end and a start.
+/// Whether an interval ending at `end` touches or overlaps one beginning at `start`.
 fn reaches(end: &End, start: &Bytes) -> bool {
     match end {
         End::Open => true,
@@ -100,7 +100,7 @@ mod tests {
 
     use super::*;
 
-    /// Every key over two letters of at most three.
+    /// Every key of at most three bytes over a two-letter alphabet.
     fn space() -> Vec<Vec<u8>> {
         let mut keys = vec![vec![]];
         for length in 0..3 {
@@ -113,7 +113,7 @@ mod tests {
         keys
     }
 
-    /// What the rules of the wire say of one key, word for word.
+    /// Whether a range contains `key`, following the API's definition literally.
     fn is_in(key: &[u8], (start, range_end): &(Vec<u8>, Vec<u8>)) -> bool {
         match range_end.as_slice() {
             [] => key == start,

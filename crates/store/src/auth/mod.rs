@@ -1,5 +1,5 @@
-//! Users, roles and what they may do. Passwords are compared and tokens kept
-//! elsewhere: they need a clock and chance. Here is what every member must agree on.
+//! The replicated auth state: users, roles and permissions. Password verification and token storage live outside the
+//! store, because they need a clock and randomness.
 
 mod apply;
 mod change;
@@ -36,7 +36,7 @@ pub struct Auth {
     roles: BTreeMap<String, Role>,
 }
 
-/// A user with what its roles come to; kept in step, so that a check is a lookup.
+/// A user and the merged permissions of its roles, cached so that a check is a lookup.
 struct Account {
     user: User,
     rights: Rights,
@@ -54,7 +54,7 @@ impl Default for Auth {
 }
 
 impl Auth {
-    /// Whether clients have to say who they are.
+    /// Whether authentication is enabled.
     pub fn is_enabled(&self) -> bool {
         self.enabled
     }
@@ -84,8 +84,7 @@ impl Auth {
         self.roles.values()
     }
 
-    /// Takes over a stored state of affairs; the rights are not up to date before
-    /// [`Self::refresh_all`].
+    /// Loads one piece of persisted state. Cached permissions are stale until [`Self::refresh_all`] is called.
     pub(crate) fn load(&mut self, change: AuthChange) {
         match change {
             AuthChange::Enabled(enabled) => self.enabled = enabled,
@@ -107,13 +106,13 @@ impl Auth {
         }
     }
 
-    /// Works out the rights of every user.
+    /// Recomputes the merged permissions of every user.
     pub(crate) fn refresh_all(&mut self) {
         let names: Vec<String> = self.users.keys().cloned().collect();
         names.iter().for_each(|name| self.refresh(name));
     }
 
-    /// Works out the rights of a user after something behind them has changed.
+    /// Recomputes a user's merged permissions after the user or one of its roles changed.
     fn refresh(&mut self, name: &str) {
         let Some(account) = self.users.get_mut(name) else { return };
         account.rights = if account.user.is_root() {

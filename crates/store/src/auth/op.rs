@@ -1,5 +1,5 @@
-//! What can be done to users and roles, and how it stands in the log. No password ever does, only
-//! its hash (CVE-2021-28235).
+//! Operations on users and roles, and their encoding in the raft log. The log holds only password hashes, never
+//! passwords (CVE-2021-28235).
 
 use api::authpb;
 use api::etcdserverpb::{
@@ -13,30 +13,30 @@ use prost::Message;
 use super::user::{PasswordHash, User};
 use crate::command::CommandError;
 
-/// What can be done to users and roles.
+/// An operation on users and roles.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AuthOp {
-    /// Ask every client who it is from now on.
+    /// Enable authentication.
     Enable,
-    /// Ask nobody any more.
+    /// Disable authentication.
     Disable,
     /// Add a user.
     UserAdd {
-        /// Its name.
+        /// The user name.
         name: String,
-        /// The hash of its password; ignored with `no_password`.
+        /// The password hash; ignored with `no_password`.
         hashed_password: PasswordHash,
-        /// It proves itself by a certificate only.
+        /// The user can authenticate only with a client certificate.
         no_password: bool,
     },
     /// Delete a user.
     UserDelete {
-        /// Its name.
+        /// The user name.
         name: String,
     },
-    /// Give a user another password.
+    /// Change a user's password.
     UserChangePassword {
-        /// Its name.
+        /// The user name.
         name: String,
         /// The new hash; ignored for a user that was added without password.
         hashed_password: PasswordHash,
@@ -48,7 +48,7 @@ pub enum AuthOp {
         /// The role.
         role: String,
     },
-    /// Take a role from a user.
+    /// Revoke a role from a user.
     UserRevokeRole {
         /// The user.
         user: String,
@@ -57,44 +57,43 @@ pub enum AuthOp {
     },
     /// Add a role.
     RoleAdd {
-        /// Its name.
+        /// The role name.
         name: String,
     },
-    /// Delete a role; whoever has it loses it.
+    /// Delete a role and revoke it from all users.
     RoleDelete {
-        /// Its name.
+        /// The role name.
         name: String,
     },
-    /// Let a role do something.
+    /// Grant a permission to a role.
     RoleGrantPermission {
         /// The role.
         role: String,
-        /// What; a client can forget to say.
+        /// The permission; `None` if the client omitted it, which is rejected.
         permission: Option<authpb::Permission>,
     },
-    /// Take a permission from a role.
+    /// Revoke a permission from a role.
     RoleRevokePermission {
         /// The role.
         role: String,
         /// Key of the permission.
         key: Bytes,
-        /// End of its range, as it was granted.
+        /// Range end of the permission, exactly as granted.
         range_end: Bytes,
     },
-    /// A user has proved itself by its password. In the log so that every member takes the token.
+    /// A user's password was verified. Replicated so that every member accepts the token.
     Authenticate {
         /// The user.
         name: String,
-        /// What it shows from now on; empty when the proof is a signed token, which needs no
-        /// telling. Never seen in logs.
+        /// The issued token; empty with JWT tokens, which need no replication. Never printed in logs.
         simple_token: Token,
-        /// The auth revision at which the password was compared: if anything has changed since,
-        /// the answer is `AuthOldRevision`, and the proposer compares again.
+        /// The auth revision at which the password was verified. If the revision has changed since, the result is
+        /// `AuthOldRevision` and the proposer verifies the password again.
         checked_revision: u64,
     },
 }
 
-/// A simple token; never shown.
+/// A simple token. `Debug` output omits the value.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Token(pub String);
 
@@ -119,7 +118,7 @@ const ROLE_REVOKE_PERMISSION: u8 = 11;
 const AUTHENTICATE: u8 = 12;
 
 impl AuthOp {
-    /// Body of the command: which of them, then one of etcd's messages.
+    /// Encodes the command body: one byte for the operation, then its payload, usually an etcd protobuf message.
     pub(crate) fn encode(&self) -> Bytes {
         match self.clone() {
             Self::Enable => Bytes::from_static(&[ENABLE]),

@@ -1,4 +1,4 @@
-//! Who is behind a command.
+//! The originator of a command: a member or a client.
 
 use std::fmt;
 use std::sync::Arc;
@@ -7,23 +7,22 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::command::CommandError;
 
-/// A user, as found out when its request came in.
+/// The user that a request was authenticated as on arrival.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthInfo {
-    /// The name.
+    /// The user name.
     pub user: Arc<str>,
-    /// The auth revision at which the user proved itself, as far as the proof says: that of a
-    /// signed token when it was made, else the one at which the request was admitted. Never 0.
+    /// The auth revision of the credential: for a JWT the revision at which it was issued, otherwise the revision at
+    /// which the request was admitted. Never 0.
     pub revision: u64,
 }
 
-/// Who is behind a command; stands in the log with it, because permissions are those at its place
-/// in the log.
+/// The originator of a command. Stored in the log entry, because permissions are checked again at apply time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// A member, on its own account: nothing is asked. What a client sends never gets this.
+    /// Issued by a member itself, with no permission check. Never used for client requests.
     Member,
-    /// A client; `None` when it has not said who it is.
+    /// A client; `None` if it is not authenticated.
     Client(Option<AuthInfo>),
 }
 
@@ -41,7 +40,7 @@ impl Origin {
         }
     }
 
-    /// Bytes it takes in a command.
+    /// Encoded length in a command, in bytes.
     pub(crate) fn encoded_len(&self) -> usize {
         1 + self.user().map_or(0, |info| USER_FIXED_BYTES + info.user.len())
     }
@@ -60,7 +59,7 @@ impl Origin {
         }
     }
 
-    /// Takes it off the front of the bytes.
+    /// Decodes an origin from the front of `bytes` and advances past it.
     pub(crate) fn decode(bytes: &mut Bytes) -> Result<Self, CommandError> {
         let damaged = || CommandError::Body("who proposed it is cut off or no text".to_owned());
         match bytes.try_get_u8().map_err(|_| damaged())? {

@@ -5,7 +5,7 @@ use api::authpb::permission::Type;
 
 use super::intervals::{Intervals, Stretch};
 
-/// What is done to a key.
+/// The type of access to a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Act {
     Read,
@@ -15,14 +15,14 @@ pub(crate) enum Act {
 /// What a user may do to keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Rights {
-    /// Everything, also what is no key.
+    /// The user has the root role, which allows all keys and all administrative operations.
     root: bool,
     read: Intervals,
     write: Intervals,
 }
 
 impl Rights {
-    /// Those of a user with the root role.
+    /// The permissions of a user with the root role.
     pub fn of_root() -> Self {
         Self { root: true, ..Self::default() }
     }

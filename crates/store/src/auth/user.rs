@@ -1,11 +1,11 @@
-//! Users and roles as every member knows them.
+//! Replicated users and roles.
 
 use std::fmt;
 
 use api::authpb;
 use bytes::Bytes;
 
-/// The hash of a password, bcrypt's text as a rule; never shown.
+/// A password hash, normally in bcrypt's text format. `Debug` output omits the value.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct PasswordHash(pub Bytes);
 
@@ -18,28 +18,28 @@ impl fmt::Debug for PasswordHash {
 /// A user.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct User {
-    /// Its name.
+    /// The user name.
     pub name: String,
     /// Empty when there is no password.
     pub password: PasswordHash,
-    /// It proves itself by a certificate only: there is no password to try.
+    /// The user has no password and can authenticate only with a client certificate.
     pub no_password: bool,
     /// Names of its roles, sorted.
     pub roles: Vec<String>,
 }
 
 impl User {
-    /// Whether it has a role.
+    /// Whether the user has been granted `role`.
     pub fn has_role(&self, role: &str) -> bool {
         self.roles.binary_search_by(|known| known.as_str().cmp(role)).is_ok()
     }
 
-    /// Whether it may do everything.
+    /// Whether the user has the root role.
     pub fn is_root(&self) -> bool {
         self.has_role(super::ROOT)
     }
 
-    /// As etcd stores it.
+    /// Converts to the protobuf message that etcd stores.
     pub fn to_message(&self) -> authpb::User {
         authpb::User {
             name: Bytes::copy_from_slice(self.name.as_bytes()),
@@ -65,14 +65,14 @@ impl User {
 /// A role.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Role {
-    /// Its name.
+    /// The role name.
     pub name: String,
-    /// Sorted by key, those of one key by the end of their ranges; no two are on the same range.
+    /// Sorted by key, then by range end. No two permissions have the same range.
     pub permissions: Vec<authpb::Permission>,
 }
 
 impl Role {
-    /// As etcd stores it.
+    /// Converts to the protobuf message that etcd stores.
     pub fn to_message(&self) -> authpb::Role {
         authpb::Role {
             name: Bytes::copy_from_slice(self.name.as_bytes()),
@@ -89,7 +89,7 @@ impl Role {
     }
 }
 
-/// By what permissions are sorted and told apart.
+/// The key by which permissions are sorted and deduplicated.
 pub(crate) fn place_of(permission: &authpb::Permission) -> (&[u8], &[u8]) {
     (&permission.key, &permission.range_end)
 }

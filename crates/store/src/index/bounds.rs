@@ -1,13 +1,13 @@
-//! The keys a request names.
+//! The key range of a request.
 
 use bytes::Bytes;
 
-/// Keys from `start` up to and without `end`; no `end` means no bound.
+/// Keys from `start` (inclusive) to `end` (exclusive); unbounded if `end` is `None`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Bounds {
     /// First key.
     pub start: Bytes,
-    /// First key that is no longer meant.
+    /// Exclusive end of the range.
     pub end: Option<Bytes>,
     /// The request names exactly one key, `start`.
     pub single: bool,
@@ -23,7 +23,7 @@ impl Bounds {
         Self { start: key.clone(), end, single: range_end.is_empty() }
     }
 
-    /// Whether `key`, which is not before `start`, is past the last key meant.
+    /// Whether `key`, which must not be before `start`, is past the end of the range.
     pub fn ends_before(&self, key: &[u8]) -> bool {
         if self.single {
             return key != self.start;
@@ -31,7 +31,7 @@ impl Bounds {
         self.end.as_ref().is_some_and(|end| key >= end.as_ref())
     }
 
-    /// Whether no key can be meant at all.
+    /// Whether the range cannot contain any key.
     pub fn is_empty(&self) -> bool {
         self.end.as_ref().is_some_and(|end| *end <= self.start)
     }

@@ -5,8 +5,7 @@ use super::heads::Heads;
 use super::leaf::Leaf;
 use super::tally::{Tally, Turn};
 
-/// Most children of a branch: a count looks at each of them on each level, and has three levels to
-/// look at in a store of millions.
+/// Maximum children of a branch. A count visits up to this many per level, and millions of keys need three levels.
 const CHILDREN_MAX: usize = 64;
 
 /// A branch with fewer children than this joins a neighbour when both fit into half a branch.
@@ -18,17 +17,17 @@ pub(super) enum Node {
     Branch(Branch),
 }
 
-/// A part of the keys. Each child stands under a key that is not greater than any of its own and
-/// greater than all of the child before.
+/// An inner node of the index. Each child's separator key is at most the child's first key, and greater than every key
+/// of the previous child.
 pub(super) struct Branch {
     children: Vec<Child>,
-    /// Of all children but the first: whoever asks knows that the key is not before it.
+    /// Search hints for the separators of all children but the first. A searched key is never below the first.
     heads: Heads,
     /// Keys whose newest version is a write.
     live: u64,
-    /// Main revision since which no key has appeared or gone: from there on `live` is the count.
+    /// Main revision of the last key creation or deletion. `live` is the key count at this and all later revisions.
     changed: i64,
-    /// The counts before that.
+    /// Key counts at revisions before `changed`.
     tally: Box<Tally>,
 }
 
@@ -37,13 +36,13 @@ struct Child {
     node: Node,
 }
 
-/// What became of a key that was set.
+/// The result of setting a key.
 pub(super) struct SetOutcome {
     /// The live version before.
     pub replaced: Option<Replaced>,
-    /// Whether the key has appeared or gone.
+    /// Set if the key was created or deleted.
     pub turn: Option<Turn>,
-    /// The node has grown too large; this is its second half.
+    /// The new right sibling, if the node was split.
     pub right: Option<Node>,
 }
 
@@ -69,7 +68,7 @@ impl Node {
         }
     }
 
-    /// Keys from `from` on and before `to` that existed once `main` had been applied.
+    /// Counts the keys in `from..to` that existed at revision `main`.
     fn count(&self, from: Option<&[u8]>, to: Option<&[u8]>, main: i64) -> u64 {
         match self {
             Self::Leaf(leaf) => leaf.count(from, to, main),
@@ -101,7 +100,7 @@ impl Node {
         }
     }
 
-    /// Takes over what belongs to its neighbour to the right.
+    /// Merges the right sibling into this node.
     fn absorb(&mut self, right: Self) {
         match (self, right) {
             (Self::Leaf(left), Self::Leaf(right)) => left.absorb(right),
@@ -117,11 +116,11 @@ impl Branch {
         Self::of(vec![Child { from: Box::default(), node: Node::Leaf(Leaf::default()) }], 0)
     }
 
-    /// A branch over `children`, which is to know counts from revision `from` on.
+    /// Builds a branch over `children` that keeps key counts from revision `from` on.
     ///
-    /// Over leaves it works them out from the entries. Further up that would take too long while
-    /// everybody waits, so it begins with what is there now and asks its children about the time
-    /// before: such a branch splits once in some hundred thousand new keys.
+    /// A branch over leaves computes past counts from the entries. For a higher branch that would hold the lock too
+    /// long, so it starts from the current count and delegates earlier revisions to its children. Such a branch splits
+    /// only once per several hundred thousand new keys.
     fn of(children: Vec<Child>, from: i64) -> Self {
         let live = children.iter().map(|child| child.node.live()).sum();
         let changed = children.iter().map(|child| child.node.changed()).max().unwrap_or(0);
@@ -133,7 +132,7 @@ impl Branch {
                 Node::Branch(_) => over_leaves = false,
             }
         }
-        // Of one revision, those that appeared first: a count is never below zero.
+        // Within a revision, sort creations before deletions so that the running count never goes negative.
         turns.sort_unstable_by_key(|turn: &Turn| (turn.main, !turn.appeared));
         let tally = if over_leaves { Tally::of(&turns, from) } else { Tally::new(changed, live) };
         Self { heads: heads_of(&children), children, live, changed, tally: Box::new(tally) }
@@ -161,7 +160,7 @@ impl Branch {
         }
     }
 
-    /// The leaf that `key` belongs to, for changes that leave every key as live as it was.
+    /// The leaf that `key` belongs to. The caller must not change which keys are live.
     pub fn leaf_mut(&mut self, key: &[u8]) -> &mut Leaf {
         let position = self.position(key);
         match &mut self.children[position].node {
@@ -170,7 +169,7 @@ impl Branch {
         }
     }
 
-    /// Where the leaf after that of `key` begins.
+    /// The separator key of the leaf that follows the leaf of `key`.
     pub fn next_leaf(&self, key: &[u8]) -> Option<&[u8]> {
         let position = self.position(key);
         let below = match &self.children[position].node {
@@ -180,7 +179,7 @@ impl Branch {
         below.or_else(|| self.children.get(position + 1).map(|next| next.from.as_ref()))
     }
 
-    /// The leaves from that of `key` on.
+    /// Iterates over the leaves, starting with the leaf of `key`.
     pub fn leaves_from(&self, key: &[u8]) -> Leaves<'_> {
         let (mut path, mut branch) = (Vec::new(), self);
         loop {
@@ -222,8 +221,8 @@ impl Branch {
         outcome
     }
 
-    /// Splits when there are too many children; behind all others when the last one is new, so that
-    /// ascending keys leave full branches.
+    /// Splits the branch if it has too many children. If the new child is the last, only that child is split off, so
+    /// that ascending inserts leave full branches.
     fn split(&mut self, new: usize) -> Option<Self> {
         let children = self.children.len();
         if children <= CHILDREN_MAX {
@@ -242,8 +241,8 @@ impl Branch {
         *self = Self::of(vec![left, Child { from: right.first_key(), node: right }], 0);
     }
 
-    /// Keys from `from` on and before `to` that existed once `main` had been applied: a look at
-    /// each child on the way to both ends.
+    /// Counts the keys in `from..to` that existed at revision `main`. Descends along the two ends of the range and uses
+    /// the totals of the children in between.
     pub fn count(&self, from: Option<&[u8]>, to: Option<&[u8]>, main: i64) -> u64 {
         if from.is_none() && to.is_none() {
             if self.changed <= main {
@@ -263,7 +262,7 @@ impl Branch {
         count(first, from, None) + between + count(last, None, to)
     }
 
-    /// Nobody asks for revisions below `main` any more; told to the branches above `key`.
+    /// Drops key counts for revisions below `main` from the branches on the path to `key`.
     pub fn forget(&mut self, key: &[u8], main: i64) {
         self.tally.forget(main);
         let position = self.position(key);
@@ -302,7 +301,7 @@ impl Branch {
         *self = Self::of(std::mem::take(&mut self.children), from);
     }
 
-    /// Takes a root away that has nothing but another one below it.
+    /// While the root's only child is a branch, makes that child the root.
     pub fn shrink(&mut self) {
         while let [Child { node: Node::Branch(_), .. }] = self.children.as_slice() {
             if let Some(Child { node: Node::Branch(below), .. }) = self.children.pop() {
@@ -318,7 +317,7 @@ fn heads_of(children: &[Child]) -> Heads {
 
 /// Leaves in order of key.
 pub(super) struct Leaves<'a> {
-    /// What is left on each level, the root's first.
+    /// The unvisited children on each level, starting with the root.
     path: Vec<std::slice::Iter<'a, Child>>,
 }
 
@@ -340,7 +339,7 @@ impl<'a> Iterator for Leaves<'a> {
 
 #[cfg(test)]
 impl Branch {
-    /// Totals against those of the children, and keys against what they stand under.
+    /// Asserts that totals match the children's totals and that keys are consistent with their separators.
     pub fn assert_sound(&self) {
         assert!((1..=CHILDREN_MAX).contains(&self.children.len()));
         assert!(self.children.is_sorted_by(|left, right| left.from < right.from));

@@ -17,9 +17,9 @@ pub(crate) struct Entry {
     version: i64,
     lease: LeaseId,
     sub: u32,
-    /// Length of the newest record, known even when the record is not in memory, and in the top
-    /// bit whether it was read since the eviction hand last passed. Atomic and relaxed, because
-    /// readers set the bit under a shared lock and an approximate answer is good enough.
+    /// Length of the newest record, known even when the record is evicted. The top bit is the CLOCK reference bit: set
+    /// if the record was read since the last eviction pass. Atomic with relaxed ordering, because readers set the bit
+    /// under a shared lock and eviction may be approximate.
     size: AtomicU32,
 }
 
@@ -29,7 +29,7 @@ struct Past {
     versions: Vec<PastVersion>,
 }
 
-/// Where an older version is found; what it held is in the history.
+/// The revision and size of an older version. Its record is in the history.
 #[derive(Clone, Copy)]
 struct PastVersion {
     main: i64,
@@ -42,13 +42,13 @@ const READ: u32 = 1 << 31;
 
 #[cfg(test)]
 thread_local! {
-    /// Keys this thread has looked up at some revision: what a count costs, without a clock.
+    /// Number of key lookups by this thread, so that tests can measure the cost of a count without a clock.
     pub(super) static LOOKS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
 /// A version about to become the newest of its key.
 pub(crate) struct NewVersion {
-    /// Its place in history.
+    /// The revision of this version.
     pub revision: Revision,
     /// Main revision of the creation; 0 for a deletion.
     pub create: i64,
@@ -56,14 +56,14 @@ pub(crate) struct NewVersion {
     pub version: i64,
     /// The lease it is attached to.
     pub lease: LeaseId,
-    /// The row. That of a deletion is not kept in memory: no range asks for it.
+    /// The encoded row. A tombstone's record is not kept in memory, because no range reads it.
     pub record: Record,
 }
 
 /// The version that was the newest before.
 #[derive(Clone)]
 pub(crate) struct Replaced {
-    /// Its place in history.
+    /// The revision of the replaced version.
     pub revision: Revision,
     /// The lease it was attached to.
     pub lease: LeaseId,
@@ -73,16 +73,16 @@ pub(crate) struct Replaced {
     pub record: Option<Record>,
 }
 
-/// What a key was at some revision.
+/// Which version of a key was current at a given revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum At {
-    /// Not there.
+    /// The key did not exist.
     Absent,
     /// The newest version.
     Newest,
     /// An older version.
     Past {
-        /// Where the history has it.
+        /// The revision under which the history stores the version.
         revision: Revision,
         /// Length of its record, bytes.
         size: u32,
@@ -162,7 +162,7 @@ impl Entry {
         self.size.load(Ordering::Relaxed) & !READ
     }
 
-    /// The newest record when it is in memory, noting that somebody wanted it.
+    /// Returns the newest record if it is in memory, and marks it as recently read.
     pub fn read(&self) -> Option<&Record> {
         let size = self.size.load(Ordering::Relaxed);
         // Testing first keeps the cache line shared while several readers walk the same keys.
@@ -224,12 +224,12 @@ impl Entry {
         self.past.iter().flat_map(|past| past.versions.iter().copied()).chain([self.newest()])
     }
 
-    /// Main revision since which the key has been there, or gone.
+    /// Main revision at which the key was last created or deleted.
     pub fn changed(&self) -> i64 {
         if self.is_live() { self.create } else { self.main }
     }
 
-    /// Appends every appearance and end of the key that is still known, oldest first.
+    /// Appends the key's creations and deletions that have not been compacted, oldest first.
     pub(super) fn turns(&self, turns: &mut Vec<Turn>) {
         let mut exists = false;
         for version in self.versions() {
@@ -246,8 +246,8 @@ impl Entry {
         past as u32 + u32::from(!self.is_live())
     }
 
-    /// Takes out, oldest first, rows that compaction at `main` does not leave, at most `rows_max`.
-    /// `true`: the key is left without any row and must go.
+    /// Removes up to `rows_max` rows that compaction at `main` discards, oldest first. Returns `true` if no row is
+    /// left, in which case the caller must remove the entry.
     pub fn trim(&mut self, main: i64, rows_max: usize, removed: &mut Vec<Revision>) -> bool {
         let found = self.at_revision(main);
         let before = removed.len();
@@ -273,8 +273,8 @@ impl Entry {
         gone
     }
 
-    /// The hand of the clock passes: forgets that the record was read, or drops the record if it
-    /// was not. Returns the memory given back, bytes; `None` when nothing was dropped.
+    /// One step of CLOCK eviction: clears the reference bit if it is set, otherwise drops the record. Returns the bytes
+    /// freed, or `None` if nothing was dropped.
     pub fn pass_hand(&mut self) -> Option<usize> {
         let size = self.size.get_mut();
         if *size & READ != 0 {
@@ -286,7 +286,7 @@ impl Entry {
 }
 
 impl PastVersion {
-    /// No record of a version is empty: it has the key.
+    /// Size 0 marks a deletion: a real record contains at least the key.
     fn is_deletion(self) -> bool {
         self.size == 0
     }

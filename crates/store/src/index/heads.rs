@@ -1,15 +1,15 @@
-//! Where to look among sorted keys, without looking at them.
+//! Narrows a search among sorted keys without dereferencing the keys.
 //!
-//! Each key is an allocation of its own, so a binary search over the keys waits for memory at every step. What
-//! they have in common, and the four bytes of each that follow, fit a few lines of the cache.
+//! Each key is a separate allocation, so a binary search over them misses the CPU cache at every step. The common
+//! prefix and the next four bytes of each key (its "head") fit in a few cache lines.
 
 use std::cmp::Ordering;
 use std::ops::Range;
 
-/// Stands for a sorted run of keys.
+/// The common prefix and four-byte heads of a sorted run of keys.
 #[derive(Default)]
 pub(super) struct Heads {
-    /// All of them begin with this.
+    /// The prefix shared by all keys.
     prefix: Box<[u8]>,
     heads: Vec<u32>,
 }
@@ -25,7 +25,7 @@ impl Heads {
         }
     }
 
-    /// Keys before these positions are less than `key`, those behind them greater.
+    /// Returns the positions that may hold `key`. Keys before the range are smaller, keys after it are greater.
     pub fn candidates(&self, key: &[u8]) -> Range<usize> {
         let (begin, rest) = key.split_at(key.len().min(self.prefix.len()));
         let (head, all) = (head(rest), self.heads.len());
@@ -41,7 +41,8 @@ impl Heads {
         }
     }
 
-    /// Takes one more key; false when it begins otherwise, so that all heads have to be made anew.
+    /// Inserts the head of `key`. Returns false if there are no heads yet or `key` lacks the common prefix; the caller
+    /// must then rebuild all heads.
     #[must_use]
     pub fn insert(&mut self, position: usize, key: &[u8]) -> bool {
         let rest = key.strip_prefix(&*self.prefix).filter(|_| !self.heads.is_empty());
@@ -49,7 +50,7 @@ impl Heads {
     }
 }
 
-/// Orders as the bytes do, but for ties; zeros stand for what is missing.
+/// The first four bytes, zero-padded. Heads sort like their keys, except that different keys can tie.
 fn head(rest: &[u8]) -> u32 {
     u32::from_be_bytes(std::array::from_fn(|at| rest.get(at).copied().unwrap_or(0)))
 }

@@ -26,8 +26,8 @@ pub(crate) struct Leaf {
     hot: u32,
     /// Rows beyond one live version per key; compaction skips the leaf when 0.
     spare_rows: u32,
-    /// Main revision since which no key has appeared or gone: from there on `live` is the count.
-    /// Writing a key again does not touch it.
+    /// Main revision of the last key creation or deletion. `live` is the key count at this and all later revisions.
+    /// Overwriting a key does not change it.
     changed: i64,
 }
 
@@ -91,7 +91,7 @@ impl Leaf {
 
     fn insert(&mut self, position: usize, entry: Entry) {
         if self.entries.len() == self.entries.capacity() {
-            // Ascending keys are going to fill it.
+            // An append suggests ascending keys, which will fill the leaf, so grow faster.
             let keys = self.entries.len();
             let more = if position == keys { GROWTH_KEYS.max(2 * keys) } else { GROWTH_KEYS };
             self.entries.reserve_exact(more.min(LEAF_KEYS_MAX + 1 - keys));
@@ -127,7 +127,7 @@ impl Leaf {
         self.entries.len() < LEAF_KEYS_MIN
     }
 
-    /// Whether the keys of the leaf to the right may come in.
+    /// Whether the right sibling can be merged into this leaf.
     pub fn has_room_for(&self, right: &Self) -> bool {
         let (left, right) = (self.entries.len(), right.entries.len());
         left == 0 || right == 0 || left + right <= LEAF_KEYS_MAX / 2
@@ -160,7 +160,7 @@ impl Leaf {
         (0..self.entries.len()).for_each(|position| self.add_totals(position));
     }
 
-    /// Keys from `from` on and before `to` that existed once `main` had been applied.
+    /// Counts the keys in `from..to` that existed at revision `main`.
     pub fn count(&self, from: Option<&[u8]>, to: Option<&[u8]>, main: i64) -> u64 {
         let place = |key: &[u8]| self.position(key).unwrap_or_else(|position| position);
         let (first, last) = (from.map_or(0, place), to.map_or(self.entries.len(), place));
@@ -172,7 +172,7 @@ impl Leaf {
         self.entries[first..last].iter().filter(was_there).count() as u64
     }
 
-    /// Appends every appearance and end of a key that is still known, key by key.
+    /// Appends all key creations and deletions that have not been compacted, key by key.
     pub fn turns(&self, turns: &mut Vec<Turn>) {
         self.entries.iter().for_each(|entry| entry.turns(turns));
     }
@@ -202,7 +202,7 @@ impl Leaf {
         (position < self.entries.len()).then_some(position)
     }
 
-    /// The eviction hand passes over the whole leaf. Returns the memory given back, bytes.
+    /// Runs CLOCK eviction over the whole leaf. Returns the bytes freed.
     pub fn pass_hand(&mut self) -> usize {
         let mut freed = 0;
         for entry in &mut self.entries {

@@ -1,9 +1,8 @@
-//! The ordered index of all keys: where every version is found, and the newest ones themselves as
-//! far as the memory budget goes.
+//! The ordered in-memory index of all keys. Holds the revision of every version, and caches the newest records within a
+//! memory budget.
 //!
-//! A tree of leaves, each a short sorted run of keys, with totals on every level: a range copies
-//! records that lie beside each other, a count looks at the way to both ends and at no key between,
-//! whatever revision it is about.
+//! The index is a B+ tree with key counts on every level. A range copies adjacent records. A count, at any revision,
+//! descends only along the two ends of its range and visits no key in between.
 
 mod bounds;
 mod branch;
@@ -23,11 +22,11 @@ use crate::ids::Revision;
 pub(crate) struct Index {
     root: Branch,
     hot_bytes: u64,
-    /// Where the eviction hand goes on; the empty key before a new turn.
+    /// The key at which CLOCK eviction resumes; empty at the start of a sweep.
     hand: Box<[u8]>,
 }
 
-/// Where a walk in steps goes on.
+/// The key at which incremental trimming resumes.
 pub(crate) struct TrimCursor(Box<[u8]>);
 
 impl TrimCursor {
@@ -39,7 +38,7 @@ impl TrimCursor {
 /// Leaves looked at in one step of trimming, so that a step is short even when nothing is found.
 const TRIM_LEAVES_MAX: usize = 512;
 
-/// Leaves the eviction hand passes in one go while memory is not far above its limit.
+/// Maximum leaves visited per eviction call while memory use is only slightly above the limit.
 const EVICT_LEAVES_MAX: usize = 256;
 
 impl Index {
@@ -57,7 +56,7 @@ impl Index {
         self.hot_bytes
     }
 
-    /// Bytes of a record on average, as far as memory tells.
+    /// Estimated mean record size in bytes: cached bytes divided by live keys.
     pub fn mean_record_bytes(&self) -> u64 {
         self.hot_bytes.checked_div(self.live()).unwrap_or(0)
     }
@@ -99,8 +98,8 @@ impl Index {
         leaves.into_iter().flatten().map_while(|leaf| clip(leaf, bounds)).flatten()
     }
 
-    /// Keys of `bounds` that existed once transaction `main` had been applied; not for revisions
-    /// that trimming has passed. Takes the logarithm of the number of keys.
+    /// Counts the keys in `bounds` that existed at revision `main`, which must not have been trimmed yet. Takes
+    /// logarithmic time in the number of keys.
     pub fn count(&self, bounds: &Bounds, main: i64) -> u64 {
         if bounds.single {
             let found = self.get(&bounds.start);
@@ -112,8 +111,8 @@ impl Index {
         self.root.count(Some(&bounds.start), bounds.end.as_deref(), main)
     }
 
-    /// Removes rows that compaction at `main` does not leave, at most `rows_max`, going on where
-    /// the cursor stands. Returns whether the end was reached.
+    /// Removes up to `rows_max` rows that compaction at `main` discards, resuming at `cursor`. Returns whether the end
+    /// of the index was reached.
     pub fn trim(
         &mut self,
         cursor: &mut TrimCursor,
@@ -148,13 +147,12 @@ impl Index {
         false
     }
 
-    /// Drops records, those not read since the hand last passed first, until at most `bytes_max`
-    /// are held. Slightly above the limit it takes a bounded number of leaves, so that nobody waits
-    /// for a whole turn of the hand; further above, two turns at most: after one turn nothing
-    /// counts as read any more.
+    /// Evicts records with the CLOCK algorithm until at most `bytes_max` bytes are cached. Slightly above the limit,
+    /// visits a bounded number of leaves so that readers do not wait for a full sweep. Further above, makes at most two
+    /// full sweeps, which suffices because the first clears every reference bit.
     pub fn evict(&mut self, bytes_max: u64) {
         let slightly = self.hot_bytes <= bytes_max.saturating_add(bytes_max / 8);
-        // The first is what was left of one.
+        // The remainder of the current sweep, plus two full sweeps.
         let mut turns_left = 3;
         let mut steps_left = if slightly { EVICT_LEAVES_MAX } else { usize::MAX };
         while self.hot_bytes > bytes_max && steps_left > 0 && turns_left > 0 {
@@ -179,7 +177,7 @@ impl Index {
     }
 }
 
-/// The part of a leaf that `bounds` means; `None` behind the last leaf that has any.
+/// The entries of `leaf` within `bounds`; `None` if the leaf is past the end of the range.
 fn clip<'a>(leaf: &'a Leaf, bounds: &Bounds) -> Option<&'a [Entry]> {
     let entries = leaf.entries();
     let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return Some(&[]) };
@@ -233,7 +231,7 @@ mod tests {
         Bounds::new(&bytes::Bytes::from_static(b"\0"), &bytes::Bytes::from_static(b"\0"))
     }
 
-    /// Totals against the entries, and entries against each other.
+    /// Asserts that the totals match the entries and that the entries are consistent with each other.
     fn assert_sound(index: &Index) {
         index.root.assert_sound();
         let mut before: Option<&[u8]> = None;

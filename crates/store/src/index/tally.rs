@@ -1,39 +1,39 @@
-//! How many keys there were at every revision that can still be read.
+//! The number of keys at every revision that can still be read.
 
 use prost::encoding::{decode_varint, encode_varint};
 
-/// A key came into being or ended.
+/// A key creation or deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Turn {
     /// Main revision.
     pub main: i64,
-    /// It exists from here on; otherwise it is gone.
+    /// True for a creation, false for a deletion.
     pub appeared: bool,
 }
 
-/// Turns in order, one to two bytes each: the distance to the one before and the direction. Writing
-/// a key again is none, so most writes leave no trace here.
+/// A log of key creations and deletions, typically one or two bytes each: the revision delta and the direction.
+/// Overwrites are not recorded, so most writes add nothing.
 pub(super) struct Tally {
-    /// Where reading can begin, ascending; there is always one, and nothing is known before it.
+    /// Checkpoints from which `steps` can be decoded, ascending. Never empty; counts before the first are unknown.
     marks: Vec<Mark>,
     steps: Vec<u8>,
-    /// Main revision of the last turn.
+    /// Main revision of the last recorded creation or deletion.
     last: i64,
 }
 
-/// The count as of a place in `steps`.
+/// The key count at an offset in `steps`.
 struct Mark {
-    /// Main revision of the last turn before this place.
+    /// Main revision of the last creation or deletion before `offset`.
     main: i64,
-    /// Keys that existed once it had happened.
+    /// The key count after that creation or deletion.
     live: u64,
     offset: usize,
 }
 
-/// Steps between two marks, bytes: what a question reads at most.
+/// Bytes of `steps` between two marks, which bounds how much a lookup decodes.
 const MARK_BYTES: usize = 128;
 
-/// Memory for steps grows by one part in this many: doubling would leave a third of it unused.
+/// `steps` grows by its length divided by this: doubling would leave a third of the memory unused.
 const GROWTH_PART: usize = 8;
 
 impl Tally {
@@ -42,7 +42,7 @@ impl Tally {
         Self { marks: vec![Mark { main, live, offset: 0 }], steps: Vec::new(), last: main }
     }
 
-    /// Keeps the turns after `from`, out of all that ever happened, in order.
+    /// Builds a tally that starts at revision `from`. `turns` lists all creations and deletions in order.
     pub fn of(turns: &[Turn], from: i64) -> Self {
         let known = turns.partition_point(|turn| turn.main <= from);
         let mut live = turns[..known].iter().fold(0, |live, turn| turn.applied_to(live));
@@ -55,12 +55,12 @@ impl Tally {
         tally
     }
 
-    /// The revision from which on this can tell.
+    /// The oldest revision for which the count is known.
     pub fn from(&self) -> i64 {
         self.marks[0].main
     }
 
-    /// Adds a turn, not before the last one; `live` keys existed until now.
+    /// Records a creation or deletion, which must not be older than the last. `live` is the count before it.
     pub fn record(&mut self, turn: Turn, live: u64) {
         assert!(turn.main >= self.last, "turn at {} after {}", turn.main, self.last);
         let offset = self.steps.len();
@@ -93,7 +93,7 @@ impl Tally {
         Some(live)
     }
 
-    /// Nobody asks for revisions below `main` any more.
+    /// Drops data that is needed only for revisions below `main`.
     pub fn forget(&mut self, main: i64) {
         let gone = self.marks.partition_point(|mark| mark.main <= main).saturating_sub(1);
         if gone == 0 {
@@ -108,7 +108,7 @@ impl Tally {
     }
 }
 
-/// The longest a step gets.
+/// Maximum length of one varint in `steps`.
 const STEP_BYTES_MAX: usize = 10;
 
 impl Turn {

@@ -1,4 +1,4 @@
-//! A row that may belong to a sorted or filtered answer.
+//! A row that may belong to a sorted or filtered range response.
 
 use super::{Stop, View};
 use crate::ids::Revision;
@@ -6,7 +6,7 @@ use crate::index::{At, Entry};
 use crate::record::{Record, RecordView};
 use crate::store::Store;
 
-/// What filters and sort orders look at, and the record when it is at hand.
+/// The fields that filters and sorting use, and the record if it is in memory.
 pub(super) struct Candidate {
     pub revision: Revision,
     pub create: i64,
@@ -14,9 +14,9 @@ pub(super) struct Candidate {
     pub record: Option<Record>,
     /// Length of the record, bytes.
     pub size: u32,
-    /// The record was in memory anyway, not loaded for this answer.
+    /// The record was already cached, rather than loaded for this response.
     is_hot: bool,
-    /// `create` and `version` stand in a record that has yet to be loaded.
+    /// `create` and `version` must be read from the record, which may have to be loaded first.
     in_record: bool,
 }
 
@@ -52,7 +52,7 @@ impl Candidate {
         }
     }
 
-    /// Loads what is not known yet.
+    /// Fills in `create` and `version`, loading the record if they require it or if `with_record` is set.
     pub fn complete<V: View>(&mut self, view: &V, with_record: bool) -> Result<(), Stop> {
         if self.record.is_none() && (self.in_record || with_record) {
             self.record = Some(view.load(self.revision)?);
@@ -69,8 +69,8 @@ impl Candidate {
         if self.is_hot || self.record.is_none() { 0 } else { self.size as usize }
     }
 
-    /// Reduces it to what has to be held while its turn in the answer has not come: what the
-    /// database has can be loaded again, and of a key alone the value is not needed.
+    /// Frees memory while the row waits to be sent: drops the value for `keys_only`, and otherwise drops a record that
+    /// can be reloaded from the database.
     pub fn shrink<V: View>(&mut self, view: &V, keys_only: bool) -> Result<(), Stop> {
         if keys_only {
             self.complete(view, true)?;

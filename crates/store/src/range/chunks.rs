@@ -13,17 +13,17 @@ use crate::pins::Pin;
 use crate::read_error::ReadError;
 use crate::shared::SharedStore;
 
-/// Rows in the first message: something to work on arrives at once.
+/// Rows in the first message. Small, so that the client gets data immediately.
 const FIRST_CHUNK_ROWS: u64 = 10;
 
 /// Most rows in a message, however small they are.
 const CHUNK_ROWS_CEILING: u64 = 1 << 16;
 
-/// Encoded `RangeResponse` messages that together are the answer, all of one revision. The last one
-/// carries header, `more` and `count`. Ends after the first error.
+/// A stream of encoded `RangeResponse` messages, all read at one revision. The last message carries the header, `more`
+/// and `count`. The stream ends after the first error.
 ///
-/// Holds back physical compaction while it lives, but not for ever: after two more compactions a
-/// stream that is still not read to its end fails with `Compacted`.
+/// Delays physical compaction while it exists, but not indefinitely: a stream that is still unfinished after more than
+/// two further compactions fails with `Compacted`.
 pub struct RangeChunks {
     shared: Arc<SharedStore>,
     header: ResponseHeader,
@@ -68,12 +68,12 @@ impl RangeChunks {
     }
 
     fn chunk(&mut self) -> Result<Bytes, Stop> {
-        // Rows may be much longer than those before them, by which their number was chosen.
+        // `chunk_rows` was chosen from the size of earlier rows, and these may be much longer, so cap the bytes too.
         let mut output = Output::new(self.chunk_bytes_max.saturating_mul(2));
         let view = Shared::new(&self.shared, self.pin.take());
         self.rows.fill(&view, self.chunk_rows, &mut output)?;
         if self.rows.left() == 0 {
-            // Fields may come in any order.
+            // Protobuf fields may appear in any order, so the header can follow the rows.
             output.header(&self.header, self.now);
             output.end(self.rows.more(), self.count);
             self.done = true;
@@ -84,7 +84,7 @@ impl RangeChunks {
         Ok(output.into_bytes())
     }
 
-    /// Twice the rows while that would still fit, half when it did not.
+    /// Adapts the rows per message: doubles them if twice `bytes` would fit, halves them if `bytes` was too large.
     fn adapt(&mut self, bytes: usize) {
         if bytes > self.chunk_bytes_max {
             self.chunk_rows = (self.chunk_rows / 2).max(1);

@@ -1,4 +1,4 @@
-//! Ranges: which rows, in which order, encoded as a `RangeResponse` without building one.
+//! Range reads: selects and orders rows, and encodes the `RangeResponse` directly without building the struct.
 
 mod candidate;
 mod chunks;
@@ -33,9 +33,9 @@ pub(crate) const CHUNK_ROWS_MAX: usize = 1000;
 
 /// Why a range stops.
 pub(crate) enum Stop {
-    /// It failed.
+    /// The read failed.
     Failed(ReadError),
-    /// It needs more than a quick read may take.
+    /// The read exceeds the [`Quick`] limits or needs the database.
     NotQuick,
 }
 
@@ -52,7 +52,7 @@ impl From<HistoryError> for Stop {
 }
 
 impl Stop {
-    /// For reads that are not limited to be quick.
+    /// Converts to a [`ReadError`]. Only for reads without [`Quick`] limits: panics on `NotQuick`.
     pub fn into_error(self) -> ReadError {
         match self {
             Self::Failed(error) => error,
@@ -61,7 +61,7 @@ impl Stop {
     }
 }
 
-/// Answers a request on its own: at the revision it names, or now.
+/// Serves a range outside a transaction, at the requested revision or else the current one.
 pub(crate) fn respond<V: View>(
     view: &V,
     request: &RangeRequest,
@@ -165,7 +165,7 @@ fn encode<V: View>(
     Ok(output.into_bytes())
 }
 
-/// Whether rows do not simply come in order of key up to the limit.
+/// Whether the request needs sorting or filtering instead of a plain scan in key order.
 pub(crate) fn is_custom(request: &RangeRequest) -> bool {
     !request.count_only && (has_custom_order(request) || has_filters(request))
 }
@@ -185,8 +185,8 @@ fn has_filters(request: &RangeRequest) -> bool {
     .any(|bound| *bound != 0)
 }
 
-/// What a stream cannot do, in etcd's words. A sort target without an order is let through there too,
-/// though it makes the same list as with ascending order.
+/// Rejects options that `RangeStream` does not support, with etcd's error texts. Like etcd, accepts a sort target
+/// without a sort order, although the result is the same as for ascending order.
 pub(crate) fn check_streamable(request: &RangeRequest) -> Result<(), Error> {
     let is_unordered = request.sort_order == SortOrder::None as i32;
     let refused = match () {

@@ -16,7 +16,7 @@ const TAG_COUNT: u32 = 4;
 /// Tag and length in front of a row.
 const ROW_FRAME_BYTES: u64 = 4;
 
-/// Most memory taken on the store's mean alone.
+/// Maximum bytes preallocated based only on the store's mean record size.
 const FIRST_ROWS_BYTES_MAX: u64 = 512 * 1024;
 
 /// `more` and `count` at the end.
@@ -40,7 +40,7 @@ struct Gap {
     keys_only: bool,
 }
 
-/// Length of a row in the answer, its record being that long.
+/// Encoded length in the response of a row whose record has `record_bytes` bytes.
 pub(crate) fn row_len(record_bytes: usize) -> u64 {
     (1 + encoded_len_varint(record_bytes as u64) + record_bytes) as u64
 }
@@ -58,7 +58,7 @@ impl Output {
         }
     }
 
-    /// Whether a record may come in; the first one may always. A refusal is remembered.
+    /// Whether another record fits; the first always does. After one record is rejected, all later ones are too.
     pub fn has_room_for(&mut self, record_bytes: u32) -> bool {
         let is_first = self.rows == 0 && self.gaps.is_empty();
         let bytes = self.bytes.len() + self.gap_bytes + record_bytes as usize;
@@ -77,7 +77,7 @@ impl Output {
         message::encode(TAG_HEADER, &header, &mut self.bytes);
     }
 
-    /// A row as it stands.
+    /// Appends a record, without its value if `keys_only` is set.
     pub fn record(&mut self, record: &Record, keys_only: bool) {
         if keys_only {
             let view = RecordView { value: &[], ..record.view() };
@@ -135,25 +135,25 @@ impl Output {
         Ok(())
     }
 
-    /// Bytes made elsewhere.
+    /// Appends bytes that are already encoded.
     pub fn raw(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// Makes room for that many bytes.
+    /// Reserves capacity for `bytes` more bytes.
     pub fn expect(&mut self, bytes: usize) {
         self.bytes.reserve_exact(bytes);
     }
 
-    /// Makes room for the first rows, going by the mean of the whole store: what is too much is
-    /// bounded, what is too little grows.
+    /// Reserves capacity for the first rows from the store's mean record size. An overestimate is capped; after an
+    /// underestimate the buffer grows.
     pub fn expect_first_rows(&mut self, rows: u64, mean_bytes: u64) {
         let bytes = rows.saturating_mul(mean_bytes + ROW_FRAME_BYTES).min(FIRST_ROWS_BYTES_MAX);
         self.bytes.reserve((bytes as usize).min(self.bytes_max) + TAIL_BYTES);
     }
 
-    /// Makes room for that many more rows of the size seen so far: growing by doubling would hold
-    /// a large answer twice.
+    /// Reserves capacity for `rows` more rows of the mean size so far. Growing by doubling would need twice the memory
+    /// of a large response.
     pub fn expect_rows(&mut self, rows: u64) {
         let Some(each) = (self.bytes.len() as u64).checked_div(self.rows) else { return };
         let more = rows.saturating_mul(each + each / 32 + 1);
@@ -161,7 +161,7 @@ impl Output {
         self.bytes.reserve_exact(more + TAIL_BYTES);
     }
 
-    /// What follows the rows.
+    /// Appends the `more` and `count` fields that follow the rows.
     pub fn end(&mut self, more: bool, count: u64) {
         if more {
             encode_key(TAG_MORE, WireType::Varint, &mut self.bytes);

@@ -1,4 +1,4 @@
-//! A range as one message that is made while it is sent.
+//! A range response that is encoded incrementally while it is sent.
 
 use std::sync::Arc;
 
@@ -14,8 +14,8 @@ use crate::pins::Pin;
 use crate::read_error::ReadError;
 use crate::shared::SharedStore;
 
-/// One encoded `RangeResponse`: its length is known from the start, its bytes are made when they are
-/// wanted. So an answer takes memory as its reader takes it, however long it is.
+/// One encoded `RangeResponse` whose length is known up front and whose bytes are produced on demand. Memory use
+/// follows the client's read rate rather than the size of the response.
 ///
 /// Holds back physical compaction while it lives, as a [`super::RangeChunks`] does.
 pub struct RangePieces {
@@ -86,7 +86,7 @@ impl RangePieces {
         } else {
             self.pin = view.into_pin();
         }
-        // The length is promised: an answer that breaks it would be read as something else.
+        // The length has already been announced, so any other length would corrupt the message framing.
         let left = self.bytes_left.checked_sub(output.len() as u64);
         match left {
             Some(left) if (left == 0) == is_last => Ok(output.into_bytes()),

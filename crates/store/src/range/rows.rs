@@ -1,4 +1,4 @@
-//! The rows of an answer that leaves in pieces.
+//! The row source of a range response that is sent incrementally.
 
 use api::etcdserverpb::RangeRequest;
 
@@ -9,11 +9,11 @@ use super::{CHUNK_ROWS_MAX, Stop, View, is_custom};
 
 /// Where the next rows come from.
 pub(super) enum Rows {
-    /// The index, as they are wanted.
+    /// Read from the index on demand.
     Index(Walk),
-    /// To be gathered, which takes a look at all of them.
+    /// Not yet collected and sorted, which requires visiting every row.
     Unsorted(Walk, Box<RangeRequest>),
-    /// A list made before.
+    /// Already collected and sorted.
     Sorted(Sorted),
 }
 
@@ -25,7 +25,7 @@ impl Rows {
         }
     }
 
-    /// Gathers and sorts them if that is still to be done.
+    /// Collects and sorts the rows, if the request needs that and it has not been done yet.
     pub fn prepare<V: View>(&mut self, view: &V) -> Result<(), Stop> {
         if let Self::Unsorted(walk, request) = self {
             let mut sorted = Sorted::gather(view, request, walk.main())?;
@@ -51,8 +51,7 @@ impl Rows {
         }
     }
 
-    /// Length of all that are still to come as they will stand in the answer; for rows that are
-    /// prepared.
+    /// Encoded length of the remaining rows in the response. Call [`Self::prepare`] first.
     pub fn encoded_len<V: View>(&self, view: &V) -> Result<u64, Stop> {
         match self {
             Self::Index(walk) | Self::Unsorted(walk, _) => walk.encoded_len(view),
@@ -60,7 +59,7 @@ impl Rows {
         }
     }
 
-    /// Appends rows, at most `rows_max` and while there is room, letting go of the store in between.
+    /// Appends up to `rows_max` rows while `output` has capacity, releasing the store's lock between batches.
     pub fn fill<V: View>(
         &mut self,
         view: &V,

@@ -11,7 +11,7 @@ use super::{Stop, View};
 use crate::index::Bounds;
 use crate::response::{Reservation, RowList};
 
-/// The rows of an answer, sorted and cut, and how far they have been handed out.
+/// The remaining rows of a response, after sorting and applying the limit.
 pub(super) struct Sorted {
     rows: std::vec::IntoIter<Candidate>,
     keys_only: bool,
@@ -41,12 +41,12 @@ impl Sorted {
         self.rows.for_each(|row| list.push(row.revision, row.size, row.record));
     }
 
-    /// For rows that are not handed out at once: gives back what was only loaded to sort them.
+    /// Frees records that were loaded only for sorting. Used when the rows are not sent all at once.
     pub fn shrink<V: View>(&mut self, view: &V) -> Result<(), Stop> {
         self.rows.as_mut_slice().iter_mut().try_for_each(|row| row.shrink(view, self.keys_only))
     }
 
-    /// Whether the limit cut some off.
+    /// Whether the request's limit excluded any rows.
     pub fn more(&self) -> bool {
         self.more
     }
@@ -56,12 +56,12 @@ impl Sorted {
         self.rows.len() as u64
     }
 
-    /// Length of all rows still to come as they will stand in the answer, once shrunk.
+    /// Encoded length of the remaining rows in the response. Call [`Self::shrink`] first.
     pub fn encoded_len(&self) -> u64 {
         self.rows.as_slice().iter().map(|row| row_len(row.size as usize)).sum()
     }
 
-    /// Appends rows, at most `rows_max` and while there is room.
+    /// Appends up to `rows_max` rows while `output` has capacity.
     pub fn fill<V: View>(
         &mut self,
         view: &V,
@@ -119,9 +119,9 @@ fn gather<V: View>(
     Ok(gathered)
 }
 
-/// Rows in order of key that are enough, one more than the limit to know whether there are more.
-/// That is so when they are wanted in that order; and without an order and without filters, where
-/// etcd takes the first keys and sorts only those (observed on 3.4, same in 3.7).
+/// How many rows to collect in key order. The limit plus one (to compute `more`) suffices if the result is in key
+/// order. It also suffices without a sort order and filters, where etcd takes the first keys and sorts only those
+/// (observed on 3.4, same in 3.7). Otherwise all rows are needed.
 fn rows_max(request: &RangeRequest) -> usize {
     let is_by_key = request.sort_target == SortTarget::Key as i32
         && request.sort_order != SortOrder::Descend as i32;
@@ -133,7 +133,7 @@ fn rows_max(request: &RangeRequest) -> usize {
     }
 }
 
-/// One hold of the lock; returns what is left.
+/// Collects one batch under a single lock acquisition. Also returns the range that remains to be read.
 fn candidates(
     store: &crate::store::Store,
     bounds: &Bounds,

@@ -1,4 +1,4 @@
-//! How a range reaches the store: directly, or through the lock in turns.
+//! How a range read accesses the store: under a lock that is already held, or by locking once per batch.
 
 use std::cell::RefCell;
 
@@ -13,31 +13,30 @@ use crate::record::Record;
 use crate::shared::SharedStore;
 use crate::store::Store;
 
-/// Access to the store for one range, which may have to let go of it in between.
+/// Access to the store for one range read, which may release the lock between batches.
 pub(crate) trait View {
-    /// Looks at the store, then lets go of it.
+    /// Calls `look` with the store locked for reading.
     fn with<T>(&self, look: impl FnOnce(&Store) -> T) -> T;
 
-    /// Keeps what can be seen at `main` from being removed until the view is dropped. Called while
-    /// looking.
+    /// Protects the rows visible at `main` from removal until the view is dropped. Call inside [`Self::with`].
     fn pin(&self, main: i64) -> Result<(), Stop>;
 
-    /// Whether what was pinned is still there. Called while looking.
+    /// Fails if the pin has been invalidated. Call inside [`Self::with`].
     fn check(&self) -> Result<(), Stop>;
 
-    /// A row that is not in memory. Never called while looking through a lock.
+    /// Loads a row that is not in memory. Never called inside a [`Self::with`] that takes the lock.
     fn load(&self, revision: Revision) -> Result<Record, Stop>;
 
-    /// What an answer through this view may take.
+    /// The size limits of a response read through this view.
     fn bounds(&self) -> Quick;
 }
 
-/// What a quick answer may take.
+/// Size limits of a quick read, which completes under a single lock acquisition.
 #[derive(Clone, Copy, Debug)]
 pub struct Quick {
-    /// Rows.
+    /// Maximum number of rows.
     pub rows_max: usize,
-    /// Bytes, but for a single row.
+    /// Maximum response size in bytes. A single row may exceed it.
     pub bytes_max: usize,
 }
 
@@ -45,7 +44,8 @@ impl Quick {
     pub(crate) const UNLIMITED: Self = Self { rows_max: usize::MAX, bytes_max: usize::MAX };
 }
 
-/// The store itself, under a lock held all along. Without a history it is for quick reads.
+/// A view for callers that hold the lock throughout. Without `history`, a read that needs the database stops with
+/// `NotQuick`.
 pub(crate) struct Direct<'a> {
     store: &'a Store,
     history: Option<&'a dyn History>,
@@ -81,7 +81,7 @@ impl View for Direct<'_> {
     }
 }
 
-/// The store behind its lock; what is read is pinned between the turns.
+/// A view that locks the store once per batch and pins its revision in between.
 pub(crate) struct Shared<'a> {
     shared: &'a SharedStore,
     pin: RefCell<Option<Pin>>,
@@ -121,8 +121,8 @@ impl View for Shared<'_> {
     fn load(&self, revision: Revision) -> Result<Record, Stop> {
         match self.shared.history().load(revision) {
             Ok(record) => Ok(record),
-            // The row may have been removed because the pin had become too old to be respected;
-            // then it is the reader that was too slow, not the database that is damaged.
+            // If the pin was invalidated, compaction may have removed the row. That means a slow reader, not a corrupt
+            // database.
             Err(HistoryError::Missing(_)) if self.check().is_err() => Err(Error::Compacted.into()),
             Err(error) => Err(Stop::Failed(ReadError::History(error))),
         }

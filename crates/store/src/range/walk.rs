@@ -11,7 +11,7 @@ use crate::record::{Record, RecordView};
 use crate::response::RowList;
 use crate::store::Store;
 
-/// Keys looked at under one hold of the lock, when most of them do not belong to the answer.
+/// Maximum keys visited per lock acquisition, including keys that are not part of the response.
 pub(super) const CHUNK_KEYS_MAX: usize = 16 * CHUNK_ROWS_MAX;
 
 /// What is left to read of a range at a fixed revision.
@@ -60,7 +60,7 @@ impl Walk {
         self.more
     }
 
-    /// Appends rows in another hold of the lock, at most `rows_max` and while there is room.
+    /// Acquires the lock and appends up to `rows_max` rows while `output` has capacity.
     pub fn fill_through<V: View>(
         &mut self,
         view: &V,
@@ -75,7 +75,7 @@ impl Walk {
         output.load_cold(view)
     }
 
-    /// Appends rows, at most `rows_max` and while there is room.
+    /// Appends up to `rows_max` rows while `output` has capacity.
     pub fn fill(&mut self, store: &Store, rows_max: usize, output: &mut Output) {
         let (main, keys_only) = (self.main, self.keys_only);
         self.advance(store, rows_max, |entry| append(store, entry, main, keys_only, output));
@@ -91,8 +91,8 @@ impl Walk {
         });
     }
 
-    /// Length of all rows still to come as they will stand in the answer. Looks at every key once
-    /// and, for keys alone at an old revision, at records too.
+    /// Encoded length of the remaining rows in the response. Visits every key once and, for `keys_only` at an old
+    /// revision, also loads records.
     pub fn encoded_len<V: View>(&self, view: &V) -> Result<u64, Stop> {
         let (mut ahead, mut bytes) = (self.clone(), 0);
         while ahead.rows_left > 0 {
@@ -113,8 +113,8 @@ impl Walk {
         Ok(bytes)
     }
 
-    /// Visits the next keys, at most `rows_max` that are a row. `visit` says what it made of one:
-    /// `None` when the key was not there at the time.
+    /// Visits the next keys until `rows_max` rows are taken. `visit` returns whether it took the row, or `None` if the
+    /// key did not exist at the read revision.
     fn advance(
         &mut self,
         store: &Store,
@@ -155,10 +155,10 @@ impl Walk {
     }
 }
 
-/// What became of a row that belongs to the answer.
+/// Whether a row was added to the response.
 enum Taken {
     Row,
-    /// There was no room: it comes again.
+    /// The output is full; the row is visited again in the next batch.
     Nothing,
 }
 
@@ -194,8 +194,8 @@ fn append(
     Some(Taken::Row)
 }
 
-/// Length of the version of `entry` as of `main` as a row, if there was one. That of its key alone
-/// cannot be told of an older version, which then counts as nothing and is put among the `unknown`.
+/// Encoded length of the version of `entry` at `main`, if there was one. For `keys_only`, the length of an older
+/// version that is not in memory is unknown: returns 0 and adds its revision to `unknown`.
 fn length(
     store: &Store,
     entry: &Entry,

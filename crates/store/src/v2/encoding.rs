@@ -28,9 +28,9 @@ type Result<T> = std::result::Result<T, Malformed>;
 
 /// Something with a documented encoding.
 trait Part: Sized {
-    /// Appends it.
+    /// Appends the encoding to `to`.
     fn put(&self, to: &mut Vec<u8>);
-    /// Takes it off the front.
+    /// Decodes a value from the front of `from` and advances past it.
     fn take(from: &mut &[u8]) -> Result<Self>;
 }
 
@@ -47,7 +47,7 @@ macro_rules! stored {
             /// Reads what [`Self::to_bytes`] wrote.
             ///
             /// # Errors
-            /// When the bytes have another form, or there are more of them.
+            /// When the bytes are malformed or followed by trailing data.
             pub fn from_bytes(mut bytes: &[u8]) -> Result<Self> {
                 let value = Self::take(&mut bytes)?;
                 if bytes.is_empty() { Ok(value) } else { Err(Malformed("it does not end")) }
@@ -186,7 +186,7 @@ impl Part for Reach {
     }
 }
 
-/// Parts one after the other, in the order of the documentation.
+/// Implements `Part` for structs by encoding their fields in the documented order.
 macro_rules! parts {
     ($($type:ident { $($field:ident)* })*) => {$(
         impl Part for $type {
@@ -208,7 +208,7 @@ parts! {
     Request { at write }
 }
 
-/// The kinds of writes as they stand in the log. Numbers are never reused.
+/// Implements `Part` for `Write`, with the tag byte that each kind has in the log. Numbers are never reused.
 macro_rules! writes {
     ($($name:ident = $number:literal ($($part:ident)*);)*) => {
         impl Part for Write {

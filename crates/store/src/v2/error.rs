@@ -1,5 +1,5 @@
-//! The one table of what the v2 API can answer that went wrong: clients depend on numbers, texts and HTTP
-//! status. Numbers that only etcd before 3.0 used are left out.
+//! The error codes of the v2 API. Clients depend on the numbers, texts and HTTP statuses. Codes used only by etcd
+//! before 3.0 are omitted.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use super::ids::Index;
 
 macro_rules! table {
     ($($name:ident = $code:literal, $status:literal, $text:literal;)*) => {
-        /// What went wrong, by etcd's numbers.
+        /// A v2 error code, with etcd's number.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         #[repr(u16)]
         pub enum ErrorCode {
@@ -20,7 +20,7 @@ macro_rules! table {
                 match self { $(Self::$name => $text,)* }
             }
 
-            /// The HTTP status that goes with it.
+            /// The HTTP status of a response with this code.
             pub fn http_status(self) -> u16 {
                 match self { $(Self::$name => $status,)* }
             }
@@ -50,19 +50,19 @@ table! {
     EventIndexCleared = 401, 400, "The event in requested index is outdated and cleared";
 }
 
-/// An answer that says what went wrong. What was asked for has changed nothing.
+/// A v2 error response. The failed request changed nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Error {
-    /// What.
+    /// The `errorCode` of the response.
     pub code: ErrorCode,
-    /// Where, or why; may be empty.
+    /// The path concerned, or the reason; may be empty.
     pub cause: String,
-    /// The tree's index then; 0 when the tree was not asked.
+    /// The tree's index at the time of the error; 0 if the request never reached the tree.
     pub index: Index,
 }
 
 impl Error {
-    /// An answer of the tree at `index`.
+    /// An error that occurred at tree index `index`.
     pub fn new(code: ErrorCode, cause: impl Into<String>, index: Index) -> Self {
         Self { code, cause: cause.into(), index }
     }
@@ -77,7 +77,7 @@ impl Error {
     }
 }
 
-/// What etcd makes of everything its v2 API has no number for.
+/// As in etcd, errors without a v2 code become `RaftInternal`.
 impl From<api::Error> for Error {
     fn from(error: api::Error) -> Self {
         Self::new(ErrorCode::RaftInternal, error.text(), Index(0))

@@ -1,4 +1,4 @@
-//! What a write did, for its answer, for the history and for whoever watches.
+//! The result of a v2 write, used for its response, the event history and watchers.
 
 use super::ids::{Index, Moment};
 use super::node::Node;
@@ -8,19 +8,19 @@ use super::path::Path;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Action {
-    /// Whatever was there before.
+    /// Wrote a node, whether or not it existed.
     Set = 1,
-    /// Where nothing was.
+    /// Created a node that did not exist.
     Create = 2,
-    /// What was there.
+    /// Changed an existing node.
     Update = 3,
-    /// What was there, if it was as expected.
+    /// Changed a node after a successful comparison.
     CompareAndSwap = 4,
-    /// Away with it.
+    /// Deleted a node.
     Delete = 5,
-    /// Away with it, if it was as expected.
+    /// Deleted a node after a successful comparison.
     CompareAndDelete = 6,
-    /// Its time was over.
+    /// Deleted a node whose TTL had expired.
     Expire = 7,
 }
 
@@ -39,7 +39,7 @@ impl Action {
         Self::ALL.into_iter().find(|action| *action as u8 == byte)
     }
 
-    /// The word in answers.
+    /// The value of the `action` field in responses.
     pub fn word(self) -> &'static str {
         match self {
             Self::Set => "set",
@@ -52,7 +52,7 @@ impl Action {
         }
     }
 
-    /// Whether the node is gone after it.
+    /// Whether the action deletes the node.
     pub fn removes(self) -> bool {
         matches!(self, Self::Delete | Self::CompareAndDelete | Self::Expire)
     }
@@ -63,32 +63,32 @@ impl Action {
 pub struct Event {
     /// What was done.
     pub action: Action,
-    /// Where.
+    /// The path of the affected node.
     pub path: Path,
-    /// The node after it; `modified` is the index of this very write. One that is gone has an empty value
-    /// and no end.
+    /// The node after the write; `modified` is the index of this write. A deleted node has an empty value and no expiry
+    /// time.
     pub node: Node,
-    /// The node before it, if there was one.
+    /// The node before the write, if it existed.
     pub previous: Option<Node>,
-    /// Only the end was put off: nobody who watches is told.
+    /// Only the TTL was refreshed, so watchers are not notified.
     pub is_refresh: bool,
-    /// When it was proposed. What is left to live in answers counts from here.
+    /// When the write was proposed. The remaining TTL in responses is computed from this time.
     pub at: Moment,
 }
 
 impl Event {
-    /// The tree's index after it.
+    /// The tree's index after the write.
     pub fn index(&self) -> Index {
         self.node.modified
     }
 
-    /// Whether something is there now that was not; etcd answers 201 then.
+    /// Whether the write created a node, for which etcd responds with HTTP 201.
     pub fn is_creation(&self) -> bool {
         self.previous.is_none() && matches!(self.action, Action::Set | Action::Create)
     }
 
-    /// Whether a watch of `place` is to hear of it: what happens there; with `recursive` also what happens
-    /// below, unless it is hidden; and that a directory above is gone.
+    /// Whether a watch on `place` receives this event: a write to `place`, a write to a non-hidden descendant if
+    /// `recursive`, or the deletion of an ancestor directory.
     pub fn concerns(&self, place: &Path, recursive: bool) -> bool {
         !self.is_refresh
             && (self.path == *place
@@ -96,13 +96,13 @@ impl Event {
                 || self.removes_above(place))
     }
 
-    /// Whether it took away a directory with everything in it, `place` included if there was one.
+    /// Whether the event deleted an ancestor directory of `place`.
     pub(super) fn removes_above(&self, place: &Path) -> bool {
         self.action.removes() && self.node.is_directory() && place.is_below(&self.path)
     }
 
-    /// What it takes in memory, about: paths and values are shared with the tree, but only as long as they
-    /// are in force there.
+    /// Approximate memory use. Counts paths and values in full, because the tree shares them only until the node is
+    /// overwritten or deleted.
     pub(super) fn bytes(&self) -> usize {
         let value = |node: &Node| node.value().map_or(0, |value| value.len());
         EVENT_FIXED_BYTES
@@ -112,5 +112,6 @@ impl Event {
     }
 }
 
-/// Beside paths and values; the same on every member, because the length of the history depends on it.
+/// Overhead per event besides paths and values. Must be equal on all members, because it determines the length of the
+/// replicated history.
 const EVENT_FIXED_BYTES: usize = 256;

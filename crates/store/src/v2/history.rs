@@ -1,4 +1,4 @@
-//! The last events, for whoever asks what has happened since.
+//! The most recent v2 events, for watches that start at a past index.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use super::path::Path;
 /// Events kept (etcd's number).
 const EVENTS_MAX: usize = 1000;
 
-/// Bytes of events kept, whatever their number: with the longest values a thousand of them would take
-/// gigabytes. The last one always stays.
+/// Maximum bytes of events kept: a thousand events with the largest values would take gigabytes. The newest event is
+/// always kept.
 const BYTES_MAX: usize = 64 << 20;
 
 /// The last events. Every write makes one, so their indexes have no gaps.
@@ -33,10 +33,10 @@ impl History {
         self.events.front().map_or(Index(1), |event| event.index())
     }
 
-    /// Adds the next event and lets go of the oldest.
+    /// Appends the next event and drops the oldest ones that exceed the limits.
     ///
     /// # Panics
-    /// When one was left out: places are found by counting.
+    /// When an index was skipped, because events are looked up by offset.
     pub fn push(&mut self, event: Arc<Event>) {
         let follows = self.events.is_empty() || event.index() == self.last().next();
         assert!(follows, "event {} follows {}", event.index(), self.last());
@@ -47,8 +47,7 @@ impl History {
         }
     }
 
-    /// The first event from `since` on that a watch of `path` is to hear of; `None` when it is still to
-    /// come.
+    /// The first event at or after `since` that matches a watch on `path`; `None` if there is none yet.
     pub fn find(
         &self,
         path: &Path,

@@ -1,8 +1,7 @@
-//! Who waits for what.
+//! Watches of the v2 API.
 //!
-//! A waiter stands under the path it watches and takes one event; then it is gone. Whoever wants more waits
-//! again from the index after it: what has happened meanwhile is in the tree's history, so that nothing has
-//! to be kept for anybody here, however slow it is.
+//! A waiter is registered under the path it watches and receives a single event. A streaming watch then waits again
+//! from the next index. Events in between are in the tree's history, so the hub buffers nothing for slow clients.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -20,10 +19,10 @@ use super::path::Path;
 use super::tree::Applied;
 use crate::shared::SharedStore;
 
-/// What a waiter is told.
+/// The result delivered to a waiter.
 type Answer = Result<Arc<Event>, Error>;
 
-/// The place, and a number that no other waiter has.
+/// The watched path and a unique waiter number.
 type Key = (Path, u64);
 
 struct Waiter {
@@ -42,15 +41,15 @@ struct Waiters {
     next_number: u64,
 }
 
-/// All waiters of a member. Told of every change in order, by whoever applies them.
+/// All v2 waiters of a member. The apply path reports every change to the hub, in order.
 ///
-/// Its lock comes before that of the store: no method may be called from within [`SharedStore::read`].
+/// The hub's lock must be taken before the store's: no method may be called from within [`SharedStore::read`].
 #[derive(Default)]
 pub struct Hub(Mutex<Waiters>);
 
 impl Hub {
-    /// Waits for the first event from `since` on that a watch of `path` is to hear of, or for the next one
-    /// there will be. It may have happened already.
+    /// Waits for the first event at or after `since` that matches a watch on `path`, or without `since` for the next
+    /// such event. Completes immediately if the event is already in the history.
     ///
     /// # Errors
     /// `EventIndexCleared` when events from `since` on are no longer kept.
@@ -62,8 +61,8 @@ impl Hub {
         since: Option<Index>,
     ) -> Result<Wait, Error> {
         let mut waiters = self.0.lock();
-        // While the hub is locked nothing is told, so that what is applied after this look is told to the
-        // new waiter, and what was applied before it has been found.
+        // The hub's lock blocks notifications, so no event is missed: one applied before this read is found in the
+        // history, and one applied after it is delivered to the new waiter.
         let (index, since, found) = store.read(|store| {
             let index = store.v2().index();
             let since = since.unwrap_or(index.next());
@@ -76,7 +75,7 @@ impl Hub {
         Ok(Wait { hub: self.clone(), key, index })
     }
 
-    /// The tree has changed. Quick, and never blocks for long.
+    /// Notifies the waiters that match an applied write. Never blocks for long.
     pub fn applied(&self, applied: &Applied) {
         let mut waiters = self.0.lock();
         if waiters.by_place.is_empty() || applied.event.is_refresh {
@@ -94,7 +93,7 @@ impl Hub {
             }
             place = path.parent();
         }
-        // Who watches below a directory that is gone hears of it if there was something there.
+        // A watch below a deleted directory fires only if the watched node existed.
         let below = (Bound::Excluded((applied.event.path.clone(), u64::MAX)), Bound::Unbounded);
         for ((path, _), waiter) in waiters.by_place.range_mut(below) {
             if !applied.event.removes_above(path) {
@@ -108,7 +107,7 @@ impl Hub {
         woken.into_iter().for_each(Waker::wake);
     }
 
-    /// A snapshot has taken the place of the store: who waits is told what this one knows.
+    /// After a snapshot has replaced the store, looks up each waiter's event in the new history.
     pub fn replaced(&self, store: &SharedStore) {
         let mut woken = Vec::new();
         let mut waiters = self.0.lock();
@@ -125,14 +124,14 @@ impl Hub {
         woken.into_iter().for_each(Waker::wake);
     }
 
-    /// How many wait.
+    /// The number of registered waiters.
     pub fn waiting(&self) -> usize {
         self.0.lock().by_place.len()
     }
 }
 
 impl Waiter {
-    /// Takes the event unless it has one, or waits for a later one. Returns whom to wake.
+    /// Stores the event, unless the waiter already has a result or waits for a later index. Returns the waker to call.
     fn tell(&mut self, event: &Arc<Event>) -> Option<Waker> {
         if self.answer.is_some() || event.index() < self.since {
             return None;
@@ -142,7 +141,7 @@ impl Waiter {
     }
 }
 
-/// A waiter: a future that ends with the event. Dropped, it waits no longer.
+/// A future that resolves to the awaited event. Dropping it unregisters the waiter.
 pub struct Wait {
     hub: Arc<Hub>,
     key: Key,
@@ -150,14 +149,14 @@ pub struct Wait {
 }
 
 impl Wait {
-    /// The tree's index when the waiting began, for the header of the answer.
+    /// The tree's index when the wait began, for the response header.
     pub fn index(&self) -> Index {
         self.index
     }
 }
 
 impl Future for Wait {
-    /// An error when a snapshot came and the events from where this one waits are not in it.
+    /// An error if a snapshot was installed whose history no longer reaches back to the awaited index.
     type Output = Result<Arc<Event>, Error>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {

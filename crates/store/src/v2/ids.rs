@@ -7,7 +7,7 @@ use std::fmt;
 pub struct Index(pub u64);
 
 impl Index {
-    /// That of the write after this one.
+    /// The index of the next write.
     pub fn next(self) -> Self {
         Self(self.0 + 1)
     }
@@ -19,21 +19,20 @@ impl fmt::Display for Index {
     }
 }
 
-/// A time, in nanoseconds since 1970. It comes from the clock of whoever proposes or asks.
+/// A time in nanoseconds since the Unix epoch, from the clock of the member that proposes the write or serves the read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Moment(pub i64);
 
 const SECOND_NS: i64 = 1_000_000_000;
 
 impl Moment {
-    /// This much later; `None` when that is so late that it never comes (2262).
+    /// This time plus `seconds`; `None` on overflow (past the year 2262), meaning "never".
     pub fn after_s(self, seconds: u64) -> Option<Self> {
         let ns = i64::try_from(seconds).ok()?.checked_mul(SECOND_NS)?;
         self.0.checked_add(ns).map(Self)
     }
 
-    /// Seconds from `now` until then, as etcd counts them: up to a whole one while it is to come, down to
-    /// one once it is past.
+    /// Seconds from `now` until this time, rounded up as in etcd. Zero or negative for a past time.
     pub fn seconds_from(self, now: Self) -> i64 {
         let left = self.0.saturating_sub(now.0);
         left / SECOND_NS + i64::from(left % SECOND_NS > 0)

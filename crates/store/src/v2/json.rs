@@ -1,5 +1,4 @@
-//! Answers as etcd 3.4 writes them: order of the fields, what is left out when it is empty, what is escaped,
-//! and the end of the line.
+//! Renders v2 responses exactly as etcd 3.4 does: field order, omitted empty fields, escaping and the final newline.
 
 use std::fmt::{Display, Write};
 
@@ -21,7 +20,7 @@ const NODE_BYTES_MAX: usize = 112;
 /// `expiration` and `ttl` of one node.
 const EXPIRY_BYTES_MAX: usize = 64;
 
-/// The answer to a write, and to whoever watches.
+/// The response body for a write or a watch.
 pub fn event(event: &Event) -> String {
     let mut json = Json::with_room(event.bytes());
     json.begin(event.action.word());
@@ -36,7 +35,7 @@ pub fn event(event: &Event) -> String {
     json.finish()
 }
 
-/// The answer to a write whose client wants no values back (`noValueOnSuccess`). Deletions do not know that.
+/// The response body for a write with `noValueOnSuccess`. Deletions do not support that option.
 pub fn acknowledgement(action: Action) -> String {
     let mut json = Json::default();
     json.begin(action.word());
@@ -64,7 +63,7 @@ pub fn listing_bytes_max(listing: &Listing, scan: bool) -> usize {
     listing.nodes.iter().map(node).sum()
 }
 
-/// The answer to a read.
+/// The response body for a read.
 pub fn listing(listing: &Listing) -> String {
     let value = listing.nodes.first().and_then(|(_, node)| node.value());
     listing_with_capacity(listing, value.map_or(0, |value| value.len()))
@@ -75,7 +74,7 @@ pub fn listing_with_capacity(listing: &Listing, bytes: usize) -> String {
     let mut json = Json::with_room(bytes);
     json.begin("get");
     json.name("node");
-    // The directories that are open, each with whether something has been written into it.
+    // The stack of open directories, each with whether a child has been written yet.
     let mut open: Vec<(&Path, &Node, bool)> = Vec::new();
     for (path, node) in &listing.nodes {
         while let Some((_, ended, has_nodes)) = open.pop_if(|(above, ..)| !path.is_below(above)) {
@@ -96,7 +95,7 @@ pub fn listing_with_capacity(listing: &Listing, bytes: usize) -> String {
     json.finish()
 }
 
-/// The answer when something went wrong.
+/// The response body for an error.
 pub fn error(error: &Error) -> String {
     let mut json = Json::default();
     json.text.push('{');
@@ -109,13 +108,13 @@ pub fn error(error: &Error) -> String {
     json.finish()
 }
 
-/// What has been written.
+/// A JSON response under construction.
 #[derive(Default)]
 struct Json {
     text: String,
 }
 
-/// What stands around a value, about.
+/// Approximate bytes of JSON around a value.
 const AROUND_VALUE_BYTES: usize = 256;
 
 impl Json {
@@ -133,7 +132,7 @@ impl Json {
         self.text
     }
 
-    /// A node up to where those in it would follow.
+    /// Writes the fields of a node that precede its children.
     fn open(&mut self, path: &Path, node: &Node, is_gone: bool, now: Moment) {
         self.text.push('{');
         if !path.is_root() {
@@ -153,7 +152,7 @@ impl Json {
         }
     }
 
-    /// The rest of a node, after those in it if there are any. The root has no indexes.
+    /// Writes the fields of a node that follow its children. The root has no indexes.
     fn close(&mut self, node: &Node, has_nodes: bool) {
         if has_nodes {
             self.text.push(']');
@@ -188,11 +187,11 @@ impl Json {
         self.quoted(value);
     }
 
-    /// Also escaped is what a browser could take for HTML or for the end of a line of JavaScript.
+    /// Writes a JSON string. Also escapes HTML characters and JavaScript line separators, as Go does.
     fn quoted(&mut self, text: &str) {
         self.text.push('"');
         let mut rest = text;
-        // Without an early end the compiler looks at many bytes at once, and most texts have none.
+        // A fold without early exit can be vectorized, and most strings need no escaping.
         let has_any = text.bytes().fold(false, |found, byte| found | may_need_escape(byte));
         while has_any && let Some(at) = rest.bytes().position(may_need_escape) {
             self.text.push_str(&rest[..at]);
@@ -219,13 +218,13 @@ impl Json {
     }
 }
 
-/// Whether a character that begins with this byte may have to be escaped; 0xe2 is how the separators of lines
-/// and paragraphs begin, and others.
+/// Whether a character starting with this byte may need escaping. 0xe2 is the first UTF-8 byte of U+2028 and U+2029,
+/// among other characters.
 fn may_need_escape(byte: u8) -> bool {
     b"\"\\<>&\xe2".iter().fold(byte < 0x20, |found, special| found | (byte == *special))
 }
 
-/// As `2026-12-21T13:29:24.0368Z`: the fraction without zeros at its end, and without a point when it is one.
+/// Formats as `2026-12-21T13:29:24.0368Z`: trailing zeros of the fraction are dropped, and so is a zero fraction.
 pub fn rfc3339(moment: Moment) -> String {
     let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(moment.0));
     let time = time.expect("64 bits reach from 1677 to 2262");

@@ -1,4 +1,4 @@
-//! Reading.
+//! Reads of the v2 tree.
 
 use std::ops::Bound;
 
@@ -8,7 +8,7 @@ use super::node::Node;
 use super::path::Path;
 use super::tree::Tree;
 
-/// A node as it was asked for, and what is below it.
+/// The result of a v2 read: the requested node and its listed descendants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listing {
     /// The node itself, then those below it that are not hidden, each after the directory it is in. Names
@@ -16,16 +16,16 @@ pub struct Listing {
     pub nodes: Vec<(Path, Node)>,
     /// The tree's index.
     pub index: Index,
-    /// When it was asked for.
+    /// The time of the read, from which remaining TTLs are computed.
     pub at: Moment,
 }
 
 impl Tree {
-    /// A node; of a directory also what is right in it, or all that is below it when `recursive`. Always in
-    /// order of name. `now` is the time that what is left to live counts from.
+    /// Reads a node. For a directory, also lists its children, or all descendants if `recursive`, always sorted by
+    /// name. Remaining TTLs are computed from `now`.
     ///
     /// # Errors
-    /// `KeyNotFound`, and `NotADirectory` when a file is in the way.
+    /// `KeyNotFound`, and `NotADirectory` when an ancestor of `path` is a file.
     pub fn get(&self, path: &Path, recursive: bool, now: Moment) -> Result<Listing, Error> {
         let node = self.find(path)?;
         let mut nodes = vec![(path.clone(), node.clone())];
@@ -37,7 +37,7 @@ impl Tree {
         Ok(Listing { nodes, index: self.index(), at: now })
     }
 
-    /// Lists nodes below `top` until it comes to a directory whose contents are left out; returns that one.
+    /// Lists nodes below `top` until it reaches a directory whose contents must be skipped, and returns that directory.
     fn list(
         &self,
         top: &Path,

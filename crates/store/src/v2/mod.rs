@@ -1,21 +1,20 @@
 //! The keys of etcd's v2 API: a tree of files and directories beside the v3 keys, with an index of its
 //! own.
 //!
-//! A part of the replicated state machine, so [`Tree`] is pure: the same [`Request`]s in the same order
-//! make the same tree, events and errors on every member. Times come with the requests, and what has
-//! come to its end goes when the leader says so ([`Write::Expire`]).
+//! A part of the replicated state machine, so [`Tree`] is pure: the same [`Request`]s in the same order make the same
+//! tree, events and errors on every member. Times come with the requests, and expired nodes are deleted when the leader
+//! proposes it ([`Write::Expire`]).
 //!
-//! From a request to its answer:
+//! Entry points:
 //!
-//! | what comes | what to call |
-//! |---|---|
-//! | GET | [`Tree::get`] under [`SharedStore::read`](crate::SharedStore::read), then [`json::listing`] |
-//! | GET that waits | [`Hub::wait`]; it ends with an event for [`json::event`]. A stream waits again from the index after it |
-//! | PUT, POST, DELETE | [`Write::put`], [`Write::CreateInOrder`], [`Write::delete`], proposed as [`Op::V2`](crate::Op::V2); the reply is for [`json::event`] or [`json::error`] |
-//! | a change was applied | [`Hub::applied`] for each [`Change::V2`](crate::Change::V2), [`Hub::replaced`] after a snapshot |
-//! | half a second, on the leader | [`Write::Expire`] while [`Tree::next_end`] has come |
+//! - GET: [`Tree::get`] under [`SharedStore::read`](crate::SharedStore::read), then [`json::listing`].
+//! - GET with `wait`: [`Hub::wait`] yields an event for [`json::event`]. A stream waits again from the next index.
+//! - PUT, POST, DELETE: [`Write::put`], [`Write::CreateInOrder`] or [`Write::delete`], proposed as
+//!   [`Op::V2`](crate::Op::V2). Render the reply with [`json::event`] or [`json::error`].
+//! - After applying: [`Hub::applied`] for each [`Change::V2`](crate::Change::V2), [`Hub::replaced`] after a snapshot.
+//! - Every half second on the leader: propose [`Write::Expire`] while [`Tree::next_end`] has passed.
 //!
-//! The contract is what etcd 3.4 does: the tests replay its answers.
+//! The contract is what etcd 3.4 does: the tests replay its responses.
 
 mod encoding;
 mod error;

@@ -1,4 +1,4 @@
-//! What stands under a path.
+//! A node of the v2 tree.
 
 use std::sync::Arc;
 
@@ -16,18 +16,18 @@ pub enum Content {
 /// A node of the tree, without its path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// What it is.
+    /// The file's value, or the marker for a directory.
     pub content: Content,
-    /// The write that made it.
+    /// Index of the write that created the node.
     pub created: Index,
-    /// The last write to it; for a directory the one that made it.
+    /// Index of the last write to the node; for a directory, the write that created it.
     pub modified: Index,
-    /// When it goes by itself, with all that is below it.
+    /// When the node and all its descendants expire.
     pub expires: Option<Moment>,
 }
 
 impl Node {
-    /// The root, which nobody made.
+    /// The root directory, which always exists and has index 0.
     pub(super) const ROOT: Self =
         Self { content: Content::Directory, created: Index(0), modified: Index(0), expires: None };
 

@@ -7,23 +7,23 @@ use std::sync::Arc;
 use super::error::{Error, ErrorCode};
 use super::ids::Index;
 
-/// The way from the root to a node, `/a/b`; that of the root is empty.
+/// The path of a node, such as `/a/b`. The root's path is empty.
 ///
-/// In their order a directory is followed by all that is in it, because `/` comes before every other
-/// character; next to each other, names are in the order of their bytes.
+/// `/` sorts before every other character, so a directory is directly followed by all its descendants. Siblings sort
+/// bytewise.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Path(Arc<str>);
 
-/// Comes right behind `/` in the order of paths.
+/// The character that sorts immediately after `/` in paths.
 const AFTER_SEPARATOR: char = '\0';
 
-/// Names that begin with it are left out of lists and of watches from further up.
+/// Names that begin with `_` are hidden from listings and from watches on their ancestors.
 const HIDDEN: &str = "/_";
 
 const PIECE_BYTES: usize = 8;
 
-/// Parts of a path. Every directory keeps its own, so that what a single write can take grows with the
-/// square of the depth.
+/// Maximum components of a path. Every directory stores its full path, so the memory that a single write can take grows
+/// with the square of the depth.
 const PARTS_MAX: usize = 256;
 
 impl Path {
@@ -32,11 +32,11 @@ impl Path {
         Self(Arc::from(""))
     }
 
-    /// Reads a path as people write it: with or without `/` at either end, with empty parts, `.` and
-    /// `..`. Nothing leads out of the root.
+    /// Parses and normalizes a path. Accepts leading and trailing `/`, empty components, `.` and `..`. A `..` cannot
+    /// escape the root.
     ///
     /// # Errors
-    /// `InvalidField` with more than 256 parts, which etcd would take.
+    /// `InvalidField` for more than 256 components, which etcd would accept.
     pub fn parse(text: &str) -> Result<Self, Error> {
         let mut parts: Vec<&str> = Vec::new();
         for part in text.split('/') {
@@ -58,13 +58,13 @@ impl Path {
         Ok(Self(path.into()))
     }
 
-    /// As the answers have it, but for the root, which they leave out.
+    /// The path as it appears in responses. Empty for the root, whose key is omitted.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Takes back what [`Self::text`] gave out; `None` when it is no path, or not written like one. Keys
-    /// in order are a part deeper than the limit allows, if they have to.
+    /// The inverse of [`Self::text`]; `None` if `text` is not a normalized path. Does not check the depth, because an
+    /// in-order key can exceed the limit by one component.
     pub(super) fn from_stored(text: Arc<str>) -> Option<Self> {
         let mut parts = text.split('/');
         let is_path =
@@ -76,7 +76,7 @@ impl Path {
         &self.0
     }
 
-    /// Whether it is that of the root.
+    /// Whether this is the root's path.
     pub fn is_root(&self) -> bool {
         self.0.is_empty()
     }
@@ -91,7 +91,7 @@ impl Path {
         Self(format!("{}/{name}", self.0).into())
     }
 
-    /// The directory it is in; `None` for the root.
+    /// The parent directory; `None` for the root.
     pub fn parent(&self) -> Option<Self> {
         self.0.rfind('/').map(|end| Self(self.0[..end].into()))
     }
@@ -101,18 +101,17 @@ impl Path {
         self.below(directory).is_some_and(|rest| !rest.is_empty())
     }
 
-    /// Whether it is not to be seen from `place`, a directory above it: some name on the way down begins
-    /// with `_`.
+    /// Whether this path is hidden from its ancestor `place`: some component below `place` begins with `_`.
     pub fn is_hidden_from(&self, place: &Self) -> bool {
         self.below(place).is_some_and(|rest| rest.contains(HIDDEN))
     }
 
-    /// What follows `place`, with its `/`; empty when it is the same one.
+    /// The suffix after `place`, including its leading `/`. Empty if the paths are equal; `None` if unrelated.
     fn below(&self, place: &Self) -> Option<&str> {
         self.0.strip_prefix(&*place.0).filter(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
-    /// The first path that could follow everything below this one.
+    /// The smallest path that sorts after all descendants of this one.
     pub(super) fn end(&self) -> Self {
         Self(format!("{}{AFTER_SEPARATOR}", self.0).into())
     }
@@ -122,7 +121,7 @@ impl Ord for Path {
     fn cmp(&self, other: &Self) -> Ordering {
         let rank = |byte: u8| (byte != b'/', byte);
         let (left, right) = (self.0.as_bytes(), other.0.as_bytes());
-        // Neighbours have long beginnings in common, which are compared fastest in pieces.
+        // Neighbouring paths share long prefixes, which are faster to compare in chunks.
         let pieces = left.chunks_exact(PIECE_BYTES).zip(right.chunks_exact(PIECE_BYTES));
         let same_bytes = pieces.take_while(|(left, right)| left == right).count() * PIECE_BYTES;
         let mut rest = left[same_bytes..].iter().zip(&right[same_bytes..]);

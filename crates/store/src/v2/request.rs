@@ -1,4 +1,4 @@
-//! What can be asked of the tree that changes it.
+//! Write requests of the v2 API.
 
 use std::sync::Arc;
 
@@ -8,61 +8,61 @@ use super::path::Path;
 /// Bytes a write is taken to cost beside path and value, as for a v3 key.
 const WRITE_FIXED_BYTES: u64 = 256;
 
-/// A write, as it stands in the log. The tree has no clock: times come from whoever proposes.
+/// A v2 write as stored in the raft log. The tree has no clock, so the proposer supplies all times.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// When it is proposed.
+    /// When the write was proposed.
     pub at: Moment,
-    /// What to do.
+    /// The operation to apply.
     pub write: Write,
 }
 
-/// What to do with the tree.
+/// A write operation on the v2 tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Write {
-    /// Put it there, in the place of a file if there is one.
+    /// Create the node, replacing an existing file.
     Set(Path, New),
-    /// Put it there if nothing is.
+    /// Create the node, unless it exists.
     Create(Path, New),
-    /// Put it into this directory, under a name that comes after all names given like this before.
+    /// Create a node in this directory, with a generated name that sorts after all earlier generated names.
     CreateInOrder(Path, New),
-    /// Change what is there; of a directory only its end.
+    /// Change an existing node. For a directory, only the TTL can change.
     Update(Path, New),
-    /// Change the file that is there if it is as expected.
+    /// Change an existing file if the comparison succeeds.
     CompareAndSwap(Path, Expected, New),
-    /// Remove what is there.
+    /// Delete a node.
     Delete(Path, Reach),
-    /// Remove the file that is there if it is as expected.
+    /// Delete a file if the comparison succeeds.
     CompareAndDelete(Path, Expected),
-    /// Remove what has come to its end by the time of the request, soonest first, but not more than so many
-    /// nodes; a directory counts as one. Only the leader proposes that.
+    /// Delete at most this many nodes that have expired by the request's time, earliest first; a directory counts as
+    /// one. Only the leader proposes this.
     Expire(u32),
 }
 
-/// What a write brings.
+/// The content and TTL that a write sets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct New {
     /// The value of a file.
     pub value: Arc<str>,
-    /// A directory instead; does not count where something is only changed.
+    /// Create a directory instead of a file. Ignored by updates.
     pub directory: bool,
-    /// When it goes by itself; `None` if it stays.
+    /// When the node expires; `None` for no TTL.
     pub expires: Option<Moment>,
-    /// Only the end changes: the value stays, something has to be there, and nobody who watches is told.
+    /// Only refresh the TTL: the node must exist, its value is kept, and watchers are not notified.
     pub refresh: bool,
 }
 
-/// What a file has to be like; parts that are absent do not matter.
+/// The conditions of a compare-and-swap or compare-and-delete. Absent conditions are not checked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Expected {
-    /// Its value; never empty, as an empty one cannot be asked for.
+    /// The expected value (`prevValue`). Never empty, because the API cannot express an empty one.
     pub value: Option<Arc<str>>,
-    /// The last write to it.
+    /// The expected index of the last write (`prevIndex`).
     pub modified: Option<Index>,
 }
 
 impl Expected {
-    /// Reads etcd's parameters, in which an empty value and an index of 0 stand for nothing.
+    /// Converts etcd's parameters, where an empty value or an index of 0 means no condition.
     pub fn from_parameters(prev_value: &str, prev_index: u64) -> Self {
         Self {
             value: (!prev_value.is_empty()).then(|| prev_value.into()),
@@ -70,25 +70,25 @@ impl Expected {
         }
     }
 
-    /// Whether anything will do.
+    /// Whether there are no conditions.
     pub fn is_anything(&self) -> bool {
         self.value.is_none() && self.modified.is_none()
     }
 }
 
-/// How much a deletion may take away.
+/// What a deletion is allowed to remove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
     /// A file.
     File,
     /// A directory too, if it is empty.
     EmptyDirectory,
-    /// Everything there and below.
+    /// The node and all its descendants.
     Subtree,
 }
 
 impl Write {
-    /// What a PUT wants: `prev_exist` says what has to be there, if it was given.
+    /// The write for a PUT request. `prev_exist` is its `prevExist` parameter, if given.
     pub fn put(path: Path, prev_exist: Option<bool>, expected: Expected, new: New) -> Self {
         match prev_exist {
             Some(false) => Self::Create(path, New { refresh: false, ..new }),
@@ -98,7 +98,7 @@ impl Write {
         }
     }
 
-    /// What a DELETE wants.
+    /// The write for a DELETE request.
     pub fn delete(path: Path, expected: Expected, dir: bool, recursive: bool) -> Self {
         match (dir, recursive) {
             _ if !expected.is_anything() => Self::CompareAndDelete(path, expected),
@@ -139,7 +139,7 @@ impl Write {
         self.created_directories().map(str::len).sum()
     }
 
-    /// Whether it may need more room than before.
+    /// Whether the write can increase the store's size.
     pub(crate) fn takes_space(&self) -> bool {
         self.cost() > 0
     }

@@ -1,4 +1,4 @@
-//! The tree itself: nodes, their ends, and what is found under a path.
+//! The v2 tree: nodes, their expiry times, and lookup by path.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -13,23 +13,23 @@ use super::node::Node;
 use super::path::Path;
 use super::request::Write;
 
-/// All v2 keys and their last events. The root is always there and stands in no map.
+/// All v2 keys and the most recent events. The root always exists and is not stored in `nodes`.
 #[derive(Debug, Default, PartialEq)]
 pub struct Tree {
     /// A directory comes right before everything below it.
     nodes: BTreeMap<Path, Node>,
-    /// Those that go by themselves, soonest first.
+    /// Nodes with a TTL, earliest expiry first.
     ends: BTreeSet<(Moment, Path)>,
     pub(super) history: History,
     bytes: u64,
 }
 
-/// What one write has changed, for the database and for whoever watches.
+/// The effects of one write, for the database and for watchers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Applied {
     /// The write.
     pub event: Arc<Event>,
-    /// Nodes as they are now, the directories made on the way among them.
+    /// The nodes written, including parent directories that were created implicitly.
     pub written: Vec<(Path, Node)>,
     /// Nodes that are gone, in order of path.
     pub removed: Vec<Path>,
@@ -69,18 +69,17 @@ impl Tree {
         self.bytes
     }
 
-    /// When the next node goes by itself, if the leader says so.
+    /// The earliest expiry time of any node. The leader must then propose the deletion.
     pub fn next_end(&self) -> Option<Moment> {
         self.ends.first().map(|(end, _)| *end)
     }
 
-    /// The first node whose end has come by `now`.
+    /// The node with the earliest expiry time, if it has expired by `now`.
     pub(super) fn first_ended(&self, now: Moment) -> Option<Path> {
         self.ends.first().filter(|(end, _)| *end <= now).map(|(_, path)| path.clone())
     }
 
-    /// The first event from `since` on that a watch of `path` is to hear of; `None` when it is still to
-    /// come.
+    /// The first event at or after `since` that matches a watch on `path`; `None` if there is none yet.
     ///
     /// # Errors
     /// `EventIndexCleared` when events from `since` on are no longer kept.
@@ -93,10 +92,11 @@ impl Tree {
         self.history.find(path, recursive, since)
     }
 
-    /// The node there.
+    /// Looks up the node at `path`.
     ///
     /// # Errors
-    /// `NotADirectory` when a file is in the way, `KeyNotFound`; the cause is where the way ends.
+    /// `NotADirectory` if an ancestor is a file, otherwise `KeyNotFound`. The cause is the path at which the lookup
+    /// stopped.
     pub(super) fn find(&self, path: &Path) -> Result<&Node, Error> {
         if path.is_root() {
             return Ok(&Node::ROOT);
@@ -117,7 +117,7 @@ impl Tree {
         write.created_directories().take_while(is_missing).map(str::len).sum()
     }
 
-    /// Whether a directory is there: to read one may take long.
+    /// Whether `path` is a directory, which may take long to read.
     pub fn is_directory(&self, path: &Path) -> bool {
         self.find(path).is_ok_and(Node::is_directory)
     }
@@ -138,7 +138,7 @@ impl Tree {
         self.error(ErrorCode::KeyNotFound, path.as_str())
     }
 
-    /// Puts back a node that was stored.
+    /// Loads a stored node.
     ///
     /// # Errors
     /// When it is damaged.
@@ -148,7 +148,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Puts back an event that was stored; they come in order.
+    /// Loads a stored event. Events must be loaded in index order.
     ///
     /// # Errors
     /// When it is damaged, or one before it is missing.
@@ -165,7 +165,7 @@ impl Tree {
         Error::new(code, cause, self.index())
     }
 
-    /// The nodes that come behind a place in their order.
+    /// Iterates over the nodes in path order, starting at `from`.
     pub(super) fn nodes_from(&self, from: Bound<Path>) -> impl Iterator<Item = (&Path, &Node)> {
         self.nodes.range((from, Bound::Unbounded))
     }
@@ -176,7 +176,7 @@ impl Tree {
         next.is_none_or(|(path, _)| !path.is_below(directory))
     }
 
-    /// Puts a node in its place, whatever was there.
+    /// Inserts a node, replacing any node at `path`.
     pub(super) fn put(&mut self, path: Path, node: Node) {
         let end = node.expires;
         self.bytes += cost(&path, &node);
@@ -188,7 +188,7 @@ impl Tree {
         }
     }
 
-    /// Removes a node with all that is below it, and says which ones these were.
+    /// Removes a node and all its descendants, and returns their paths.
     pub(super) fn take(&mut self, path: &Path) -> Vec<Path> {
         let nodes = self.nodes_from(Bound::Included(path.clone()));
         let gone =
@@ -202,7 +202,7 @@ impl Tree {
         gone
     }
 
-    /// A node is no longer there, or no longer like this.
+    /// Removes a deleted or replaced node from the size total and the expiry index.
     fn forget(&mut self, path: Path, node: &Node) {
         self.bytes -= cost(&path, node);
         if let Some(end) = node.expires {

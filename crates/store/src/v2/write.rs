@@ -1,4 +1,4 @@
-//! Carrying out writes. What is refused has changed nothing.
+//! Applies v2 writes. A rejected write changes nothing.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use super::request::{Expected, New, Reach, Request, Write};
 use super::tree::{Applied, Tree};
 
 impl Tree {
-    /// Carries out a write: one change, or as many as nodes have come to their end.
+    /// Applies a write. Returns one change, or for [`Write::Expire`] one per expired node.
     ///
     /// # Errors
     /// `KeyNotFound`, `CompareFailed`, `NotAFile`, `NotADirectory`, `KeyExists`, `RootIsReadOnly`,
@@ -66,7 +66,7 @@ impl Tree {
         Ok(self.place(Action::Create, path, content, None, new, at))
     }
 
-    /// Puts a new node in its place, with the directories that are missing on the way.
+    /// Inserts a new node and creates any missing parent directories.
     fn place(
         &mut self,
         action: Action,
@@ -112,7 +112,7 @@ impl Tree {
         Ok(self.change(Action::CompareAndSwap, path, before, new, at))
     }
 
-    /// Changes a node that stays the one it is.
+    /// Updates a node in place, keeping its creation index.
     fn change(
         &mut self,
         action: Action,
@@ -127,7 +127,7 @@ impl Tree {
         };
         let index = self.index().next();
         let node = Node { content, created: before.created, modified: index, expires: new.expires };
-        // Only the event says that a directory was modified.
+        // A directory's stored modified index does not change; only the event has the new index.
         let modified = if node.is_directory() { before.modified } else { index };
         let written = vec![(path.clone(), Node { modified, ..node.clone() })];
         let (path, previous, is_refresh) = (path.clone(), Some(before), new.refresh);
@@ -183,7 +183,7 @@ impl Tree {
         applied
     }
 
-    /// The file there, if it is as expected.
+    /// Returns the file at `path` if it meets the conditions.
     fn compare(&self, path: &Path, expected: &Expected) -> Result<Node, Error> {
         let node = self.find(path)?;
         let Some(value) = node.value() else {
@@ -211,7 +211,7 @@ impl Tree {
     }
 }
 
-/// What is not as expected, in etcd's words; empty when all is.
+/// Describes the failed conditions in etcd's format; empty if all hold.
 fn mismatches(expected: &Expected, value: &str, modified: Index) -> String {
     let value = expected
         .value

@@ -1,5 +1,5 @@
-//! How unsynced watchers get what they missed: in turns, each planned and concluded under the
-//! hub's lock and read from history outside of it.
+//! Catch-up of unsynced watchers. It runs in turns: each is planned under the hub's lock, reads the history without the
+//! lock, and delivers the events under the lock again.
 
 use std::collections::HashMap;
 use std::ops::ControlFlow;
@@ -14,16 +14,16 @@ use crate::history::HistoryError;
 use crate::ids::Revision;
 use crate::record::Record;
 
-/// Ranges of watchers that want previous versions above which a turn reads those of all events.
+/// If `prev_kv` watchers have more distinct ranges than this, a turn loads previous versions for all events.
 const SPANS_MAX: usize = 64;
 
 /// Events times watchers one turn considers, so that the hub's lock is held for a few milliseconds
 /// at most; the turn ends with the revision that exceeds it.
 const OFFERS_MAX: usize = 1 << 16;
 
-/// The store's past, as far as watchers need it. Calls may block on I/O.
+/// The read access to the store's history that watchers need. Calls may block on I/O.
 pub trait Past: Send + Sync {
-    /// History below this main revision was given up.
+    /// The history below this main revision has been compacted.
     fn compact_revision(&self) -> i64;
 
     /// The record of one row; `None` when compaction removed it.
@@ -81,12 +81,12 @@ enum PreviousWanted {
 }
 
 impl Hub {
-    /// Plans the next turn; `compacted` is the store's compact revision now. `None` when nobody
-    /// can go on: all watchers are synced or wait for room. At most one turn is under way.
+    /// Plans the next catch-up turn; `compacted` is the store's current compact revision. Returns `None` if every
+    /// watcher is synced or waiting for outbox space. At most one turn may be in progress.
     pub fn plan(&mut self, compacted: i64) -> Option<CatchUp> {
         self.cancel_behind(compacted);
-        // Turns go round: those the last one has just served wait for those further on, so that a
-        // watcher with all of history before it does not hold up one that blinked.
+        // Round robin: watchers served by the last turn wait for those at later revisions, so that a watcher replaying
+        // the whole history does not delay one that is only slightly behind.
         let beyond = self.turned_to + 2;
         let from = self.first_with_room(beyond).or_else(|| self.first_with_room(0));
         self.settle_bookmarks();
@@ -106,7 +106,7 @@ impl Hub {
         })
     }
 
-    /// Hands out what a turn has read; `compacted` is the store's compact revision after it.
+    /// Delivers the events that a turn has read; `compacted` is the store's compact revision after the read.
     pub fn replay(&mut self, mut replay: Replay, compacted: i64) {
         assert_eq!(replay.turn, self.turn, "one turn at a time");
         self.cancel_behind(compacted);
@@ -125,7 +125,7 @@ impl Hub {
         self.publish();
     }
 
-    /// The stream has room again ([`super::Encoded::made_room`]): its watchers go on.
+    /// Resumes a stream's parked watchers once its outbox has space again ([`super::Encoded::made_room`]).
     pub fn resume(&mut self, stream: StreamId) {
         for slot in std::mem::take(&mut self.streams[stream.0].parked) {
             let watcher = &mut self.watchers[slot];
@@ -143,8 +143,8 @@ impl Hub {
         }
     }
 
-    /// The earliest revision from `at_least` on that a watcher with room needs; parks those before
-    /// it.
+    /// The earliest revision, at or after `at_least`, needed by a watcher whose outbox has space. Parks the watchers
+    /// with full outboxes that it passes.
     fn first_with_room(&mut self, at_least: i64) -> Option<i64> {
         while let Some(&(next, slot)) = self.ready.range((at_least, 0)..).next() {
             if self.has_room(slot) || !self.park(slot, next) {
@@ -154,7 +154,7 @@ impl Hub {
         None
     }
 
-    /// Makes a watcher wait for room; false when there is some after all.
+    /// Parks a watcher until its outbox has space. Returns false if space became available meanwhile.
     fn park(&mut self, slot: u32, next: i64) -> bool {
         let watcher = &mut self.watchers[slot];
         let stream = &mut self.streams[watcher.stream];
@@ -182,7 +182,7 @@ impl Hub {
         PreviousWanted::Of(spans)
     }
 
-    /// Says how many watchers were considered.
+    /// Delivers one revision's events and returns the number of event-watcher pairs considered.
     fn replay_revision(&mut self, events: &[Arc<Event>], replay: &Replay) -> usize {
         let mut found = std::mem::take(&mut self.found);
         let mut offers = 0;
@@ -208,14 +208,14 @@ impl Hub {
             return;
         }
         if watcher.last != main && !self.has_room(slot) {
-            // It goes on from here in a later turn; being of this turn, it is left alone now.
+            // The outbox is full, so the watcher resumes here in a later turn. `set_next` excludes it from this one.
             self.set_next(slot, next, main);
         } else {
             self.give(slot, event);
         }
     }
 
-    /// Moves everyone the turn has served behind it.
+    /// Advances every watcher served by this turn past the last revision read.
     fn advance(&mut self, replay: &Replay) {
         let range = (replay.from, 0)..=(replay.reached, u32::MAX);
         let slots: Vec<u32> = self.ready.range(range).map(|&(_, slot)| slot).collect();
@@ -237,9 +237,9 @@ impl Hub {
 }
 
 impl Replay {
-    /// What a watcher needs next, if it is served by this turn: it was ready when the turn was
-    /// planned (so its wishes were considered), has not been stopped in it, and nothing between
-    /// its next revision and the first one read is missing.
+    /// The next revision that a watcher needs, if this turn serves it. That requires that the watcher was ready when
+    /// the turn was planned (so its `prev_kv` option was considered), has not been stopped during the turn, and needs a
+    /// revision within the range read.
     fn next_of(&self, progress: Progress) -> Option<i64> {
         match progress {
             Progress::Ready { next, turn } if turn < self.turn => {
@@ -277,7 +277,7 @@ impl CatchUp {
     }
 }
 
-/// Reads whole revisions until there are `bytes_max`, and says which was the last.
+/// Reads whole revisions until `bytes_max` is reached. Returns the events and the last revision read.
 fn scan(
     past: &dyn Past,
     from: i64,
@@ -344,7 +344,7 @@ fn previous_of(
     if created || before < compacted {
         return Ok(None);
     }
-    // One seen in the same revision says nothing about the revision before.
+    // An earlier event in the same revision does not show the key's state at the revision before.
     let seen = seen.filter(|seen| seen.revision().main <= before);
     match (seen, event.cold_previous()) {
         (Some(seen), _) => Ok((seen.kind() == RowKind::Put).then(|| seen.record().clone())),

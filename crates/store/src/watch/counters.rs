@@ -1,10 +1,10 @@
-//! What the metrics page tells about watching.
+//! Watch metrics.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 /// Gauges and counters, written by the hub and its outboxes, read by anyone.
 ///
-/// Relaxed throughout: the numbers inform people and limits, nothing is ordered by them.
+/// Relaxed throughout: the values feed metrics and soft limits, and are not used for synchronization.
 #[derive(Debug, Default)]
 pub struct Counters {
     pub(super) watchers: AtomicUsize,

@@ -20,7 +20,7 @@ const TAG_KV: u8 = 2 << 3 | 2;
 /// `Event.prev_kv` (field 3), length-delimited.
 const TAG_PREV_KV: u8 = 3 << 3 | 2;
 
-/// A put or a delete, shared by everyone who is to be told.
+/// A put or a delete, shared by all watchers that receive it.
 ///
 /// ```text
 /// WatchResponse.events = 5a len | [08 01]  12 len record  [1a len previous record]
@@ -31,10 +31,10 @@ pub struct Event {
     revision: Revision,
     kind: RowKind,
     record: Record,
-    /// What the key was one revision before. Unset while nobody has looked: a previous version that is not in
-    /// memory is read only when a watcher wants it, outside the hub's lock.
+    /// The key's version at the preceding revision. Unset until resolved: a version that is not in memory is loaded
+    /// only when a watcher needs it, outside the hub's lock.
     previous: OnceLock<Option<Record>>,
-    /// Where the previous version lies, when the store said so.
+    /// The revision of the previous version, if the store reported that it is not in memory.
     cold: Option<Revision>,
 }
 
@@ -60,7 +60,7 @@ impl Event {
         Self { revision, kind, record, previous: OnceLock::new(), cold: None }
     }
 
-    /// Where in history.
+    /// The event's position in the history.
     pub fn revision(&self) -> Revision {
         self.revision
     }
@@ -75,7 +75,7 @@ impl Event {
         &self.record
     }
 
-    /// Where the store said the previous version lies, if it was not in memory.
+    /// The revision from which to load the previous version, if the store reported it as not in memory.
     pub(super) fn cold_previous(&self) -> Option<Revision> {
         self.cold
     }
@@ -85,13 +85,13 @@ impl Event {
         self.previous.get().is_some()
     }
 
-    /// Remembers the previous version; the first answer stays.
+    /// Sets the previous version. Only the first call has an effect.
     pub(super) fn set_previous(&self, previous: Option<Record>) {
         let _ = self.previous.set(previous);
     }
 
-    /// Bytes the event itself keeps alive, the same at all times: the previous version is left out
-    /// because it may be found later.
+    /// Memory retained by the event, in bytes. Excludes the previous version, which may be set later, so that the value
+    /// never changes.
     pub(super) fn memory_bytes(&self) -> usize {
         size_of::<Self>() + self.record.memory_bytes()
     }
@@ -127,9 +127,9 @@ impl Event {
     }
 }
 
-/// Whether the key was written earlier in the same revision. A transaction can do that (the checks
-/// of etcd let a put and a deletion of all later keys pass); then the row replaces a version that
-/// watchers must not see as the previous one: that is the one of the revision before.
+/// Whether the key was already written in the same revision, which etcd's checks allow for a put followed by an
+/// open-ended range deletion. The replaced version is then not the right `prev_kv`: watchers must see the version from
+/// the preceding revision.
 fn is_second_change(row: &Row) -> bool {
     let main = row.revision.main;
     row.revision.sub > 0

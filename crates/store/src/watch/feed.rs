@@ -38,7 +38,7 @@ impl Hub {
         self.publish();
     }
 
-    /// The store went to `current` while nobody watched.
+    /// Advances the position to `current` without feeding rows. Allowed only while there are no watchers.
     pub fn skip_to(&mut self, current: i64) {
         assert!(self.is_idle(), "revisions are skipped only while nobody watches");
         self.leave_behind(current);
@@ -86,7 +86,7 @@ impl Hub {
             return;
         }
         let begins = watcher.last != main;
-        // A previous version that is not at hand is read outside the lock, in a catch-up turn.
+        // A previous version that is not in memory is loaded outside the lock, in a catch-up turn.
         let must_read = cold && watcher.wish.previous;
         if begins && (must_read || !self.has_room(slot)) {
             self.fall_behind(slot, main);

@@ -1,4 +1,4 @@
-//! The hub: all streams, all watchers, and what clients ask of them.
+//! The watch hub: all streams and watchers, and the handling of their requests.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -17,12 +17,12 @@ use super::slots::Slots;
 use super::span::Span;
 use super::watcher::{Progress, Watcher};
 
-/// The watch id of answers that belong to no watcher: refusals and bookmarks for a whole stream.
+/// The watch ID of responses that belong to no watcher: rejections, and bookmarks for a whole stream.
 const NO_WATCHER: i64 = -1;
 const EMPTY_RANGE: &str = "mvcc: watcher range is empty";
 const DUPLICATE_ID: &str = "mvcc: duplicate watch ID provided on the WatchStream";
 
-/// A stream of the hub that hands it out; valid until [`Hub::close`].
+/// Identifies a stream in the hub that opened it; valid until [`Hub::close`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct StreamId(pub(super) u32);
 
@@ -38,18 +38,18 @@ pub(super) struct Stream {
     next_watch_id: i64,
     /// How many of the watchers are not synced.
     pub(super) unsynced: usize,
-    /// Those that wait for room.
+    /// Watchers that are waiting for outbox space.
     pub(super) parked: Vec<u32>,
-    /// A bookmark for the whole stream was asked for when the store was at this revision.
+    /// The store's revision when the client requested a bookmark for the whole stream, while that request is pending.
     bookmark_wanted: Option<i64>,
     needs_leader: bool,
 }
 
-/// The id and the keys of a watcher to be, or why there will be none.
+/// The ID and key range of a new watcher, or the reason for rejecting it.
 type Admission = Result<(i64, Span), String>;
 
 impl Stream {
-    /// The id a client asked for, or the next one if it left it to us (0); `None` if it is in use.
+    /// Returns the requested watch ID, or the next free one if `asked` is 0. `None` if the ID is in use.
     fn assign_id(&mut self, asked: i64) -> Option<i64> {
         if asked != 0 {
             return (!self.watchers.contains_key(&asked)).then_some(asked);
@@ -119,7 +119,7 @@ impl Hub {
         self.position
     }
 
-    /// Whether nobody watches, so that feeding can be skipped ([`Self::skip_to`]).
+    /// Whether there are no watchers, so that feeding can be skipped ([`Self::skip_to`]).
     pub fn is_idle(&self) -> bool {
         self.watchers.is_empty()
     }
@@ -153,11 +153,11 @@ impl Hub {
         self.counters.streams.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// Answers a create request; `current` and `compacted` are the store's revisions now, and
-    /// `current` becomes the revision of the answer.
+    /// Handles a create request. `current` and `compacted` are the store's revisions; the response header carries
+    /// `current`.
     ///
-    /// True when a watcher came into being. Otherwise the answer says why not: an id in use, an
-    /// empty range, a negative start (answered as compacted).
+    /// Returns true if the request was accepted. Otherwise the response gives the reason: a duplicate ID, an empty
+    /// range, or a negative start revision (reported as compacted).
     pub fn create(
         &mut self,
         stream: StreamId,
@@ -175,14 +175,13 @@ impl Hub {
         is_created
     }
 
-    /// Answers a create request of a client that may not watch what it wants to; `current` is the
-    /// store's revision now.
+    /// Rejects a create request that the client has no permission for; `current` is the store's revision.
     pub fn refuse(&mut self, stream: StreamId, reason: String, current: i64) {
         self.control(stream.0, created_answer(&Err(reason), current));
         self.publish();
     }
 
-    /// Ends a watcher with an answer; silent if there is none of this id.
+    /// Cancels a watcher and sends the confirmation. Does nothing if the ID is unknown.
     pub fn cancel(&mut self, stream: StreamId, watch_id: i64, current: i64) {
         let Some(&slot) = self.streams[stream.0].watchers.get(&watch_id) else { return };
         self.remove(slot);
@@ -192,9 +191,8 @@ impl Hub {
         self.publish();
     }
 
-    /// Permissions have changed: ends the watchers of a stream for whose keys, as a request names
-    /// them, `refusal` gives a reason. Returns their ids, of which [`Delivery::mute`] must be told
-    /// before anything else is encoded.
+    /// After a permission change, cancels the stream's watchers for which `refusal(key, range_end)` returns a reason.
+    /// Returns their IDs, which must be passed to [`Delivery::mute`] before anything else is encoded.
     pub fn revoke(
         &mut self,
         stream: StreamId,
@@ -246,7 +244,7 @@ impl Hub {
         self.publish();
     }
 
-    /// There has been no leader for too long: ends the streams that asked to be told.
+    /// Ends the streams that require a leader. Called when there has been no leader for too long.
     pub fn leader_lost(&mut self) {
         for (_, stream) in self.streams.iter().filter(|(_, stream)| stream.needs_leader) {
             stream.outbox.end(api::Error::NoLeader);
@@ -292,7 +290,7 @@ impl Hub {
         }
     }
 
-    /// Takes a watcher out wherever it is.
+    /// Removes a watcher in any state.
     fn remove(&mut self, slot: u32) {
         if self.watchers[slot].progress != Progress::Synced {
             self.join_synced(slot);
@@ -303,14 +301,14 @@ impl Hub {
         self.counters.watchers.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// Ends a watcher whose next revision is no longer there.
+    /// Cancels a watcher whose next revision has been compacted.
     pub(super) fn cancel_compacted(&mut self, slot: u32, compacted: i64) {
         let Watcher { stream, watch_id, .. } = self.watchers[slot];
         self.remove(slot);
         self.control(stream, compacted_answer(watch_id, compacted));
     }
 
-    /// A synced watcher becomes unsynced: it has everything before `next`.
+    /// Marks a synced watcher as unsynced. It has received all events before revision `next`.
     pub(super) fn fall_behind(&mut self, slot: u32, next: i64) {
         let watcher = &mut self.watchers[slot];
         assert_eq!(watcher.progress, Progress::Synced, "falls behind once");
@@ -322,7 +320,7 @@ impl Hub {
         self.counters.slow_watchers.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// An unsynced watcher has everything up to the position.
+    /// Marks a watcher as synced once it has received all events up to the hub's position.
     pub(super) fn join_synced(&mut self, slot: u32) {
         let watcher = &mut self.watchers[slot];
         let stream = &mut self.streams[watcher.stream];
@@ -348,7 +346,7 @@ impl Hub {
         self.stage(stream, Item::Event { watch_id, event: event.clone(), wish });
     }
 
-    /// Whether the watcher's stream takes another revision.
+    /// Whether the outbox of the watcher's stream has space for another revision.
     pub(super) fn has_room(&self, slot: u32) -> bool {
         let stream = &self.streams[self.watchers[slot].stream];
         stream.outbox.has_room(stream.staged_bytes)
@@ -370,7 +368,7 @@ impl Hub {
         }
     }
 
-    /// True when the request is done with.
+    /// Sends the stream's requested bookmark if possible. Returns true if the request is no longer pending.
     fn settle_bookmark(&mut self, slot: u32) -> bool {
         let stream = &self.streams[slot];
         let wanted = stream.bookmark_wanted.expect("only streams that wait are asked");
@@ -422,7 +420,7 @@ fn at_revision(revision: i64) -> WatchResponse {
     WatchResponse { header, ..WatchResponse::default() }
 }
 
-/// A watcher that would need a revision that is gone: no reason, and revision 0 in the header.
+/// The cancellation of a watcher that needs a compacted revision: no reason text, and revision 0 in the header.
 fn compacted_answer(watch_id: i64, compact_revision: i64) -> WatchResponse {
     WatchResponse { watch_id, canceled: true, compact_revision, ..at_revision(0) }
 }

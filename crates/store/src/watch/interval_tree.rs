@@ -47,7 +47,7 @@ impl IntervalTree {
         self.root = self.merge(left, right);
     }
 
-    /// Takes a watcher out; it must have been inserted for exactly this range.
+    /// Removes a watcher, which must have been inserted with exactly this range.
     pub(super) fn remove(&mut self, start: &Bytes, end: &End, watcher: u32) {
         let index = self.find(start, end).expect("removed for the range it was inserted for");
         let watchers = &mut self.nodes[index as usize].watchers;
@@ -114,7 +114,7 @@ impl IntervalTree {
         u32::try_from(self.nodes.len() - 1).expect("fewer nodes than watchers, which are u32")
     }
 
-    /// Recomputes what a node knows of its subtree after a child changed.
+    /// Recomputes a node's `furthest` after a child changed.
     fn refresh(&mut self, index: u32) {
         let node = &self.nodes[index as usize];
         let below = [node.left, node.right].map(|link| self.node(link).map(|n| &n.furthest));

@@ -23,7 +23,7 @@ impl Matcher {
         }
     }
 
-    /// Takes out a watcher that was inserted with the same span.
+    /// Removes a watcher, which must have been inserted with the same span.
     pub(super) fn remove(&mut self, span: &Span, watcher: u32) {
         match span {
             Span::Key(key) => self.remove_key(key, watcher),

@@ -1,4 +1,4 @@
-//! Who is told what: matching of watchers, and the state of every watcher from creation to cancel.
+//! Watches: matches events to watchers, and tracks each watcher from creation to cancellation.
 //!
 //! The [`Hub`] is fed every applied row once, in order, and puts events into the [`Outbox`] of each
 //! stream that has a watcher for them. The caller owns threads, time and sockets:
@@ -16,18 +16,18 @@
 //! A watcher changes from one to the other only between two revisions, so that all events of a
 //! revision travel together and none is lost, repeated or reordered.
 //!
-//! **Bounds.** An outbox takes events while it holds less than [`Limits::stream_bytes_max`]; the
-//! watcher that finds no room becomes unsynced and costs only its own struct from then on. When all
-//! outboxes together exceed [`Limits::total_bytes_max`], each may hold
-//! [`Limits::crowded_stream_bytes_max`]. A watcher is always allowed to finish the revision it has
-//! begun, so one revision is the overshoot. What is offered to one stream never waits for another.
+//! **Bounds.** An outbox takes events while it holds less than [`Limits::stream_bytes_max`]; the watcher that finds its
+//! outbox full becomes unsynced and from then on uses no memory beyond its own struct. When all outboxes together
+//! exceed [`Limits::total_bytes_max`], each may hold [`Limits::crowded_stream_bytes_max`]. A watcher is always allowed
+//! to finish the revision it has begun, so an outbox can exceed its limit by one revision. A slow stream never delays
+//! another.
 //!
 //! **Bytes.** A record is already an encoded `KeyValue`, so an event needs no encoding of its own:
 //! [`Event`] shares the store's record, and a response is a header followed by a copy of each
 //! record between its tags.
 //!
-//! **Progress.** A bookmark carries the position and enters the outbox after all events up to it,
-//! and only when every watcher it speaks for is synced; it can never overtake an event.
+//! **Progress.** A bookmark (etcd's progress notification) carries the position and enters the outbox after all events
+//! up to it, and only when every watcher it covers is synced; it can never overtake an event.
 
 mod catch_up;
 mod counters;
@@ -52,12 +52,12 @@ pub use hub::{Hub, StreamId};
 pub use outbox::Outbox;
 pub use response::{Delivery, Encoded};
 
-/// What the hub and its streams may hold and send.
+/// Memory and message size limits of the hub and its streams.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// Bytes of events one stream may have waiting before its watchers become unsynced.
     pub stream_bytes_max: usize,
-    /// The same while all streams together hold more than `total_bytes_max`.
+    /// Replaces `stream_bytes_max` while all streams together hold more than `total_bytes_max`.
     pub crowded_stream_bytes_max: usize,
     /// Bytes of events waiting in all streams above which each stream gets less.
     pub total_bytes_max: usize,
@@ -76,7 +76,7 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// What one stream may have waiting while all streams together have `total_bytes`.
+    /// The byte limit of one outbox while all outboxes together hold `total_bytes`.
     fn outbox_bytes_max(&self, total_bytes: usize) -> usize {
         if total_bytes > self.total_bytes_max {
             self.crowded_stream_bytes_max

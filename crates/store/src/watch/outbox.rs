@@ -1,4 +1,4 @@
-//! What waits to be written to one stream.
+//! The queue of responses waiting to be written to one watch stream.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -12,16 +12,16 @@ use super::counters::Counters;
 use super::event::Event;
 use super::watcher::Wish;
 
-/// One thing to write, in order.
+/// An entry in the outbox.
 #[derive(Debug)]
 pub(super) enum Item {
     /// An event of a watcher.
     Event {
-        /// Whose.
+        /// The receiving watcher.
         watch_id: i64,
-        /// What; shared with every other watcher of it.
+        /// The event, shared with all other watchers that receive it.
         event: Arc<Event>,
-        /// How.
+        /// The watcher's `prev_kv` and `fragment` options.
         wish: Wish,
     },
     /// A response without events; of its header only the revision is set.
@@ -29,7 +29,7 @@ pub(super) enum Item {
 }
 
 impl Item {
-    /// What it counts against the bound: the bytes it will have on the wire and its own.
+    /// Bytes counted against the outbox limit: the encoded size plus the item's own memory.
     pub(super) fn cost(&self) -> usize {
         size_of::<Self>()
             + match self {
@@ -41,11 +41,11 @@ impl Item {
     }
 }
 
-/// What a stream takes out in one go.
+/// A batch of items taken from the outbox.
 #[derive(Debug)]
 pub(super) struct Taken {
     pub(super) items: Vec<Item>,
-    /// What they cost.
+    /// The sum of the items' [`Item::cost`].
     pub(super) bytes: usize,
     /// The hub's position when the last item was put in.
     pub(super) position: i64,
@@ -60,17 +60,17 @@ struct Queue {
     end: Option<api::Error>,
 }
 
-/// The queue between the hub, which never waits for it, and one stream, which is woken by it.
+/// The queue between the hub and one stream. The hub never blocks on it, and appending wakes the stream's task.
 ///
 /// The lock is held only to append or take a vector.
 #[derive(Debug)]
 pub struct Outbox {
     queue: Mutex<Queue>,
-    /// Cost of what was put in and not yet released. Sequentially consistent together with
-    /// `starved`: the hub writes `starved` then reads `pending_bytes`, the stream the other way
-    /// round, so that one of them sees the other and nobody waits for ever.
+    /// Total cost of the items appended and not yet released. Sequentially consistent together with `starved`: the hub
+    /// writes `starved` and then reads `pending_bytes`, while the stream does the reverse. At least one of them sees
+    /// the other's write, so no wakeup is lost.
     pending_bytes: AtomicUsize,
-    /// A watcher of the stream waits for room.
+    /// A watcher of this stream is waiting for outbox space.
     starved: AtomicBool,
     counters: Arc<Counters>,
     limits: Limits,
@@ -104,17 +104,17 @@ impl Outbox {
         wake(queue);
     }
 
-    /// Ends the stream with an error, whatever still waits.
+    /// Ends the stream with an error, without sending the queued items.
     pub(super) fn end(&self, error: api::Error) {
         let mut queue = self.queue.lock();
         queue.end.get_or_insert(error);
         wake(queue);
     }
 
-    /// Everything that waits; pending until there is something.
+    /// Takes all queued items; pending while there are none.
     ///
     /// # Errors
-    /// The one the stream is to end with.
+    /// The error with which the stream must end.
     pub(super) fn poll_take(&self, cx: &mut Context<'_>) -> Poll<Result<Taken, api::Error>> {
         let mut queue = self.queue.lock();
         if let Some(error) = &queue.end {
@@ -129,8 +129,8 @@ impl Outbox {
         Poll::Ready(Ok(Taken { items, bytes, position: queue.position }))
     }
 
-    /// Gives back the room of what was written. True when the hub should be told
-    /// ([`super::Hub::resume`]) because a watcher waited for it.
+    /// Releases the space of items that were written. Returns true if a watcher was waiting for space, in which case
+    /// the caller must call [`super::Hub::resume`].
     pub(super) fn release(&self, items: usize, bytes: usize) -> bool {
         self.counters.pending_bytes.fetch_sub(bytes, Ordering::Relaxed);
         self.counters.pending_events.fetch_sub(items, Ordering::Relaxed);
@@ -148,13 +148,13 @@ impl Outbox {
         self.pending_bytes.load(Ordering::SeqCst) + staged < self.bytes_max()
     }
 
-    /// Asks to be told by [`Self::release`]; false when there is ample room already.
+    /// Requests a notification from [`Self::release`]. Returns false if enough space is already free.
     pub(super) fn starve(&self) -> bool {
         self.starved.store(true, Ordering::SeqCst);
         !(self.has_ample_room() && self.starved.swap(false, Ordering::SeqCst))
     }
 
-    /// Half of it: a watcher that catches up shall do so in few, large steps.
+    /// Whether the outbox is less than half full, so that a watcher catches up in few, large steps.
     fn has_ample_room(&self) -> bool {
         self.pending_bytes.load(Ordering::SeqCst) < self.bytes_max() / 2
     }
@@ -164,7 +164,7 @@ impl Outbox {
     }
 }
 
-/// Wakes outside the lock, so that the stream does not run into it.
+/// Wakes the stream's task after unlocking, so that the task does not contend for the lock.
 fn wake(mut queue: parking_lot::MutexGuard<'_, Queue>) {
     let waker = queue.waker.take();
     drop(queue);
@@ -173,7 +173,7 @@ fn wake(mut queue: parking_lot::MutexGuard<'_, Queue>) {
     }
 }
 
-/// What was never taken no longer counts.
+/// Subtracts the items still queued from the shared counters.
 impl Drop for Outbox {
     fn drop(&mut self) {
         let queue = self.queue.get_mut();

@@ -1,4 +1,4 @@
-//! From what waits in an outbox to bytes on the wire.
+//! Encodes the items of an outbox as gRPC messages.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -22,7 +22,7 @@ const TAG_FRAGMENT: u32 = 7;
 
 /// The writing end of a stream: takes from its outbox, coalesces per watcher, encodes.
 ///
-/// Dropping it gives back what it still holds.
+/// Dropping it releases the outbox space of the items it has not written.
 #[derive(Debug)]
 pub struct Delivery {
     outbox: Arc<Outbox>,
@@ -31,7 +31,7 @@ pub struct Delivery {
     /// Cost of the items.
     bytes: usize,
     position: i64,
-    /// Watchers whose permission is gone: their events are dropped up to the answer that says so.
+    /// Watchers that lost their permission. Their events are dropped until their cancellation response.
     muted: Vec<i64>,
     /// Whether the output of [`Self::encode`] may end in the middle of a message.
     splits_messages: bool,
@@ -77,7 +77,7 @@ impl LargeRevision {
 /// What a call of [`Delivery::encode`] did.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Encoded {
-    /// A watcher waits for the room that was just made: call [`super::Hub::resume`].
+    /// Outbox space was freed for a waiting watcher: call [`super::Hub::resume`].
     pub made_room: bool,
 }
 
@@ -105,7 +105,7 @@ impl Delivery {
     /// Ready when there is something to encode.
     ///
     /// # Errors
-    /// The one the stream must end with.
+    /// The error with which the stream must end.
     pub fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), api::Error>> {
         if !self.items.as_slice().is_empty() {
             return Poll::Ready(Ok(()));
@@ -118,13 +118,13 @@ impl Delivery {
         })
     }
 
-    /// Drops what waits for these watchers ([`super::Hub::revoke`]) up to the answer that ends them:
-    /// it may have happened after their permission was gone.
+    /// Drops the queued events of these watchers ([`super::Hub::revoke`]) up to their cancellation response, because
+    /// the events may be newer than the loss of permission.
     pub fn mute(&mut self, revoked: Vec<i64>) {
         self.muted.extend(revoked);
     }
 
-    /// Takes the events of muted watchers out; what they cost is given back.
+    /// Removes the events of muted watchers and releases their outbox space.
     fn drop_muted(&mut self) -> Encoded {
         // A revision that has begun is completed: its length is already announced.
         if self.muted.is_empty() || self.large.is_some() {
@@ -140,7 +140,7 @@ impl Delivery {
                 }
                 Item::Event { .. } => true,
                 Item::Control(response) => {
-                    // Only the end for want of permission has a reason and an id.
+                    // Only a cancellation for lack of permission has both a reason and a watch ID.
                     if response.canceled && !response.cancel_reason.is_empty() {
                         muted.retain(|id| *id != response.watch_id);
                     }
@@ -180,7 +180,7 @@ impl Delivery {
         Encoded { made_room: made_room || dropped.made_room }
     }
 
-    /// Bytes that what is left will have on the wire, at most.
+    /// Upper bound for the encoded size of the remaining items, in bytes.
     fn size_hint(&self) -> usize {
         self.bytes + self.items.len() * (PREFIX_BYTES + RESPONSE_OVERHEAD_BYTES)
     }
@@ -234,7 +234,7 @@ struct Run {
     items: usize,
     bytes: usize,
     last_revision: i64,
-    /// The same watcher has more behind them.
+    /// More events of the same watcher follow this run.
     more: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Numbered places that are reused.
+//! A slab: values stored under small, reusable integer keys.
 
 use std::ops::{Index, IndexMut};
 
@@ -10,7 +10,7 @@ pub(super) struct Slots<T> {
 }
 
 impl<T> Slots<T> {
-    /// Stores a value and says where.
+    /// Stores a value and returns its slot number.
     pub(super) fn insert(&mut self, value: T) -> u32 {
         if let Some(slot) = self.free.pop() {
             self.places[slot as usize] = Some(value);
@@ -20,7 +20,7 @@ impl<T> Slots<T> {
         u32::try_from(self.places.len() - 1).expect("memory ends before 2^32 watchers or streams")
     }
 
-    /// Takes a value out; it must be there.
+    /// Removes and returns a value. Panics if the slot is empty.
     pub(super) fn remove(&mut self, slot: u32) -> T {
         self.free.push(slot);
         self.places[slot as usize].take().expect("removed once")

@@ -1,5 +1,5 @@
-//! The hub against a naive model: random histories, watchers, slow readers and compactions, with
-//! the catch-up turns cut open so that everything can happen between their steps.
+//! Tests the hub against a naive model with random histories, watchers, slow readers and compactions. Catch-up turns
+//! run step by step, so that any other operation can happen between the steps.
 
 mod client;
 mod guarantees;

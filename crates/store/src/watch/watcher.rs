@@ -1,4 +1,4 @@
-//! One watcher: what it asked for and how far it is.
+//! The options and progress of one watcher.
 
 use api::etcdserverpb::WatchCreateRequest;
 use api::etcdserverpb::watch_create_request::FilterType;
@@ -11,23 +11,23 @@ use crate::change::RowKind;
 pub(super) enum Progress {
     /// Fed directly: it has everything up to the hub's position.
     Synced,
-    /// It has everything before `next` and takes part in the next catch-up turn.
+    /// The watcher has all events before `next` and takes part in the next catch-up turn.
     Ready {
         /// First main revision not yet offered to it.
         next: i64,
         /// Number of the last turn planned before it became ready: it joins later ones only.
         turn: u64,
     },
-    /// It has everything before this revision and waits for room in its outbox.
+    /// The watcher has all events before this revision and is waiting for outbox space.
     Parked(i64),
 }
 
 /// How events are written for a watcher.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Wish {
-    /// With the version that was replaced.
+    /// Include the replaced version (`prev_kv`).
     pub(super) previous: bool,
-    /// Giant responses in pieces.
+    /// Split large responses (`fragment`).
     pub(super) fragments: bool,
 }
 
@@ -87,7 +87,7 @@ impl Watcher {
         }
     }
 
-    /// Whether a bookmark at `position` would be true and useful.
+    /// Whether a bookmark at `position` may be sent: the watcher is synced and `position` has reached `bookmark_from`.
     pub(super) fn allows_bookmark(&self, position: i64) -> bool {
         self.progress == Progress::Synced && position >= self.bookmark_from
     }

@@ -1,4 +1,4 @@
-//! A client that believes nothing: it reads what its stream is sent and checks every promise.
+//! A test client that reads its stream and checks every watch guarantee.
 
 use std::collections::HashMap;
 use std::task::{Context, Waker};

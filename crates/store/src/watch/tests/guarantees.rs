@@ -1,4 +1,4 @@
-//! Random interleavings; the promises are checked by [`Client`] on everything it reads.
+//! Random interleavings. [`Client`] checks the watch guarantees on every response it reads.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -30,11 +30,11 @@ const TIGHT: Limits = Limits {
 #[derive(Clone, Debug)]
 enum Step {
     Write(Vec<Edit>, bool),
-    /// The hub gets this many of the revisions that wait for it.
+    /// Feeds this many pending revisions to the hub.
     Feed(usize),
     /// The queue before the hub overflows.
     Overflow,
-    /// To this many revisions before the current one.
+    /// Compacts at this many revisions before the current one.
     Compact(i64),
     Create(usize, Box<WatchCreateRequest>, i64),
     Cancel(usize, i64),
@@ -68,8 +68,8 @@ impl World {
         let Self { model, hub, clients, .. } = self;
         match step {
             Step::Write(mut edits, cold) => {
-                // A key changed twice in one revision loses the first change when compaction
-                // comes to rest there: true to etcd, but no promise to check.
+                // A key changed twice in one revision loses the first change if the history is compacted at that
+                // revision. That matches etcd, but is not a guarantee to check.
                 let mut seen = BTreeSet::new();
                 edits.retain(|(key, _)| seen.insert(*key));
                 let rows = model.write(&edits, cold);

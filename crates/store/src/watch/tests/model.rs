@@ -1,4 +1,4 @@
-//! A history as a list, and the questions the hub asks of it answered by searching the list.
+//! A naive model of the history: a list of rows that is searched linearly.
 
 use std::ops::ControlFlow;
 
@@ -26,9 +26,8 @@ impl Model {
         Self { rows: Vec::new(), current: 1, compacted: 0 }
     }
 
-    /// Applies edits as one revision; deletions of absent keys and repeated keys are left out, but
-    /// for a deletion of what was written before it.
-    /// `cold` makes the store forget where it had the previous values.
+    /// Applies edits as one revision. Skips deletions of absent keys and repeated keys, except for the deletion of a
+    /// key written earlier in the revision. With `cold`, previous values are reported as not in memory.
     pub(super) fn write(&mut self, edits: &[Edit], cold: bool) -> Vec<Row> {
         let mut rows: Vec<Row> = Vec::new();
         for (key, value) in edits {

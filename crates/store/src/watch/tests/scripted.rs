@@ -1,4 +1,4 @@
-//! Cases with a story, read from top to bottom: what the client is sent, line by line.
+//! Scripted scenarios that check the responses a client receives, one line per response.
 
 use api::etcdserverpb::WatchCreateRequest;
 
@@ -51,7 +51,7 @@ impl Scene {
     }
 }
 
-/// "id @revision what".
+/// Formats a response as "id @revision contents".
 fn line(response: &api::etcdserverpb::WatchResponse) -> String {
     let mut line = format!("{} @{}", response.watch_id, response.header.unwrap().revision);
     for (set, word) in [
@@ -170,9 +170,8 @@ fn events_come_live_filtered_and_whole() {
     );
 }
 
-/// A transaction may put a key and then delete all keys from there on. The previous value of the
-/// deletion was said to be the one put a moment before; etcd reads it one revision before. The
-/// client compares every previous value.
+/// Regression test: when a transaction puts a key and then deletes an open-ended range, the deletion's `prev_kv` was
+/// the value just put, whereas etcd reads it at the preceding revision. The test client checks every `prev_kv`.
 #[test]
 fn a_deletion_in_the_revision_of_its_put_has_the_previous_value_of_the_revision_before() {
     for limits in [Limits::default(), cold_limits()] {
@@ -217,7 +216,7 @@ fn the_past_is_replayed_from_history_as_from_memory() {
     }
 }
 
-/// etcd #20221: a bookmark below its start would send a client back to before it.
+/// etcd #20221: a bookmark below a watcher's start revision would make the client resume too early.
 #[test]
 fn a_watch_on_a_future_revision_gets_neither_events_nor_bookmarks_before_it() {
     let mut scene = Scene::new(Limits::default());
