@@ -1,5 +1,5 @@
-//! `snapshot restore` and `snapshot status` as they are typed: flags and defaults are those of etcdutl.
-//! Whoever has a program for them puts [`Snapshot`] among its commands.
+//! The `snapshot restore` and `snapshot status` commands, with etcdutl's flags and defaults. A binary offers them by
+//! including [`Snapshot`] among its subcommands.
 
 use std::path::PathBuf;
 
@@ -80,10 +80,10 @@ pub struct StatusFlags {
 }
 
 impl Snapshot {
-    /// Does it and returns what is to be printed. Blocks.
+    /// Runs the command and returns its output. Blocks.
     ///
     /// # Errors
-    /// One line that says what is wrong and what to do.
+    /// When the command fails. The error is one line with the problem and the remedy.
     pub fn run(&self) -> Result<String, RestoreError> {
         match self {
             Self::Restore(flags) => {
@@ -96,10 +96,10 @@ impl Snapshot {
 }
 
 impl MemberFlags {
-    /// What they ask for.
+    /// Builds the restore of `file` that the flags describe.
     ///
     /// # Errors
-    /// When they contradict each other.
+    /// When the flags are malformed or contradict each other.
     pub fn restore(&self, file: PathBuf) -> Result<Restore, RestoreError> {
         if self.mark_compacted != (self.bump_revision > 0) {
             return Err(RestoreError::BumpAlone);
@@ -120,7 +120,7 @@ impl MemberFlags {
         })
     }
 
-    /// The line that says what came of it.
+    /// The summary line printed after a successful restore.
     pub fn told(&self, restored: &Restored) -> String {
         format!(
             "restored revision {} ({} versions of keys) into {}: member {} ({}) of cluster {:x}\n",

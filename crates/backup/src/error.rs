@@ -1,4 +1,4 @@
-//! Why no data directory came of a backup.
+//! Errors of a restore.
 
 use std::path::PathBuf;
 
@@ -10,16 +10,16 @@ use crate::read::ReadError;
 use crate::room::TooSmall;
 use crate::write::WriteError;
 
-/// No data directory was made; what was there is as it was.
+/// A restore failed. No data directory was created, and existing files are unchanged.
 #[derive(Debug, Error)]
 pub enum RestoreError {
     /// The backup cannot be used.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The flags name no cluster.
+    /// The flags do not describe a valid initial cluster.
     #[error(transparent)]
     Founders(#[from] FoundersError),
-    /// The place is taken, or the disk refuses.
+    /// The data directory is not empty, or cannot be written.
     #[error(transparent)]
     Place(#[from] DataDirError),
     /// The database cannot be written.
@@ -28,7 +28,7 @@ pub enum RestoreError {
     /// A copy of a member's database cannot be converted.
     #[error("cannot convert the copied database: {0}")]
     Convert(#[from] WriteError),
-    /// The disk has too little room; nothing was begun.
+    /// There is not enough disk space; nothing was written.
     #[error(
         "{} needs about {needed_mb} MB, and its disk has {free_mb} MB free; free some, or choose another disk",
         path.display()
@@ -36,31 +36,31 @@ pub enum RestoreError {
     NoRoom {
         /// The data directory.
         path: PathBuf,
-        /// What it will take, about.
+        /// Estimated space required, in MB.
         needed_mb: u64,
-        /// What there is.
+        /// Free space, in MB.
         free_mb: u64,
     },
-    /// Revisions end at 2^63.
+    /// `--bump-revision` would overflow the revision, a signed 64-bit number.
     #[error("--bump-revision {bump} is too much: the backup ends at revision {revision}")]
     Bump {
-        /// As it was given.
+        /// The requested increase.
         bump: u64,
-        /// Of the backup.
+        /// The revision of the backup.
         revision: i64,
     },
     /// The backups do not hold the revision.
     #[error("the backups do not hold revision {wanted}; the nearest is {found}")]
     Unreached {
-        /// As it was asked for.
+        /// The requested revision.
         wanted: i64,
-        /// Where they lead.
+        /// The revision that the backups reach.
         found: i64,
     },
-    /// One of the two flags without the other; etcd's rule.
+    /// Only one of `--bump-revision` and `--mark-compacted` was given; etcd requires both.
     #[error("--mark-compacted and a --bump-revision above 0 go together: give both, or none")]
     BumpAlone,
-    /// The directory for the log holds something else.
+    /// The WAL directory contains unrelated files.
     #[error("--wal-dir {} is not empty; choose an empty directory", .0.display())]
     LogPlace(PathBuf),
 }

@@ -1,4 +1,4 @@
-//! From the rows of a backup to a database of ours: one thread reads and converts, this one writes.
+//! Builds a Quorate database from the rows of a backup. One thread reads and converts; the calling thread writes.
 
 use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -12,25 +12,25 @@ use crate::error::RestoreError;
 use crate::read::{ReadError, Row};
 use crate::source::Source;
 
-/// Rows that are handed over together, and after how many bytes of records they are.
+/// A batch is passed to the writer when it reaches this many rows or `BATCH_BYTES` of records.
 const BATCH_ROWS: usize = 1024;
 const BATCH_BYTES: usize = 1 << 20;
 /// Batches that wait to be written.
 const BATCHES_MAX: usize = 4;
 
-/// What the database says beside what was in the file.
+/// The initial state of the new database that does not come from the backup.
 pub(crate) struct Beginning<'a> {
     /// The membership, as the raft layer stores it.
     pub membership: Bytes,
-    /// What is known of the members.
+    /// The members' names and client URLs.
     pub members: &'a [MemberAttributes],
-    /// How much higher the revision is than in the file, with everything before it given up.
+    /// Amount to add to the backup's revision. All earlier revisions are then marked as compacted.
     pub bump: Option<u64>,
-    /// Whether alarms stand as they did.
+    /// Whether to copy the backup's active alarms.
     pub has_alarms: bool,
 }
 
-/// What came into the database.
+/// The number of rows written and the resulting revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Filled {
     pub rows: u64,
@@ -40,10 +40,10 @@ pub(crate) struct Filled {
 /// An empty store is at revision 1.
 const FIRST_REVISION: i64 = 1;
 
-/// Makes the database in a directory that has none.
+/// Creates the database in a directory that has none.
 ///
 /// # Errors
-/// When the file is damaged or the disk refuses; there is no database then.
+/// When the backup is corrupt or a write fails. No database is left behind.
 pub(crate) fn fill(
     source: &Source<'_>,
     directory: &Path,
@@ -88,14 +88,14 @@ fn write_rows(source: &Source<'_>, database: &mut WholeDatabase) -> Result<Fille
     thread::scope(|scope| {
         let reading = scope.spawn(move || read_rows(source, &sender));
         let written = write_batches(batches, database);
-        // The reader ends at the latest when nobody takes its rows any more.
+        // The reader cannot block forever: its send fails once the receiver is dropped.
         let read = reading.join().expect("a panic of the reader is reported by its hook");
         read?;
         Ok(written?)
     })
 }
 
-/// Rows one behind the other, and the last revision of them.
+/// Consecutive rows and their last main revision.
 #[derive(Default)]
 struct Batch {
     rows: Vec<WholeRow>,
@@ -116,12 +116,12 @@ fn read_rows(source: &Source<'_>, sender: &SyncSender<Batch>) -> Result<(), Read
         if batch.rows.len() == BATCH_ROWS || bytes >= BATCH_BYTES {
             bytes = 0;
             if sender.send(std::mem::take(&mut batch)).is_err() {
-                // The disk has refused: that is what is told.
+                // The writer has failed and reports its own error.
                 return Ok(());
             }
         }
     }
-    // As above.
+    // If the writer has failed, it reports its own error.
     let _ = sender.send(batch);
     Ok(())
 }

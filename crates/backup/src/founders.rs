@@ -1,4 +1,4 @@
-//! Who the members of a restored cluster are: `--initial-cluster` and what belongs to it.
+//! The initial members of a restored cluster, from `--initial-cluster` and related flags.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -9,60 +9,60 @@ use thiserror::Error;
 
 const SCHEMES: [&str; 4] = ["http", "https", "unix", "unixs"];
 
-/// The flags do not name a cluster, or not this member of it; etcd's rules.
+/// The initial cluster flags are invalid, by the same rules as in etcd.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum FoundersError {
-    /// The list has another form.
+    /// An entry of `--initial-cluster` is not of the form `name=url`.
     #[error("--initial-cluster: expected name=url,name=url but {0:?} has no =")]
     Form(String),
-    /// A URL is none.
+    /// A URL is malformed.
     #[error("{flag}: expected http://host:port without a path, not {url:?}")]
     Url {
-        /// Where it stands.
+        /// The flag that contains the URL.
         flag: &'static str,
-        /// As it was given.
+        /// The URL as given.
         url: String,
     },
-    /// The name is not in the list.
+    /// `--name` does not appear in `--initial-cluster`.
     #[error(
         "couldn't find local name {0:?} in the initial cluster configuration: --name must be one of the \
          names in --initial-cluster"
     )]
     NotListed(String),
-    /// Two members have one address.
+    /// The same peer URL is listed twice.
     #[error("--initial-cluster has duplicate url {0}")]
     Twice(String),
-    /// The list has other addresses of this member than it advertises.
+    /// This member's URLs in `--initial-cluster` differ from its advertised peer URLs.
     #[error(
         "--initial-cluster has {name}={listed}, and --initial-advertise-peer-urls is {advertised}"
     )]
     Addresses {
-        /// This member.
+        /// This member's name.
         name: String,
-        /// In the list.
+        /// The URLs in `--initial-cluster`.
         listed: String,
-        /// In the other flag.
+        /// The URLs in `--initial-advertise-peer-urls`.
         advertised: String,
     },
 }
 
-/// The members that begin a cluster, and which of them this is.
+/// The initial members of a cluster, and which of them is the local member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Founders {
-    /// This member.
+    /// The local member's ID.
     pub own: MemberId,
-    /// All of them, by name.
+    /// All initial members, sorted by name.
     pub members: Vec<Founder>,
 }
 
-/// One of them.
+/// An initial member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Founder {
-    /// Its id, which follows from its URLs and the token.
+    /// The member ID, derived from the peer URLs and the cluster token.
     pub id: MemberId,
-    /// Its name.
+    /// The member's name in `--initial-cluster`.
     pub name: String,
-    /// Where the others reach it; sorted.
+    /// The member's peer URLs, sorted.
     pub peer_urls: Vec<String>,
 }
 
@@ -139,7 +139,7 @@ fn check_unique<'a>(urls: impl Iterator<Item = &'a String>) -> Result<(), Founde
     }
 }
 
-/// The URL as etcd has it, so that ids come out the same.
+/// Validates a URL and normalizes it as etcd does, so that the derived member IDs are the same.
 fn checked(url: &str, flag: &'static str) -> Result<String, FoundersError> {
     let wrong = || FoundersError::Url { flag, url: url.to_owned() };
     let (scheme, place) = url.trim().split_once("://").ok_or_else(wrong)?;

@@ -1,5 +1,5 @@
-//! The file of an incremental backup: the events of whole revisions, then what has no revision. Files that
-//! follow one another may be joined. The bytes are drawn in docs/formats/backup-store.md.
+//! The incremental backup file: the events of whole revisions, then a trailer with the state that has no revision.
+//! Consecutive files may be concatenated. docs/formats/backup-store.md has the byte layout.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -19,13 +19,13 @@ const TRAILER: u8 = 3;
 /// A write or deletion of one key.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
-    /// Which of the two.
+    /// True for a deletion, false for a put.
     pub is_deletion: bool,
-    /// Of a deletion only key and revision.
+    /// The key-value pair. For a deletion, only the key and revision are set.
     pub pair: KeyValue,
 }
 
-/// The end of an incremental backup: the state that no watch tells of.
+/// The end of an incremental backup: the state that a watch does not report.
 #[derive(Clone, PartialEq, Message)]
 pub struct Trailer {
     /// The last revision.
@@ -37,7 +37,7 @@ pub struct Trailer {
     /// Every lease, and the seconds it was granted for.
     #[prost(btree_map = "int64, int64", tag = "3")]
     pub leases: std::collections::BTreeMap<i64, i64>,
-    /// Only when it changed since the backup before.
+    /// Users and roles, present only if they changed since the previous backup.
     #[prost(message, optional, tag = "4")]
     pub auth: Option<AuthState>,
 }
@@ -56,22 +56,22 @@ pub struct AuthState {
 }
 
 impl Change {
-    /// The change that a row of a full backup stands for; a mark is none.
+    /// Converts a row of a full backup. Returns `None` for a [`Row::Mark`].
     pub fn of(row: Row) -> Option<Self> {
         let Row::Version { kind, record, .. } = row else { return None };
         let pair = KeyValue::decode(bytes::Bytes::from(record)).ok()?;
         Some(Self { is_deletion: kind == RowKind::Delete, pair })
     }
 
-    /// Appends it to a file.
+    /// Appends the change to an incremental backup.
     ///
     /// # Errors
-    /// When the sink refuses.
+    /// When writing to `sink` fails.
     pub fn write(&self, sink: &mut impl Write) -> io::Result<()> {
         write_frame(sink, if self.is_deletion { DELETE } else { PUT }, &self.pair)
     }
 
-    /// Continues a CRC32C with it.
+    /// Extends the CRC32C `before` with this change.
     pub fn crc(&self, before: u32) -> u32 {
         match self.is_deletion {
             true => crc32c::crc32c_append(before, &self.pair.key),
@@ -81,7 +81,7 @@ impl Change {
 }
 
 impl Trailer {
-    /// That of one incremental backup.
+    /// Reads the trailer of an incremental backup.
     ///
     /// # Errors
     /// When the file is damaged.
@@ -94,17 +94,17 @@ impl Trailer {
         Err(ReadError::content(path, "it has no trailer"))
     }
 
-    /// Ends a file with it.
+    /// Appends the trailer, which ends an incremental backup.
     ///
     /// # Errors
-    /// When the sink refuses.
+    /// When writing to `sink` fails.
     pub fn write(&self, sink: &mut impl Write) -> io::Result<()> {
         write_frame(sink, TRAILER, self)
     }
 }
 
 impl AuthState {
-    /// As a full backup has it.
+    /// Reads the auth state from a full backup.
     ///
     /// # Errors
     /// When it is damaged.
@@ -126,7 +126,7 @@ fn write_frame(sink: &mut impl Write, kind: u8, message: &impl Message) -> io::R
     sink.write_all(&body)
 }
 
-/// What a file is made of.
+/// One record of an incremental backup file.
 pub(crate) enum Frame {
     Row(Row),
     Trailer(Trailer),

@@ -1,18 +1,18 @@
-//! Backups: files of etcd's own format, written from the state of a member and made into the data directory
-//! of one.
+//! Backup and restore: writes a member's state as a file in etcd's snapshot format, and builds a data directory from
+//! such a file.
 //!
-//! The snapshot call writes them, `quorate snapshot` and the start on a directory of etcd read them. It must
-//! never write into a place that holds anything, leave a directory that looks complete and is not, or take
-//! a file whose sum is wrong without being told to. The buckets are listed in docs/formats/backup.md, what
-//! is read of etcd's data directory in DESIGN.md beside this crate.
+//! The Snapshot RPC writes backups. `quorate snapshot` and the import of an etcd data directory read them. This crate
+//! must never write into a non-empty location, leave an incomplete directory that looks complete, or accept a wrong
+//! checksum unless told to. docs/formats/backup.md lists the buckets; this crate's DESIGN.md describes what is read
+//! from etcd's data directory.
 //!
-//! - [`write()`]: the state of a member as a file
-//! - [`BackupFile`]: what is in a file
-//! - [`Restore`]: a file into a data directory; [`Status`]: what is to be told of one
-//! - [`Change`], [`Trailer`]: the file of an incremental backup; [`PointInTime`]: how far a restore follows them
-//! - [`EtcdDir`]: the data directory of an etcd that was stopped, into one of ours
+//! - [`write()`]: writes a member's state to a file
+//! - [`BackupFile`]: reads a backup
+//! - [`Restore`]: builds a data directory from a backup; [`Status`]: summarizes a backup
+//! - [`Change`], [`Trailer`]: the incremental backup format; [`PointInTime`]: the revision to restore to
+//! - [`EtcdDir`]: imports the data directory of a stopped etcd
 //! - [`offline`]: hashes, buckets and defragmentation while no member runs
-//! - [`command`]: what there is to type
+//! - [`command`]: the command-line interface
 
 pub mod command;
 mod database_copy;

@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 use storage::ExportedRow;
 use store::{MemberId, Record, RecordView, Revision, RowKind};
 
-/// Main revision, `_`, sub revision, both in eight bytes, big end first.
+/// Main revision, `_`, sub revision. Both numbers are eight bytes, big endian.
 pub(crate) const REVISION_BYTES: usize = 8 + 1 + 8;
 
 /// What follows the revision of a deletion.
 const TOMBSTONE: u8 = b't';
 
-/// A revision as a key and as a value.
+/// Encodes a revision as etcd stores it, in keys and in values.
 pub(crate) fn revision(revision: Revision) -> [u8; REVISION_BYTES] {
     let mut bytes = [b'_'; REVISION_BYTES];
     bytes[..8].copy_from_slice(&revision.main.to_be_bytes());
@@ -21,7 +21,7 @@ pub(crate) fn revision(revision: Revision) -> [u8; REVISION_BYTES] {
     bytes
 }
 
-/// What [`revision`] was made of, and whether it is that of a deletion; `None` when it is none.
+/// The inverse of [`revision`]. Also returns whether the tombstone marker is present; `None` if malformed.
 pub(crate) fn parse_revision(key: &[u8]) -> Option<(Revision, bool)> {
     let (bytes, mark) = key.split_first_chunk::<REVISION_BYTES>()?;
     let number = |at: usize| {
@@ -54,23 +54,23 @@ pub(crate) fn row<R>(row: &ExportedRow<'_>, put: impl FnOnce(&[u8], &[u8]) -> R)
 /// etcd's `leasepb.Lease`.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Lease {
-    /// Its id.
+    /// The lease ID.
     #[prost(int64, tag = "1")]
     pub id: i64,
-    /// As granted, seconds.
+    /// The granted TTL in seconds.
     #[prost(int64, tag = "2")]
     pub ttl_s: i64,
-    /// What is left of it, when that was written down; 0 is all of it.
+    /// The checkpointed remaining TTL in seconds; 0 means the full TTL.
     #[prost(int64, tag = "3")]
     pub remaining_ttl_s: i64,
 }
 
-/// The key of a member: its id in hexadecimal digits, as short as it is.
+/// A member's key: its ID in hex without leading zeros.
 pub(crate) fn member_key(id: MemberId) -> String {
     format!("{:x}", id.0)
 }
 
-/// What etcd keeps of a member, as far as it matters to another store.
+/// The fields of etcd's member record that the import needs.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub(crate) struct StoredMember {
@@ -100,7 +100,7 @@ fn is_false(value: &bool) -> bool {
     !value
 }
 
-/// What is kept of a member.
+/// Encodes a member as the JSON value of the `members` bucket.
 pub(crate) fn member_value(member: &MemberInfo) -> Vec<u8> {
     json(&MemberValue {
         id: member.id.0,
@@ -111,7 +111,7 @@ pub(crate) fn member_value(member: &MemberInfo) -> Vec<u8> {
     })
 }
 
-/// Who votes, in JSON.
+/// The JSON form of raft's `ConfState`.
 #[derive(Serialize)]
 struct ConfState {
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -121,7 +121,7 @@ struct ConfState {
     auto_leave: bool,
 }
 
-/// Who votes and who does not.
+/// Encodes the voters and learners as the `confState` value of the `meta` bucket.
 pub(crate) fn conf_state(members: &[MemberInfo]) -> Vec<u8> {
     let ids = |of_learners| {
         let chosen = members.iter().filter(move |member| member.is_learner == of_learners);
@@ -134,8 +134,8 @@ fn json(value: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(value).expect("numbers, texts and lists of them are JSON")
 }
 
-/// The cluster version a file of form `form` may claim: from 3.6 on a release takes it from the file,
-/// and does not start below it.
+/// The cluster version to record in the file: `version`, capped at `form`. etcd 3.6 and later read it from the file and
+/// refuse to start if they are older.
 pub(crate) fn cluster_version(version: &str, form: &str) -> String {
     match (Version::parse(version), Version::parse(form)) {
         (Some(cluster), Some(form)) => cluster.min(form).to_string(),
@@ -143,7 +143,7 @@ pub(crate) fn cluster_version(version: &str, form: &str) -> String {
     }
 }
 
-/// Whether a store of this version says so itself: since 3.6.
+/// Whether etcd of this version records a storage version, which it does since 3.6.
 pub(crate) fn has_storage_version(version: &str) -> bool {
     Version::parse(version) >= Version::parse("3.6.0")
 }

@@ -1,8 +1,8 @@
-//! Making the data directory of a member out of a backup.
+//! Builds a member's data directory from a backup.
 //!
-//! Members of one cluster are made one by one, each with the same file, list of members and token. What
-//! they begin with is then the same, and so is the id of their cluster; a member that was made of
-//! anything else has another one, and they turn each other away.
+//! Each member of a cluster is restored separately with the same file, member list and token. All then have the same
+//! initial state and cluster ID. A member restored from different inputs gets a different cluster ID, and it and the
+//! others reject each other.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,56 +18,56 @@ use crate::read::{BackupFile, ReadError};
 use crate::source::{PointInTime, Source};
 use crate::{database_copy, room};
 
-/// Digits in the name of a folder that belongs to the log of one member.
+/// Hex digits in the name of a member's subdirectory of the WAL directory.
 const LOG_FOLDER_DIGITS: usize = 32;
 
-/// What is wanted; the names are those of the flags.
+/// The parameters of a restore, named after the command-line flags.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Restore {
     /// The backup, or a copy of a database.
     pub file: PathBuf,
     /// Where the data directory is to be; missing or empty.
     pub data_dir: PathBuf,
-    /// A directory for the log on a disk of its own.
+    /// A separate directory for the WAL, typically on a dedicated disk.
     pub wal_dir: Option<PathBuf>,
     /// The members of the new cluster.
     pub founders: Founders,
-    /// Take the file although its sum is wrong or missing.
+    /// Accept the file even if its checksum is wrong or missing.
     pub skip_hash_check: bool,
-    /// Continue at a revision that is higher by this, with everything before it given up, so that watchers
-    /// notice and read anew.
+    /// Raise the revision by this amount and mark all earlier revisions as compacted, so that watchers notice and
+    /// reload.
     pub bump_revision: Option<u64>,
 }
 
-/// What came of it.
+/// The result of a restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Restored {
-    /// The new cluster.
+    /// The ID of the new cluster.
     pub cluster: u64,
     /// The member the directory belongs to.
     pub member: MemberId,
-    /// The revision it begins with.
+    /// The member's initial revision.
     pub revision: i64,
-    /// Versions of keys.
+    /// The number of key versions restored.
     pub rows: u64,
     /// Leases of restored keys that no backup lists; they got [`crate::UNKNOWN_LEASE_TTL_S`].
     pub unknown_leases: Vec<i64>,
 }
 
 impl Restore {
-    /// Makes the data directory. It is there as a whole when this returns; a crash leaves nothing, or what
-    /// the next attempt clears away. Blocks.
+    /// Creates the data directory atomically. A crash leaves at most temporary files, which the next attempt removes.
+    /// Blocks.
     ///
     /// # Errors
-    /// Nothing is left then of what was begun.
+    /// When the restore fails. Partial results are removed.
     pub fn run(&self) -> Result<Restored, RestoreError> {
         self.run_to(None)
     }
 
-    /// Looks whether the directories are free, for who has much to fetch first.
+    /// Checks that the target directories are free, so that a caller can fail before a long download.
     ///
     /// # Errors
-    /// When one holds anything.
+    /// When the data directory is not empty, or the WAL directory contains unrelated files.
     pub fn check_places(&self) -> Result<(), RestoreError> {
         StagedDir::check_is_free(&self.data_dir)?;
         self.wal_dir.as_deref().map_or(Ok(()), check_log_place)
@@ -86,7 +86,7 @@ impl Restore {
 
         let staged = staged.map_or_else(|| StagedDir::begin(&self.data_dir), Ok)?;
         let members = &self.founders.members;
-        // In a cluster of one nobody else could say which directory is meant.
+        // A single member has no peer that could confirm its incarnation, so record the incarnation now.
         let incarnation = if members.len() == 1 { Some(staged.incarnation()?) } else { None };
         let restored = members.iter().map(|member| RestoredMember {
             id: member.id,
@@ -135,7 +135,7 @@ impl Restore {
         Ok((file, Some(staged)))
     }
 
-    /// What the state was made of.
+    /// The restore inputs that go into the cluster ID: checksum, revision bump and point in time.
     fn origin(&self, sum: &[u8], point: Option<&PointInTime>) -> Vec<u8> {
         let point = point.map(|it| [it.id.to_be_bytes(), it.revision.to_be_bytes()].concat());
         [sum, &self.bump_revision.unwrap_or(0).to_be_bytes(), &point.unwrap_or_default()].concat()

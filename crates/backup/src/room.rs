@@ -1,23 +1,23 @@
-//! Whether a disk has room for what is about to be written, said before anything is.
+//! Checks for enough free disk space before anything is written.
 
 use std::path::{Path, PathBuf};
 
 use crate::read::{ReadError, Row};
 use crate::source::Source;
 
-/// What a database of ours takes at most for each byte that etcd's took, by the table in the DESIGN.md of
-/// `storage`: with that much room nothing has to be counted.
+/// Upper bound on the size of a Quorate database per byte of etcd's (see the table in the DESIGN.md of `storage`). With
+/// this much free space, the rows need not be counted.
 const WORST_RATIO: u64 = 2;
-/// What stays free for the log, which is made at the first start.
+/// Space reserved for the WAL, which is created at the first start.
 const KEPT_BYTES: u64 = 8 << 20;
-/// What a row takes beside its record, and how many eighths its record takes on the pages.
+/// Estimated overhead per row. A record is assumed to take `RECORD_EIGHTHS`/8 of its length on disk.
 const ROW_BYTES: u64 = 64;
 const RECORD_EIGHTHS: u64 = 10;
 
-/// Bytes that the disk of a path still takes; of the nearest directory that is there.
+/// Free bytes on the file system of `path`, or of its nearest existing ancestor.
 ///
 /// # Errors
-/// When the disk cannot be looked at.
+/// When the file system cannot be queried.
 pub fn bytes_free(path: &Path) -> Result<u64, ReadError> {
     let absolute =
         std::path::absolute(path).map_err(|error| ReadError::io("finding", path, error))?;
@@ -27,7 +27,7 @@ pub fn bytes_free(path: &Path) -> Result<u64, ReadError> {
     Ok(room.f_bavail.saturating_mul(room.f_frsize))
 }
 
-/// The disk is too small.
+/// There is not enough free disk space.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct TooSmall {
     pub path: PathBuf,
@@ -35,7 +35,7 @@ pub(crate) struct TooSmall {
     pub free_bytes: u64,
 }
 
-/// Compares what is free with what the rows of a file will take. They are only counted when it is close.
+/// Compares the free space with the estimated database size. Scans the rows only if the quick bound is inconclusive.
 pub(crate) fn check(
     source: &Source<'_>,
     target: &Path,

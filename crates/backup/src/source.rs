@@ -9,19 +9,21 @@ use store::{LeaseId, RecordView, Role, User};
 use crate::increment::{AuthState, Frame, Frames};
 use crate::read::{BackupFile, ReadError, Row};
 
-/// For a lease that came and went between two backups, so that none knows its time to live.
+/// TTL in seconds for a lease that was granted and ended between two backups, so that neither records its TTL.
 pub const UNKNOWN_LEASE_TTL_S: i64 = 60;
 
-/// How far a full backup is carried on, or cut back.
+/// The target of a point-in-time restore, which may be before or after the end of the full backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PointInTime {
-    /// The incremental backups that follow it, joined; may be empty. The caller has compared their sums.
+    /// A file with the subsequent incremental backups, concatenated; may be empty. The caller has verified their
+    /// checksums.
     pub increments: PathBuf,
     /// The last revision that is restored.
     pub revision: i64,
-    /// Ids and TTLs from the backup before a full one that is cut back, for leases that ended in between.
+    /// Lease IDs and TTLs from the preceding backup. Used when the target is before the end of the full backup, for
+    /// leases that ended between the two.
     pub earlier_leases: BTreeMap<i64, i64>,
-    /// Tells these backups from any others; becomes part of the id of the cluster.
+    /// Uniquely identifies this set of backups. An input to the new cluster ID.
     pub id: u64,
 }
 
@@ -72,7 +74,8 @@ impl<'a> Source<'a> {
         users.zip(roles).ok_or_else(damaged)
     }
 
-    /// Takes the state of the last backup that is restored whole. Returns the leases of its neighbour.
+    /// Adopts the leases, auth state and compaction revision of the last backup that is restored completely. Returns
+    /// the leases of the next backup, or of the previous one if there is no next.
     fn apply_trailers(&mut self, point: &PointInTime) -> Result<BTreeMap<i64, i64>, ReadError> {
         let mut before = BTreeMap::new();
         for frame in Frames::open(&point.increments)? {
@@ -89,9 +92,10 @@ impl<'a> Source<'a> {
         Ok(before)
     }
 
-    /// Leases have no revisions, so a key may name one that is not listed. It would never expire.
+    /// Creates the leases that restored keys refer to but the backup does not list, which happens because leases have
+    /// no revisions. Those keys would otherwise never expire.
     fn add_missing_leases(&mut self, nearby: &BTreeMap<i64, i64>) -> Result<(), ReadError> {
-        // 128 bits stand for a key, however long it is.
+        // Identify keys by a 128-bit hash, so that memory use does not depend on key length.
         let hashers = [RandomState::new(), RandomState::new()];
         let hash = |key: &[u8]| hashers.each_ref().map(|hasher| hasher.hash_one(key));
         let mut missing = HashMap::new();

@@ -1,4 +1,4 @@
-//! A command of etcd's log as one of ours.
+//! Converts entries of etcd's WAL to Quorate commands.
 
 use api::etcdserverpb::{AuthUserAddRequest, LeaseGrantRequest};
 use base64::Engine;
@@ -13,12 +13,12 @@ use super::messages::{Request, RequestHeader};
 /// when it applies the command.
 const LEASE_TTL_S_MIN: i64 = 2;
 
-/// What etcd makes passwords with when it is not told otherwise.
+/// etcd's default bcrypt cost.
 const BCRYPT_COST: u32 = 10;
 
-/// The command in the data of an entry; `None` for what changes nothing in the store of the v3 API.
+/// Converts an entry's data to a command. Returns `None` if the entry does not change the v3 store.
 pub(super) fn command_of(id: CommandId, data: Bytes) -> Option<Command> {
-    // A command of the v2 API may stand there bare, and is none of these.
+    // An entry may also hold an unwrapped v2 request, which is skipped.
     let request = Request::decode(data).ok().filter(|request| request.v2.is_none())?;
     let (origin, op) = op_of(request)?;
     Some(Command::with_origin(id, origin, op))
@@ -26,7 +26,7 @@ pub(super) fn command_of(id: CommandId, data: Bytes) -> Option<Command> {
 
 fn op_of(mut request: Request) -> Option<(Origin, Op)> {
     let client = Origin::Client(request.header.take().and_then(user));
-    // Whether the caller was allowed to was decided by the etcd that took it.
+    // The etcd member that accepted the request has already checked its permission.
     if let Some(request) = request.compaction {
         return Some((Origin::Member, Op::Compact(request)));
     }
@@ -97,7 +97,7 @@ fn user_add(request: AuthUserAddRequest) -> AuthOp {
     AuthOp::UserAdd { name: request.name, hashed_password, no_password }
 }
 
-/// Newer releases write the hash, earlier ones the password itself, which they hash when they apply it.
+/// Newer etcd releases log the password hash. Older ones log the plain password and hash it when applying.
 fn hashed(password: &str, hash: &str) -> PasswordHash {
     let hash = match password.is_empty() {
         true => STANDARD.decode(hash).unwrap_or_default(),

@@ -1,4 +1,4 @@
-//! Why the data of an etcd member cannot be taken over.
+//! Errors of importing an etcd data directory.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,23 +10,23 @@ use thiserror::Error;
 use crate::error::RestoreError;
 use crate::read::ReadError;
 
-/// The data directory of an etcd member was not imported; it is as it was.
+/// An etcd data directory could not be imported. It is unchanged.
 #[derive(Debug, Error)]
 pub enum ImportError {
-    /// The operating system refused.
+    /// A file operation failed.
     #[error("{doing} {}: {source}", path.display())]
     Io {
         /// What was tried, "opening" for instance.
         doing: &'static str,
-        /// On which file.
+        /// The file or directory.
         path: PathBuf,
-        /// Why not.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// An etcd has it locked.
+    /// A running etcd holds the database lock.
     #[error("data directory {} is in use by a running etcd; stop that one first", .0.display())]
     Running(PathBuf),
-    /// There are others, which have the same data.
+    /// The member belongs to a multi-member cluster, which cannot be imported in place.
     #[error(
         "data directory {path} holds the data of {name}, one of the {members} members of an etcd cluster; \
          import one of them as a cluster of its own and let the others join it: quorate snapshot restore \
@@ -36,20 +36,20 @@ pub enum ImportError {
     Several {
         /// The data directory.
         path: PathBuf,
-        /// Its member.
+        /// The member's name.
         name: String,
-        /// Where the others reach it.
+        /// The member's peer URLs, separated by commas.
         url: String,
-        /// How many there are.
+        /// The number of members in the etcd cluster.
         members: usize,
     },
-    /// The log is not where it should be.
+    /// No WAL segments were found.
     #[error(
         "data directory {} holds the data of an etcd member, but not its log; give the --wal-dir it had",
         .0.display()
     )]
     NoLog(PathBuf),
-    /// The log is damaged.
+    /// The WAL is corrupt.
     #[error(
         "{} is damaged: {what}; start etcd on it once more, or restore a backup (quorate snapshot restore)",
         path.display()
@@ -60,10 +60,10 @@ pub enum ImportError {
         /// What is wrong.
         what: String,
     },
-    /// The database cannot be read, or the new directory not be written.
+    /// etcd's database cannot be read, or the new data directory cannot be written.
     #[error(transparent)]
     Restore(#[from] RestoreError),
-    /// What was written cannot be read again.
+    /// Reading a row back from the new database failed.
     #[error(transparent)]
     History(#[from] HistoryError),
 }

@@ -1,5 +1,5 @@
-//! etcd's log: whose it is, who is in the cluster, and where the entries stand that its database does not
-//! have yet.
+//! Reads etcd's WAL: the member and cluster IDs, the membership, and the positions of the entries that are not yet in
+//! etcd's database.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -18,20 +18,20 @@ use crate::records::StoredMember;
 
 const SUFFIX: &str = ".wal";
 
-/// What the log says. Memory is a few words for each entry that is to be applied.
+/// A summary of the WAL. Takes a few words of memory per entry to be replayed.
 pub(super) struct EtcdLog {
     pub member: u64,
     pub cluster: u64,
-    /// Of every member, what the entry that took it in said of it; empty where that entry is gone.
+    /// Each member's attributes from the entry that added it; empty if that entry is no longer in the WAL.
     pub members: BTreeMap<u64, StoredMember>,
-    /// Keys of the v2 API were written, as far as the log goes back.
+    /// The retained WAL contains writes to v2 keys.
     pub has_v2_writes: bool,
     segments: Vec<PathBuf>,
-    /// Of the entries after the applied one, in order.
+    /// Positions of the entries after the applied index, in order.
     pending: Vec<Place>,
 }
 
-/// Names of the segments in a directory, in order; none when it is not there.
+/// The WAL segments in `directory`, in order; empty if the directory does not exist.
 pub(super) fn segments(directory: &Path) -> Result<Vec<PathBuf>, ImportError> {
     let at = |error| ImportError::io("reading", directory, error);
     let mut found = Vec::new();
@@ -50,11 +50,11 @@ pub(super) fn segments(directory: &Path) -> Result<Vec<PathBuf>, ImportError> {
 }
 
 impl EtcdLog {
-    /// Reads all of the log. `applied` is the last entry that the database has, and `snapshots` the
-    /// directory of the files `.snap`.
+    /// Reads the whole WAL. `applied` is the index of the last entry in the database, and `snapshots` is the directory
+    /// of the `.snap` files.
     ///
     /// # Errors
-    /// When there is none, or something that was written is damaged or missing.
+    /// When there is no WAL, or a record or segment is corrupt or missing.
     pub fn read(
         segments: Vec<PathBuf>,
         applied: Option<u64>,
@@ -75,7 +75,7 @@ impl EtcdLog {
                         let taken = reading.take(record.kind, record.data, place);
                         taken.map_err(|what| ImportError::log(&segment.path, what))?;
                     }
-                    // Nobody was told of what the last write would have held.
+                    // A torn final write was never acknowledged, so it is safe to drop.
                     Err(Flaw::Torn) if is_last => break,
                     Err(Flaw::Torn) => {
                         return Err(ImportError::log(path, "it ends in the middle of a record"));
@@ -89,17 +89,17 @@ impl EtcdLog {
         reading.finish(segments, snapshots)
     }
 
-    /// Entries that the database does not have.
+    /// The number of WAL entries that are not yet in the database.
     pub fn pending(&self) -> usize {
         self.pending.len()
     }
 
-    /// Bytes of those entries.
+    /// Total size of the pending entries, in bytes.
     pub fn pending_bytes(&self) -> u64 {
         self.pending.iter().map(|place| u64::from(place.bytes)).sum()
     }
 
-    /// Reads those entries in order.
+    /// Calls `visit` for each pending entry, in order.
     pub fn each_pending(
         &self,
         mut visit: impl FnMut(Entry) -> Result<(), ImportError>,
@@ -126,7 +126,7 @@ impl EtcdLog {
 struct Reading {
     applied: Option<u64>,
     metadata: Option<Metadata>,
-    /// The newest mark of a snapshot.
+    /// The newest snapshot record.
     snapshot: SnapshotMark,
     changes: Vec<(u64, ConfChange)>,
     has_v2_writes: bool,
@@ -152,7 +152,7 @@ impl Reading {
         Ok(())
     }
 
-    /// An entry with the index of an earlier one takes its place, and all behind that are void.
+    /// An entry that repeats an earlier index replaces that entry and discards all later ones.
     fn take_entry(&mut self, entry: Entry, place: Place) -> Result<(), String> {
         self.changes.retain(|(index, _)| *index < entry.index);
         if entry.kind == CONF_CHANGE {
@@ -213,7 +213,7 @@ impl Reading {
     }
 }
 
-/// Etcd 3.4 has the members of a snapshot only in its file.
+/// Reads the membership from a `.snap` file, because etcd 3.4 does not record it in the WAL's snapshot record.
 fn members_in(snapshots: &Path, mark: &SnapshotMark) -> Result<ConfState, ImportError> {
     let path = snapshots.join(format!("{:016x}-{:016x}.snap", mark.term, mark.index));
     let bytes = super::v2::read_snapshot(&path);

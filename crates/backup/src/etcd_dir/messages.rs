@@ -1,5 +1,5 @@
-//! What etcd writes into its log and beside it: the fields that matter here, with etcd's numbers
-//! (`walpb`, `raftpb`, `etcdserverpb`).
+//! Protobuf messages of etcd's WAL and snapshot files (`walpb`, `raftpb`, `etcdserverpb`), reduced to the fields that
+//! the import needs.
 
 use api::etcdserverpb::{
     AlarmRequest, AuthDisableRequest, AuthEnableRequest, AuthRoleAddRequest, AuthRoleDeleteRequest,
@@ -29,7 +29,7 @@ pub(super) struct Record {
     pub data: Bytes,
 }
 
-/// Whose log it is.
+/// The member and cluster that the WAL belongs to.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Metadata {
     #[prost(uint64, tag = "1")]
@@ -55,7 +55,7 @@ pub(super) struct Entry {
     pub data: Bytes,
 }
 
-/// The mark of a snapshot in the log. Members are in it since 3.5.
+/// A snapshot record in the WAL. Includes the membership since etcd 3.5.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct SnapshotMark {
     #[prost(uint64, tag = "1")]
@@ -66,7 +66,7 @@ pub(super) struct SnapshotMark {
     pub members: Option<ConfState>,
 }
 
-/// Who votes and who does not.
+/// The IDs of the voters and learners.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct ConfState {
     #[prost(uint64, repeated, packed = "false", tag = "1")]
@@ -75,10 +75,10 @@ pub(super) struct ConfState {
     pub learners: Vec<u64>,
 }
 
-/// Type of a [`ConfChange`] that takes a member out; the others leave it in.
+/// The [`ConfChange`] type that removes a member. All other types add or update one.
 pub(super) const REMOVE: i32 = 1;
 
-/// A change of the members.
+/// A membership change.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct ConfChange {
     #[prost(int32, tag = "2")]
@@ -90,28 +90,28 @@ pub(super) struct ConfChange {
     pub context: Bytes,
 }
 
-/// A file `.snap`.
+/// The contents of a `.snap` file.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct SnapshotFile {
     #[prost(bytes = "bytes", tag = "2")]
     pub snapshot: Bytes,
 }
 
-/// What is in it. The keys of the v2 API are not looked at.
+/// The raft snapshot in a `.snap` file. Its data, the v2 store, is not decoded.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Snapshot {
     #[prost(message, optional, tag = "2")]
     pub metadata: Option<SnapshotMetadata>,
 }
 
-/// Where it stands.
+/// The metadata of a raft snapshot, of which only the membership is needed.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct SnapshotMetadata {
     #[prost(message, optional, tag = "1")]
     pub members: Option<ConfState>,
 }
 
-/// Who asked.
+/// The user that issued a request.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct RequestHeader {
     #[prost(string, tag = "2")]
@@ -120,7 +120,7 @@ pub(super) struct RequestHeader {
     pub auth_revision: u64,
 }
 
-/// A command. What only reads, and what members tell each other, is left out.
+/// etcd's `InternalRaftRequest`, without read-only and cluster-internal requests.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Request {
     #[prost(message, optional, tag = "100")]

@@ -1,9 +1,9 @@
-//! The data directory of an etcd that was stopped, in order or by force, made into one of ours in its place.
+//! Converts the data directory of a stopped etcd, shut down cleanly or not, to a Quorate data directory in place.
 //!
-//! - [`mod@log`], [`segment`], [`messages`]: etcd's log, which may have what its database does not have yet
-//! - [`v2`]: whether there were keys that are left out
-//! - [`commands`], [`mod@replay`]: those entries, applied by our store
-//! - here: finding the directory, and the steps of the import
+//! - [`mod@log`], [`segment`], [`messages`]: read etcd's WAL, which may have entries that its database lacks
+//! - [`v2`]: detects v2 keys, which are not imported
+//! - [`commands`], [`mod@replay`]: apply the pending WAL entries with Quorate's store
+//! - this module: detects the directory and runs the steps of the import
 
 mod commands;
 mod error;
@@ -37,7 +37,7 @@ use crate::records::StoredMember;
 use crate::room;
 use crate::source::Source;
 
-/// The data of an etcd member, locked as a running etcd locks them.
+/// An etcd data directory, holding the same lock that a running etcd takes.
 pub struct EtcdDir {
     path: PathBuf,
     database: BackupFile,
@@ -48,25 +48,26 @@ pub struct EtcdDir {
     _lock: File,
 }
 
-/// What came of an import.
+/// The result of an import.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Imported {
-    /// Where etcd's data are now.
+    /// Where etcd's original data was archived.
     pub kept: PathBuf,
-    /// The revision the member begins with: the one at which etcd ended.
+    /// The member's initial revision, equal to etcd's last.
     pub revision: i64,
     /// Entries of etcd's log that its database did not have.
     pub replayed: usize,
-    /// There were keys of the v2 API, which are only in what is kept.
+    /// etcd had v2 keys. They were not imported and remain only in `kept`.
     pub lacks_v2_keys: bool,
 }
 
 impl EtcdDir {
-    /// Looks whether a data directory is that of an etcd member, and changes nothing. `wal_dir` is where its
-    /// log may be if it is not in there; `peer_urls` are for a member that has not written down its own.
+    /// Checks whether `path` is an etcd data directory, without changing it. `wal_dir` is searched if the WAL is not
+    /// inside `path`. `peer_urls` is used if the member has not recorded its own.
     ///
     /// # Errors
-    /// When it is one and cannot be imported: its etcd runs, it has others beside it, something is damaged.
+    /// When it is an etcd data directory that cannot be imported: etcd is running, the cluster has other members, or
+    /// the data is corrupt.
     pub fn find(
         path: &Path,
         wal_dir: Option<&Path>,
@@ -105,12 +106,12 @@ impl EtcdDir {
         Ok(Some(Self { path, database, log, own, version, has_v2_keys, _lock: lock }))
     }
 
-    /// Makes a member of ours out of it, with the same name, ids, URLs and revisions, beside it, and then
-    /// lets the two change places. `wal_dir` is for the new log; `now_s` the time, seconds since 1970, for
-    /// the name under which etcd's data are kept. Blocks.
+    /// Builds a Quorate data directory with the same name, IDs, URLs and revisions next to etcd's data, then swaps the
+    /// two. `wal_dir` is for the new WAL. `now_s` (Unix seconds) goes into the name under which etcd's data is
+    /// archived. Blocks.
     ///
     /// # Errors
-    /// The directory is as it was then.
+    /// When the import fails, which leaves the directory unchanged.
     pub fn import(self, wal_dir: Option<&Path>, now_s: u64) -> Result<Imported, ImportError> {
         let free_bytes = room::bytes_free(&self.path)?;
         let free_bytes = free_bytes.saturating_sub(self.log.pending_bytes());
@@ -133,7 +134,7 @@ impl EtcdDir {
             membership: restored_membership(&[member]),
             members: &[attributes],
             bump: None,
-            // What the log has was done while they stood.
+            // Replay needs the alarms, because they were active when etcd applied the pending entries.
             has_alarms: replayed > 0,
         };
         let directory = staged.database_directory();
@@ -155,7 +156,8 @@ impl EtcdDir {
         Ok(StagedDir::waits(path)?)
     }
 
-    /// Ends an import that was interrupted when all was made and etcd's data were aside. Whether there was one.
+    /// Completes an import that was interrupted after the new data was built and etcd's data was archived. Returns
+    /// whether there was such an import.
     ///
     /// # Errors
     /// When the directory cannot be read or changed.
@@ -183,7 +185,7 @@ fn lock(path: &Path, database: &Path) -> Result<File, ImportError> {
     }
 }
 
-/// What this member is called and where it is reached: its database knows best, then its log.
+/// This member's name and URLs: from the database if present, otherwise from the WAL.
 fn own(
     database: &BackupFile,
     log: &EtcdLog,

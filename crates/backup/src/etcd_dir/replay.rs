@@ -1,5 +1,5 @@
-//! Applying what etcd had in its log and not yet in its database, with our own store: it does with a command
-//! what etcd does.
+//! Replays the WAL entries that are not yet in etcd's database. Quorate's store applies them with the same results as
+//! etcd.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::error::ImportError;
 use super::log::EtcdLog;
 use super::messages::NORMAL;
 
-/// Commands that are applied at once, and after how many bytes they are.
+/// A batch of commands is applied when it reaches this count or `COMMAND_BYTES`.
 const COMMANDS_MAX: usize = 256;
 const COMMAND_BYTES: usize = 4 << 20;
 
@@ -25,10 +25,10 @@ const VALUE_BYTES_MAX: u64 = 16 << 20;
 /// Applies the pending entries to the database in a directory, and returns the revision after them.
 ///
 /// # Errors
-/// When one cannot be read, or the disk refuses.
+/// When an entry cannot be read, or writing the database fails.
 pub(super) fn replay(log: &EtcdLog, directory: &Path) -> Result<i64, ImportError> {
     let backend = Backend::open(BackendOptions::new(directory))?;
-    // A full disk ends the import.
+    // Fail on a full disk instead of waiting for free space.
     backend.drain();
     let options = Options { value_bytes_max: VALUE_BYTES_MAX, ..Options::default() };
     let store = SharedStore::new(backend.load(options)?, Arc::new(backend.clone()));
@@ -62,7 +62,7 @@ impl Replay {
         if is_full { self.apply() } else { Ok(()) }
     }
 
-    /// What a command came to was told to its client long ago, or to nobody.
+    /// Applies the batch and discards the responses, because no client is waiting for them.
     fn apply(&mut self) -> Result<(), ImportError> {
         let (mut outcomes, mut changes) = (Vec::new(), Vec::new());
         let discard = |_: &Command| Delivery::Discard;
@@ -74,7 +74,7 @@ impl Replay {
         Ok(())
     }
 
-    /// They have had their effect on the commands, and are about a server that is no more.
+    /// Clears etcd's alarms. They were needed only for the replay, and refer to a server that no longer exists.
     fn clear_alarms(&mut self, member: MemberId) -> Result<(), ImportError> {
         let alarms = self.store.read(|store| store.alarms());
         self.waiting = alarms

@@ -18,10 +18,10 @@ use prost::Message;
 use super::messages::{CHECKSUM, Record};
 
 const LENGTH_BYTES: u64 = 8;
-/// What a disk writes as a whole: one of nothing but zeros in a record was never written.
+/// The disk's atomic write unit. An all-zero sector inside a record indicates a torn write.
 const SECTOR_BYTES: u64 = 512;
 
-/// Where a record stands.
+/// The position of a record in the WAL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place {
     pub segment: usize,
@@ -29,12 +29,12 @@ pub(super) struct Place {
     pub bytes: u32,
 }
 
-/// Why no record follows.
+/// Why the next record cannot be read.
 #[derive(Debug)]
 pub(super) enum Flaw {
-    /// The last write did not come to its end.
+    /// The last write was incomplete.
     Torn,
-    /// This was written and is wrong now.
+    /// The record was written completely but is corrupt.
     Damaged(String),
     Io(io::Error),
 }
@@ -45,18 +45,18 @@ impl From<io::Error> for Flaw {
     }
 }
 
-/// A file that is read from its start.
+/// A sequential reader of one WAL segment.
 pub(super) struct Segment {
     pub path: PathBuf,
     reader: BufReader<File>,
     bytes: u64,
     at: u64,
-    /// Over all data so far, also of the segments before.
+    /// Running CRC32C over all record data so far, including earlier segments.
     checksum: u32,
 }
 
 impl Segment {
-    /// `checksum` is what the one before ended with, 0 for the first.
+    /// Opens a segment. `checksum` is the final checksum of the previous segment, or 0 for the first.
     pub fn open(path: &Path, checksum: u32) -> io::Result<Self> {
         let file = File::open(path)?;
         let bytes = file.metadata()?.len();
@@ -64,12 +64,12 @@ impl Segment {
         Ok(Self { path: path.to_owned(), reader, bytes, at: 0, checksum })
     }
 
-    /// What the next one goes on with.
+    /// The running checksum, to be passed to the next segment.
     pub fn checksum(&self) -> u32 {
         self.checksum
     }
 
-    /// The next record with the place of its bytes in the file; `None` at the end.
+    /// The next record with its file offset and length; `None` at the end.
     pub fn next(&mut self) -> Result<Option<(Record, u64, u32)>, Flaw> {
         if self.bytes - self.at < LENGTH_BYTES {
             return if self.at == self.bytes { Ok(None) } else { Err(Flaw::Torn) };
@@ -101,7 +101,7 @@ impl Segment {
             return Err(flaw(self.damaged("is no record")));
         };
         if record.kind == CHECKSUM {
-            // The first one of all that are left tells what came before it.
+            // The oldest retained segment has no predecessor to compare with, so its checksum record seeds the chain.
             if self.checksum != 0 && record.checksum != self.checksum {
                 return Err(self.damaged("does not go on where the file before ended"));
             }
@@ -121,7 +121,7 @@ impl Segment {
     }
 }
 
-/// Whether a part of the bytes, which begin at `start` of the file, that lies in one sector is all zeros.
+/// Whether the part of `data` in any one sector is all zeros. `start` is the file offset of `data`.
 fn has_empty_sector(data: &[u8], start: u64) -> bool {
     let first = ((SECTOR_BYTES - start % SECTOR_BYTES) as usize).min(data.len());
     let (head, rest) = data.split_at(first);
@@ -129,7 +129,7 @@ fn has_empty_sector(data: &[u8], start: u64) -> bool {
     is_empty(head) || rest.chunks(SECTOR_BYTES as usize).any(is_empty)
 }
 
-/// A record that was read and found good before.
+/// Rereads a record that has already been verified.
 pub(super) fn read_again(file: &File, place: Place) -> io::Result<Record> {
     let mut data = vec![0; place.bytes as usize];
     file.read_exact_at(&mut data, place.at)?;

@@ -1,4 +1,4 @@
-//! Logs as etcd writes them, made byte by byte, with one thing wrong.
+//! Tests with hand-built etcd WALs, each with one defect.
 
 use std::fs;
 
@@ -81,7 +81,7 @@ fn entries_behind_the_database_are_pending_in_order_and_the_newest_of_an_index_c
     written.cut();
     written.entry(4, b"four");
     written.entry(5, b"five");
-    // Room that was made in advance.
+    // Preallocated space.
     written.segments.last_mut().expect("one").extend([0; 4096]);
 
     let place = tempfile::tempdir().expect("a directory");
@@ -108,7 +108,7 @@ fn members_come_and_go() {
     written.change(3, 3, 6);
     assert_eq!(written.read(None).expect("whole").members.len(), 3);
     written.change(4, REMOVE, 8);
-    // An entry that takes the place of another voids what came behind it.
+    // An entry that replaces an earlier one discards all later entries.
     written.change(3, 2, 7);
     assert_eq!(written.read(None).expect("whole").members.len(), 2);
 }
@@ -131,7 +131,7 @@ fn the_end_of_the_last_write_may_be_missing_and_nothing_else() {
     let error = written(damaged).read(None).err().expect("damaged");
     assert!(error.contains("has a wrong checksum"), "{error}");
 
-    // With another file behind it, it had come to its end.
+    // A torn record is corruption if another segment follows.
     let before = Written { segments: vec![torn, whole], checksum: 0 };
     let error = before.read(None).err().expect("damaged");
     assert!(error.contains("in the middle of a record"), "{error}");
@@ -157,7 +157,7 @@ fn commands_keep_who_asked_and_those_of_v2_are_none() {
     let command = command_of(id, request.encode_to_vec().into()).expect("a command");
     assert_eq!(command.auth().expect("a user").revision, 4);
     assert!(matches!(command.op(), store::Op::LeaseGrant(grant) if grant.ttl == 2));
-    // What etcd 3.4 writes when a member tells its name.
+    // The entry that etcd 3.4 writes when a member publishes its attributes.
     let bare = b"\x08\x01\x12\x03PUT\x1a\x17/0/members/7/attributes";
     assert!(command_of(id, Bytes::from_static(bare)).is_none());
     assert!(command_of(id, Bytes::new()).is_none());

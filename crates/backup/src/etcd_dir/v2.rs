@@ -1,4 +1,4 @@
-//! Whether an etcd had keys of the v2 API, which are not imported: whoever had some has to hear of it.
+//! Detects v2 keys in etcd's data. They are not imported, so the operator must be warned.
 
 use std::fs;
 use std::io;
@@ -6,12 +6,12 @@ use std::path::Path;
 
 use prost::Message;
 
-/// Where those keys are in the tree of etcd; beside them are its members.
+/// The prefix of user keys in etcd's v2 store, which also holds the membership.
 const KEYS: &str = "/1/";
-/// The same in the text of a snapshot.
+/// The same prefix as it appears in a snapshot's JSON.
 const KEYS_IN_JSON: &[u8] = br#""/1/"#;
 
-/// Files of snapshots that are looked at: the newest.
+/// The suffix of snapshot files. Only the newest file is checked.
 const SUFFIX: &str = ".snap";
 
 /// A command of the v2 API.
@@ -23,14 +23,14 @@ struct Request {
     path: String,
 }
 
-/// Whether the data of an entry write such a key.
+/// Whether an entry's data writes a v2 user key.
 pub(super) fn is_write(data: &[u8]) -> bool {
-    // Commands of the v3 API have messages in the place of these texts, and few of them parse.
+    // v3 requests have nested messages in these string fields, so most of them fail to decode.
     let Ok(request) = Request::decode(data) else { return false };
     ["PUT", "POST"].contains(&&*request.method) && request.path.starts_with(KEYS)
 }
 
-/// Whether the newest snapshot has such keys.
+/// Whether the newest snapshot contains v2 user keys.
 pub(super) fn are_in(snapshots: &Path) -> io::Result<bool> {
     let mut names = Vec::new();
     for entry in fs::read_dir(snapshots)? {

@@ -1,4 +1,4 @@
-//! The question for keys of the v2 API alone, which may be asked of a member of any cluster.
+//! A standalone check for v2 keys. Unlike the import, it works on a member of a cluster of any size.
 
 use std::path::Path;
 

@@ -10,13 +10,13 @@ use rustix::io::Errno;
 use super::{OfflineError, own};
 use crate::read::{BackupFile, ReadError};
 
-/// What is held in memory to turn a bucket round, which can only be read from its start.
+/// Memory for iterating over a bucket in reverse. Buckets can only be read forwards, so this is done in chunks.
 const REVERSED_BYTES_MAX: usize = 48 << 20;
 
 /// A key and its value in a bucket.
 pub type Pair = (Vec<u8>, Vec<u8>);
 
-/// A backup or the database of a stopped etcd, locked against a start.
+/// A backup or the database of a stopped etcd, locked so that etcd cannot start on it.
 #[derive(Debug)]
 pub struct Database {
     pub(super) file: BackupFile,
@@ -33,7 +33,7 @@ impl Database {
         Self::locked(&path, FlockOperation::NonBlockingLockShared)
     }
 
-    /// The one in a data directory, for nobody else to read either.
+    /// Opens the database in a data directory with an exclusive lock.
     pub(super) fn open_alone(data_dir: &Path) -> Result<Self, OfflineError> {
         Self::locked(&file_in(data_dir)?, FlockOperation::NonBlockingLockExclusive)
     }
@@ -110,7 +110,7 @@ fn file_in(data_dir: &Path) -> Result<PathBuf, OfflineError> {
     let path = data_dir.join("member/snap/db");
     match path.try_exists() {
         Ok(false) => Err(OfflineError::NoDatabase(data_dir.to_owned())),
-        // Opening it says what is in the way.
+        // For any other problem, opening the file reports the error.
         _ => Ok(path),
     }
 }

@@ -1,4 +1,5 @@
-//! etcd's database, written anew beside the old one, whose place it takes when it is synced and checked.
+//! Defragments etcd's database by writing a copy next to it. The copy replaces the original after fsync and
+//! verification.
 
 use std::fs::{self, File};
 use std::io;
@@ -21,10 +22,10 @@ pub(super) fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
     let database = &Database::open_alone(data_dir)?;
     let at = |doing| move |error| ReadError::io(doing, database.path(), error);
     database.file.reader().check()?;
-    // A link to another disk stays one.
+    // Resolve symlinks, so that a link to another disk is preserved.
     let path = fs::canonicalize(database.path()).map_err(at("finding"))?;
     let copy = path.with_file_name(COPY);
-    // Left by a run that was killed; if it cannot go, creating the new one says so.
+    // Remove a copy left by a killed run. If this fails, creating the new copy reports the error.
     let _ = fs::remove_file(&copy);
     check_room(database, room::bytes_free(&path)?)?;
     write(database, &copy).inspect_err(|_| drop(fs::remove_file(&copy)))?;
@@ -68,7 +69,7 @@ fn write(database: &Database, copy: &Path) -> Result<(), OfflineError> {
     Ok(())
 }
 
-/// With the owner and mode of another file: root works for the account that etcd runs under.
+/// Creates a file with the owner and mode of `other`, so that etcd's account can use a file created by root.
 fn create_like(path: &Path, other: &Path) -> io::Result<File> {
     let other = fs::metadata(other)?;
     let file = File::options().write(true).create_new(true).mode(0o600).open(path)?;

@@ -1,4 +1,4 @@
-//! Why nothing was done with the files of a member.
+//! Errors of offline operations on a member's files.
 
 use std::path::PathBuf;
 
@@ -7,16 +7,16 @@ use thiserror::Error;
 
 use crate::read::ReadError;
 
-/// The files are as they were.
+/// An offline operation failed. The files are unchanged.
 #[derive(Debug, Error)]
 pub enum OfflineError {
     /// etcd's database cannot be used.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// One of its pages is damaged.
+    /// A page of etcd's database is corrupt.
     #[error(transparent)]
     Page(#[from] bolt::ReadError),
-    /// Its copy cannot be written.
+    /// The defragmented copy cannot be written.
     #[error("the new database cannot be written, the old one is unchanged: {0}")]
     Write(#[from] bolt::WriteError),
     /// Our data directory is in use, or cannot be used.
@@ -25,32 +25,32 @@ pub enum OfflineError {
     /// Our database cannot be used.
     #[error(transparent)]
     Database(#[from] BackendError),
-    /// Our store has no answer.
+    /// Reading from Quorate's store failed.
     #[error(transparent)]
     Store(#[from] store::ReadError),
-    /// The revision is compacted, or yet to come.
+    /// The revision is compacted or in the future.
     #[error("{0}")]
     Revision(api::Error),
     /// Another process has the lock.
     #[error("{} is in use; stop its member, or ask that through --endpoints", .0.display())]
     InUse(PathBuf),
-    /// There is no database below it.
+    /// The data directory contains no database.
     #[error("{} is no data directory: it has no database in member/snap", .0.display())]
     NoDatabase(PathBuf),
-    /// Only etcd's format has what is asked for.
+    /// The operation requires etcd's database format, but this is a Quorate data directory.
     #[error("{} is a data directory of Quorate, not of etcd; snapshot save makes a file in etcd's format", .0.display())]
     NotOfEtcd(PathBuf),
     /// There is no bucket of that name.
     #[error("there is no bucket {0:?}; list-bucket names them")]
     NoBucket(String),
-    /// The copy would not fit.
+    /// There is not enough disk space for the defragmented copy.
     #[error(
         "the new database needs about {needed_mb} MB beside the old one, and the disk has {free_mb} MB free; free some"
     )]
     NoRoom {
-        /// What it will take, about.
+        /// Estimated space required, in MB.
         needed_mb: u64,
-        /// What there is.
+        /// Free space, in MB.
         free_mb: u64,
     },
 }

@@ -1,4 +1,4 @@
-//! The hashes that a member of etcd would tell of its database.
+//! The `Hash` and `HashKV` values that etcd would report for a database.
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,11 +11,11 @@ use crate::records::parse_revision;
 
 const KEYS: &[u8] = b"key";
 
-/// What may differ in the bucket `meta` between members that hold the same.
+/// Keys in the `meta` bucket that may differ between members with identical data.
 const UNHASHED: [&[u8]; 3] = [b"consistent_index", b"term", b"storageVersion"];
 
 impl Database {
-    /// The answer to Hash: CRC32C of all buckets.
+    /// The result of the Hash RPC: a CRC32C over all buckets.
     ///
     /// # Errors
     /// When it is damaged.
@@ -33,8 +33,8 @@ impl Database {
         Ok(hash)
     }
 
-    /// The answer to HashKV: the rows after the compaction, and those before it that a read at the revision
-    /// finds. Where it finds nothing, etcd takes all.
+    /// The result of the HashKV RPC. Covers the rows after the compaction revision and the older rows visible at
+    /// `revision`. If no key exists at `revision`, etcd includes all older rows.
     pub(super) fn hash_kv(&self, revision: i64) -> Result<HashKv, OfflineError> {
         let compact_revision = self.file.compacted_revision()?.unwrap_or(-1);
         let last = if revision > 0 { revision } else { i64::MAX };
@@ -58,7 +58,7 @@ impl Database {
         Ok(HashKv { hash, compact_revision, hash_revision: last.min(newest) })
     }
 
-    /// The rows that a read of all keys finds. Holds the names of those keys in memory, as a member does.
+    /// The revisions of the rows visible at `main`. Holds all live keys in memory, as a running member does.
     fn found_at(&self, main: i64) -> Result<HashSet<Revision>, OfflineError> {
         let mut keys = HashMap::new();
         for pair in self.pairs(KEYS)? {

@@ -1,8 +1,8 @@
-//! What etcdutl does with the files of a member that is stopped. Everything here blocks.
+//! The etcdutl operations on a stopped member's files. All functions block.
 //!
-//! - [`database`]: etcd's database or a backup, bucket by bucket; [`hash`]: its hashes
-//! - [`defrag`]: etcd's database, written anew
-//! - [`own`]: our data directories
+//! - [`database`]: reads the buckets of etcd's database or a backup; [`hash`]: computes its hashes
+//! - [`defrag`]: defragments etcd's database
+//! - [`own`]: hashes and defragments Quorate data directories
 
 mod database;
 mod defrag;
@@ -19,7 +19,7 @@ pub use store::HashKv;
 /// Gives the free pages of a data directory, etcd's or ours, back to the file system.
 ///
 /// # Errors
-/// When its member runs, it is damaged, or the disk refuses; the data are as they were.
+/// When the member is running, the database is corrupt, or a write fails. The data is unchanged.
 pub fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
     match own::is_at(data_dir) {
         true => own::defragment(data_dir),
@@ -27,7 +27,7 @@ pub fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
     }
 }
 
-/// What a member with this file or data directory answers to HashKV; revision 0 is the newest.
+/// Computes the HashKV response of a member with this file or data directory. Revision 0 means the newest.
 ///
 /// # Errors
 /// When its member runs, it is damaged, or it does not have the revision.

@@ -1,4 +1,4 @@
-//! The database in a data directory of ours. What only the log has, after a crash, is not looked at.
+//! Offline operations on a Quorate database. Entries that are only in the WAL after a crash are ignored.
 
 use std::path::Path;
 use std::sync::{Arc, mpsc};
@@ -8,7 +8,7 @@ use store::{HashKv, Options, SharedStore};
 
 use super::OfflineError;
 
-/// A hash reads every value from the disk once, so few are worth keeping.
+/// Size of the value cache. Small, because hashing reads each value only once.
 const VALUE_BYTES_MAX: u64 = 1 << 20;
 
 /// Whether the path is a data directory of ours.
@@ -33,7 +33,7 @@ pub(super) fn hash_kv(data_dir: &Path, revision: i64) -> Result<HashKv, OfflineE
     })
 }
 
-/// Under the lock of the directory.
+/// Opens the database and runs `work` while holding the data directory's lock.
 fn with_database<T>(
     data_dir: &Path,
     work: impl FnOnce(&Backend) -> Result<T, OfflineError>,
@@ -46,7 +46,7 @@ fn with_database<T>(
     }
     Backend::check(&directory)?;
     let backend = Backend::open(BackendOptions::new(directory))?;
-    // Nobody waits for room on a full disk.
+    // Fail on a full disk instead of waiting for free space.
     backend.drain();
     let outcome = work(&backend);
     backend.close();

@@ -1,32 +1,32 @@
-//! Why a file cannot be taken for a backup, each in one line that says what to do.
+//! Errors of reading a backup. Each is one line that includes the remedy.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-/// A file is no backup, or is damaged.
+/// A file is not a backup, or is corrupt.
 #[derive(Debug, Error)]
 pub enum ReadError {
-    /// The operating system refused.
+    /// A file operation failed.
     #[error("{doing} {}: {source}", path.display())]
     Io {
         /// What was tried, "opening" for instance.
         doing: &'static str,
-        /// On which file.
+        /// The file or directory.
         path: PathBuf,
-        /// Why not.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// It is something else.
+    /// The file is not an etcd database.
     #[error("{} is no backup of etcd: it looks like {looks}", path.display())]
     Other {
         /// The file.
         path: PathBuf,
-        /// What it looks like, and what to do with that.
+        /// The detected file type, and the remedy if there is one.
         looks: &'static str,
     },
-    /// There is no sum behind the database.
+    /// No checksum follows the database.
     #[error(
         "{} has no SHA-256 at its end, so it was cut or is a copy of a database; if it is a copy of \
          member/snap/db, say --skip-hash-check", path.display()
@@ -35,7 +35,7 @@ pub enum ReadError {
         /// The file.
         path: PathBuf,
     },
-    /// The sum is that of another database.
+    /// The checksum does not match the database.
     #[error(
         "{} is damaged: its SHA-256 is {found}, and {expected} stands at its end; take another copy",
         path.display()
@@ -43,20 +43,20 @@ pub enum ReadError {
     WrongSum {
         /// The file.
         path: PathBuf,
-        /// At its end.
+        /// The SHA-256 stored at the end of the file, in hex.
         expected: String,
-        /// Of what is before that.
+        /// The SHA-256 computed from the database, in hex.
         found: String,
     },
-    /// A page of the database is damaged, or there is none.
+    /// A page is corrupt, or the file is not a bbolt database.
     #[error(transparent)]
     Bolt(#[from] bolt::ReadError),
-    /// Something in it is not as etcd writes it.
+    /// The database contains data that etcd would not write.
     #[error("{} is damaged: {what}; take another copy", path.display())]
     Content {
         /// The file.
         path: PathBuf,
-        /// What, and where.
+        /// The problem and its location.
         what: String,
     },
 }

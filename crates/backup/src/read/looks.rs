@@ -1,9 +1,9 @@
-//! What a file is that was taken for a backup by mistake, by its first bytes.
+//! Identifies a file that was mistaken for a backup from its first bytes.
 
 /// Bytes that are looked at.
 pub(super) const START_BYTES: usize = 64;
 
-/// What begins how, from the most telling on.
+/// File signatures and their descriptions, most specific first.
 const STARTS: [(&[u8], &str); 10] = [
     (b"\x1f\x8b", "a gzip archive; unpack it first (gunzip)"),
     (b"\x28\xb5\x2f\xfd", "a zstd archive; unpack it first (unzstd)"),

@@ -1,7 +1,7 @@
-//! Reading a database file of etcd, or a backup, which is one with its SHA-256 behind it: of etcd 3.4 to
-//! 3.7, and ours.
+//! Reads an etcd database file, or a backup, which is a database followed by its SHA-256. Supports files from etcd 3.4
+//! to 3.7 and from Quorate.
 //!
-//! - [`BackupFile`]: the file, its sum, and what stands in it beside the keys
+//! - [`BackupFile`]: the file, its checksum, and all state other than keys
 //! - [`Rows`]: every version of every key, in order of revision
 
 mod error;
@@ -31,26 +31,26 @@ use crate::records::{self, Lease, StoredMember};
 const SUM_BYTES: u64 = SHA256_OUTPUT_LEN as u64;
 const SECTOR_BYTES: u64 = 512;
 
-/// Bytes read at once for the sum.
+/// Read buffer size for computing the checksum.
 const BLOCK_BYTES: usize = 1 << 20;
 
 /// SHA-256 of a database.
 pub(crate) type Sum = [u8; SHA256_OUTPUT_LEN];
 
-/// A database file or backup that nobody changes meanwhile. Memory is a few pages and one pair.
+/// A database file or backup, which must not change while it is open. Holds only a few pages and one pair in memory.
 #[derive(Debug)]
 pub struct BackupFile {
     path: PathBuf,
     reader: Reader,
-    /// Without the sum.
+    /// File size without the trailing checksum.
     database_bytes: u64,
     sum: Option<Sum>,
 }
 
-/// Whether clients have to say who they are, and the auth revision.
+/// Whether authentication is enabled, and the auth revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AuthStanding {
-    /// They have to.
+    /// Authentication is enabled.
     pub is_enabled: bool,
     /// Goes up with every change of users and roles.
     pub revision: u64,
@@ -90,21 +90,21 @@ impl BackupFile {
         Ok(Self { path: path.to_owned(), reader, database_bytes, sum: has_sum.then_some(sum) })
     }
 
-    /// Where it is.
+    /// The path that the file was opened with.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Size of the database, without the sum behind it.
+    /// Size of the database in bytes, without the trailing checksum.
     pub fn database_bytes(&self) -> u64 {
         self.database_bytes
     }
 
-    /// The SHA-256 of the database, compared with the one behind it unless that `may_be_wrong`. Reads all
-    /// of the file.
+    /// Computes the database's SHA-256 and, unless `may_be_wrong` is set, verifies it against the trailing checksum.
+    /// Reads the whole file.
     ///
     /// # Errors
-    /// When there is no sum, it is that of something else, or the file cannot be read.
+    /// When the checksum is missing or wrong, or the file cannot be read.
     pub fn sum(&self, may_be_wrong: bool) -> Result<Sum, ReadError> {
         if self.sum.is_none() && !may_be_wrong {
             return Err(ReadError::NoSum { path: self.path.clone() });
@@ -124,7 +124,6 @@ impl BackupFile {
         let mut database = File::open(&self.path)?.take(self.database_bytes);
         let mut digest = Context::new(&SHA256);
         let mut block = vec![0; BLOCK_BYTES];
-        // Ends with the file.
         loop {
             match database.read(&mut block)? {
                 0 => break,
@@ -158,7 +157,7 @@ impl BackupFile {
         Ok(compacted.filter(|revision| *revision > 0))
     }
 
-    /// The place in etcd's log up to which the database has everything; `None` in a new one.
+    /// The index of the last raft entry applied to the database (`consistent_index`); `None` in a new database.
     ///
     /// # Errors
     /// When it is damaged.
@@ -174,7 +173,7 @@ impl BackupFile {
         self.messages("lease", |lease: Lease| Some((LeaseId(lease.id), lease.ttl_s)))
     }
 
-    /// Whether clients have to say who they are, and the auth revision.
+    /// Reads whether authentication is enabled, and the auth revision.
     ///
     /// # Errors
     /// When it is damaged.
@@ -200,7 +199,7 @@ impl BackupFile {
         self.messages("authRoles", |role: authpb::Role| Role::from_message(role))
     }
 
-    /// The alarms that stood. They are about members of another cluster, so a restore leaves them out.
+    /// The alarms that were active. A restore omits them, because they refer to members of the old cluster.
     ///
     /// # Errors
     /// When one is damaged.
@@ -213,7 +212,7 @@ impl BackupFile {
         Ok(alarms)
     }
 
-    /// The members as the database has them. Etcd 3.4 does not write down all of them.
+    /// The members recorded in the database. With etcd 3.4 the list may be incomplete.
     pub(crate) fn members(&self) -> Result<Vec<StoredMember>, ReadError> {
         let mut members = Vec::new();
         for pair in self.reader.bucket(b"members")?.into_iter().flatten() {
@@ -223,7 +222,7 @@ impl BackupFile {
         Ok(members)
     }
 
-    /// The cluster version, for who reads what was found; `None` where nobody has written it down.
+    /// The cluster version, for display; `None` if it is not recorded.
     pub(crate) fn cluster_version(&self) -> Result<Option<String>, ReadError> {
         let version = self.value("cluster", b"clusterVersion")?;
         Ok(version.and_then(|version| String::from_utf8(version).ok()))
@@ -263,7 +262,7 @@ impl BackupFile {
         bytes.map(|bytes| Some(u64::from_be_bytes(bytes))).map_err(damaged)
     }
 
-    /// The buckets that are asked for single values are short.
+    /// Looks up a key by linear scan, which is acceptable because these buckets are small.
     fn value(&self, bucket: &str, key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
         for pair in self.reader.bucket(bucket.as_bytes())?.into_iter().flatten() {
             let (found, value) = pair?;

@@ -13,9 +13,9 @@ use crate::records::parse_revision;
 pub enum Row {
     /// A write or a deletion.
     Version {
-        /// Its place in history.
+        /// The row's position in the history.
         revision: Revision,
-        /// Which of the two.
+        /// Put or tombstone.
         kind: RowKind,
         /// The encoded `mvccpb.KeyValue`.
         record: Vec<u8>,

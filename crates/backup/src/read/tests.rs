@@ -12,7 +12,7 @@ use super::*;
 /// Pairs of a bucket.
 type Pairs<'a> = &'a [(&'a [u8], &'a [u8])];
 
-/// A file with these buckets, and its sum when it is to have one.
+/// A file with these buckets, followed by its checksum if `has_sum` is set.
 fn file(place: &TempDir, buckets: &[(&str, Pairs<'_>)], has_sum: bool) -> PathBuf {
     let mut writer = Writer::new(std::io::Cursor::new(Vec::new())).expect("memory");
     for (name, pairs) in buckets {

@@ -1,4 +1,4 @@
-//! What is in a backup, as `etcdutl snapshot status` tells it.
+//! A backup summary, as reported by `etcdutl snapshot status`.
 
 mod print;
 
@@ -14,7 +14,7 @@ use crate::records::parse_revision;
 /// The bucket whose last key is the newest revision.
 const KEYS: &[u8] = b"key";
 
-/// What is told of a backup; names and order are etcd's.
+/// A summary of a backup, with etcd's field names and order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Status {
     /// CRC32C over the names of all buckets and what is in them.
@@ -32,7 +32,7 @@ pub struct Status {
 }
 
 impl Status {
-    /// Reads all of a file, whose pages are checked before. Its sum is not looked at, as in etcd.
+    /// Verifies the file's pages, then reads all of it. As in etcd, the trailing checksum is not verified.
     ///
     /// # Errors
     /// When it is no backup, or is damaged.

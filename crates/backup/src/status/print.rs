@@ -1,4 +1,4 @@
-//! The formats of `--write-out`, letter by letter as etcdutl 3.7 has them.
+//! The `--write-out` formats, identical to those of etcdutl 3.7.
 
 use super::Status;
 
@@ -44,7 +44,7 @@ impl Status {
         ]
     }
 
-    /// Heads in the middle, where the right gets an odd space; values to the right.
+    /// Headings are centered, with any odd space on the right. Values are right-aligned.
     fn table(&self) -> String {
         let (mut rule, mut head, mut row) = ("+".to_owned(), "|".to_owned(), "|".to_owned());
         for (title, cell) in HEADS.iter().zip(self.cells()) {

@@ -1,5 +1,4 @@
-//! Writing a file: what of the state goes into which bucket. Every bucket that etcd makes is there, empty
-//! ones too.
+//! Writes a member's state into the buckets of an etcd database. Creates every bucket that etcd does, even if empty.
 
 use std::io::{Seek, Write};
 
@@ -13,11 +12,11 @@ use thiserror::Error;
 
 use crate::records::{self, Lease};
 
-/// The newest cluster version the file claims: from 3.5 on a release takes it from the file and does not
-/// start below it. Later ones raise it, as after an upgrade.
+/// The highest cluster version recorded in the file. etcd 3.5 and later read it and refuse to start if they are older.
+/// Newer releases raise it, as after an upgrade.
 const CLUSTER_VERSION_MAX: &str = "3.5.0";
 
-/// The auth revision of a store in which nobody was ever named.
+/// The auth revision of a store whose users and roles have never changed.
 const AUTH_REVISION_FIRST: u64 = 1;
 
 /// The state cannot be written.
@@ -26,7 +25,7 @@ pub enum WriteError {
     /// The database cannot be read.
     #[error(transparent)]
     Database(#[from] BackendError),
-    /// Something does not fit the format, or the sink refuses.
+    /// The data exceeds a limit of the bbolt format, or writing to the sink failed.
     #[error(transparent)]
     Form(#[from] bolt::WriteError),
 }
@@ -39,7 +38,7 @@ pub fn storage_version(cluster: Option<&str>) -> String {
 /// Writes the whole state as a database file of etcd. Blocks.
 ///
 /// # Errors
-/// When the sink refuses, the database cannot be read, or something does not fit the format.
+/// When writing to the sink fails, the database cannot be read, or something does not fit the format.
 pub fn write<W: Write + Seek>(state: &FrozenState, sink: W) -> Result<Finished<W>, WriteError> {
     let mut file = Writer::new(sink).map_err(bolt::WriteError::Io)?;
     fill(&mut file, "key", |bucket| keys(state, bucket))?;
@@ -76,7 +75,7 @@ fn keys<W: Write + Seek>(
     state.rows.each_row(|row| Ok(records::row(&row, |key, value| bucket.put(key, value))?))
 }
 
-/// Every lease with all of its time: etcd, too, begins it anew.
+/// Writes every lease with its full TTL, because etcd also restarts the TTL.
 fn leases<W: Write + Seek>(
     state: &FrozenState,
     bucket: &mut BucketWriter<'_, W>,
@@ -138,8 +137,8 @@ fn removed<W: Write + Seek>(
     keys.iter().try_for_each(|key| Ok(bucket.put(key.as_bytes(), b"removed")?))
 }
 
-/// Where the log stood, who was in the cluster, and what compaction has given up: all of it has been
-/// removed from the file, so it is both scheduled and finished.
+/// Writes the raft position, the membership and the compaction revision. The file contains no compacted rows, so the
+/// compaction is recorded as both scheduled and finished.
 fn meta<W: Write + Seek>(
     state: &FrozenState,
     bucket: &mut BucketWriter<'_, W>,
