@@ -1,4 +1,4 @@
-//! Pages, elements and metas, byte by byte as docs/formats/bolt.md draws them.
+//! The byte layout of pages, elements and meta pages, as specified in docs/formats/bolt.md.
 
 use std::fmt;
 
@@ -14,20 +14,20 @@ pub const DEPTH_MAX: usize = 64;
 pub(crate) const PAGE_BYTES: usize = 4096;
 /// Page sizes that are read, bytes; powers of two.
 pub(crate) const PAGE_BYTES_READ: std::ops::RangeInclusive<u32> = 4096..=65_536;
-/// Page header: id, kind, number of elements, further pages.
+/// Page header: ID, kind, number of elements, number of overflow pages.
 pub(crate) const HEADER_BYTES: usize = 16;
 /// An element of a leaf or of a branch.
 pub(crate) const ELEMENT_BYTES: usize = 16;
-/// What a bucket's value begins with: root page, sequence.
+/// Bucket header at the start of a bucket's value: root page, sequence.
 pub(crate) const BUCKET_BYTES: usize = 16;
-/// A meta, behind the header of its page.
+/// The contents of a meta page, after the page header.
 pub(crate) const META_BYTES: usize = 64;
 /// Pages 0 and 1 are metas.
 pub(crate) const META_PAGES: u64 = 2;
 
 /// Flag of a leaf's element whose value is a bucket.
 pub(crate) const ELEMENT_IS_BUCKET: u32 = 1;
-/// Number of elements of a free list whose first element is the number.
+/// An element count in a free list's header which means that the real count is stored in the first element.
 pub(crate) const COUNT_FOLLOWS: u16 = u16::MAX;
 
 const MAGIC: u32 = 0xED0C_DAED;
@@ -68,13 +68,13 @@ impl Kind {
     }
 }
 
-/// What a page begins with.
+/// The header at the start of every page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PageHeader {
     pub id: PageId,
     pub kind: Kind,
     pub count: u16,
-    /// Pages behind this one that belong to it.
+    /// The number of overflow pages that follow this page.
     pub overflow: u32,
 }
 
@@ -88,7 +88,7 @@ impl PageHeader {
         bytes
     }
 
-    /// Fails with the flags when they name no kind of page.
+    /// Decodes a header. If the page kind is unknown, returns the flags as the error.
     pub fn from_bytes(bytes: &[u8; HEADER_BYTES]) -> Result<Self, u16> {
         let flags = u16_at(bytes, 8);
         Ok(Self {
@@ -157,10 +157,10 @@ impl BranchElement {
     }
 }
 
-/// What a bucket's value begins with.
+/// The header at the start of a bucket's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct BucketHeader {
-    /// `None` when the only page of the bucket follows in the value.
+    /// `None` for an inline bucket, whose only page follows this header in the value.
     pub root: Option<PageId>,
     /// A counter for the user of the bucket; etcd has no use for it.
     pub sequence: u64,
@@ -180,16 +180,16 @@ impl BucketHeader {
     }
 }
 
-/// Where everything in the file is, as of one transaction.
+/// A meta page: the location of the root bucket and the free list, as of one transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Meta {
     pub page_bytes: u32,
     pub root: PageId,
-    /// `None` when the free pages are those that nothing leads to.
+    /// `None` if no free list is stored. All unreachable pages are then free.
     pub freelist: Option<PageId>,
     /// Pages in the file; the number of the next one.
     pub pages: u64,
-    /// Number of the transaction; of two metas the higher one holds.
+    /// The transaction ID. Of the two meta pages, the one with the higher ID is current.
     pub transaction: u64,
 }
 
@@ -209,7 +209,7 @@ impl Meta {
         bytes
     }
 
-    /// Fails with what is wrong.
+    /// Decodes a meta page. The error describes why it is invalid.
     pub fn from_bytes(bytes: &[u8; META_BYTES]) -> Result<Self, String> {
         if u32_at(bytes, 0) != MAGIC {
             return Err("it does not begin with bbolt's number".to_owned());

@@ -1,16 +1,14 @@
-//! etcd's database file: the format of its storage library bbolt, which the tools of etcd expect as a
-//! backup and which a member of etcd leaves in its data directory.
+//! Reads and writes bbolt files, the format of etcd's database and of the backups that etcd's tools expect.
 //!
-//! The snapshot call and the import call this crate; it knows buckets, keys and values, and nothing
-//! of what etcd keeps in them. It must never write a file that bbolt finds fault with, and never
-//! trust one that it reads: lengths and page numbers are checked against the file, order and depth
-//! bound the work. There is no changing a file in place: one is written once, from its start to its
-//! end, or read. The format is drawn in docs/formats/bolt.md; why the code is our own is in
-//! docs/decisions/0013-own-bolt-file.md.
+//! The Snapshot RPC and the import use this crate. It handles buckets, keys and values, and knows nothing about what
+//! etcd stores in them. It must never write a file that fails bbolt's checks, and never trust a file it reads: lengths
+//! and page numbers are checked against the file size, and key order and tree depth bound the work. Files are never
+//! modified in place: they are either written once, sequentially, or read. docs/formats/bolt.md specifies the format,
+//! and docs/decisions/0013-own-bolt-file.md explains why we have our own implementation.
 //!
-//! - [`Writer`], [`BucketWriter`]: a file out of sorted pairs, page after page.
-//! - [`Reader`], [`Bucket`]: the pairs of a bucket, in order, with a page of memory per level.
-//! - [`Reader::check`]: whether each page is in use or free, exactly once.
+//! - [`Writer`], [`BucketWriter`]: write a file from sorted pairs, page by page.
+//! - [`Reader`], [`Bucket`]: iterate over a bucket in key order, with one page in memory per tree level.
+//! - [`Reader::check`]: verifies that each page is either in use or free, exactly once.
 
 mod format;
 mod reader;

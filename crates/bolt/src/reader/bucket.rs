@@ -1,4 +1,4 @@
-//! The pairs of one bucket, and the names of all.
+//! Iterators over the pairs of a bucket and over the bucket names.
 
 use super::Reader;
 use super::error::ReadError;
@@ -24,7 +24,7 @@ impl<'a> Entries<'a> {
         Self { walk: Some(walk), reader }
     }
 
-    /// The next one with what `take` makes of it.
+    /// Converts the next entry with `take`. Any error ends the iteration.
     fn next<T>(
         &mut self,
         take: impl FnOnce(&Reader, Entry) -> Result<T, ReadError>,

@@ -1,4 +1,4 @@
-//! Whether each page of a file is in use or free, exactly once.
+//! Consistency check: every page must be either in use or free, exactly once.
 
 use super::Reader;
 use super::error::ReadError;
@@ -6,9 +6,9 @@ use super::run::Run;
 use super::walk::{Root, Step, Walk};
 use crate::format::{COUNT_FOLLOWS, HEADER_BYTES, Kind, META_PAGES, PageId, u64_at};
 
-/// Most buckets one inside the other. etcd's are never nested.
+/// Maximum nesting depth of buckets. etcd's are never nested.
 const NESTING_MAX: usize = 16;
-/// A number in the free list.
+/// Size of one page number in the free list.
 const FREE_BYTES: u64 = 8;
 
 /// How the pages of a file are used, overflow pages included.
@@ -44,7 +44,7 @@ pub(super) fn check(reader: &Reader) -> Result<PageCensus, ReadError> {
     check.census.used = check.count_met() - free.unwrap_or(0);
     match (free, check.first_unmet()) {
         (Some(free), None) => check.census.free = free,
-        // Without a list the free pages are those that nothing leads to.
+        // Without a free list, all unreachable pages are free.
         (None, _) => check.census.free = pages - check.census.used,
         (Some(_), Some(page)) => {
             return Err(reader.damaged(page, "nothing leads to it and it is not free"));
@@ -90,7 +90,8 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// Meets the pages of the free list and those it names; how many these are, `None` without one.
+    /// Marks the free list's own pages and the pages it lists as visited. Returns the number of free pages, or `None`
+    /// if there is no free list.
     fn freelist(&mut self) -> Result<Option<u64>, ReadError> {
         let Some(id) = self.reader.meta.freelist else { return Ok(None) };
         let run = Run::open(self.reader, id)?;

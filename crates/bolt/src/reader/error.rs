@@ -7,20 +7,20 @@ use thiserror::Error;
 
 use crate::format::PageId;
 
-/// A file cannot be read, or is not what it should be.
+/// A file cannot be read, or is not a valid bbolt database.
 #[derive(Debug, Error)]
 pub enum ReadError {
-    /// The operating system refused.
+    /// A file operation failed.
     #[error("{doing} {}: {source}", path.display())]
     Io {
         /// What was tried, "opening" for instance.
         doing: &'static str,
-        /// On which file.
+        /// The file.
         path: PathBuf,
-        /// Why not.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// There is no database in the file, or its outline is damaged.
+    /// The file has no valid meta page, or its meta page does not match the file size.
     #[error("{} is no bolt file: {reason}; take another copy", path.display())]
     NotBolt {
         /// The file.
@@ -28,7 +28,7 @@ pub enum ReadError {
         /// What is wrong.
         reason: String,
     },
-    /// A page is damaged. What was read before it is right.
+    /// A page is corrupt. Data read before this error is valid.
     #[error("{} is damaged: page {page}: {reason}; take another copy", path.display())]
     Damaged {
         /// The file.
@@ -38,7 +38,7 @@ pub enum ReadError {
         /// What is wrong with it.
         reason: String,
     },
-    /// A bucket holds another one where a value was expected, which etcd's never do.
+    /// A bucket contains a nested bucket where a value was expected. etcd never nests buckets.
     #[error("{}: bucket \"{bucket}\" holds other buckets, so it is not one of etcd's", path.display())]
     Nested {
         /// The file.

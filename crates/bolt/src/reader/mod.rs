@@ -1,4 +1,4 @@
-//! Reading a file: its metas, the buckets, and whether all of it hangs together.
+//! Reads a file's meta pages and buckets, and checks its consistency.
 
 mod bucket;
 mod check;
@@ -20,9 +20,9 @@ use walk::{Root, Step, Walk};
 
 use crate::format::{Meta, PageId};
 
-/// A bolt file that nobody changes meanwhile: a backup, or the database of a member that stands
-/// still. It is read page by page, where needed; nothing is mapped. Memory is a page per level of a
-/// bucket, and one pair, which is no longer than the file. Calls block on I/O.
+/// A read-only bbolt file, such as a backup or a stopped member's database. The file must not change while it is open.
+/// Pages are read on demand, without mmap. Memory use is one page per tree level plus one pair, which cannot exceed the
+/// file size. Calls block on I/O.
 #[derive(Debug)]
 pub struct Reader {
     file: File,
@@ -34,7 +34,7 @@ impl Reader {
     /// Opens a file with pages of 4096 to 65536 bytes, as of its newest valid meta.
     ///
     /// # Errors
-    /// When it cannot be read, has no valid meta or is shorter than that says.
+    /// When it cannot be read, has no valid meta page, or is shorter than the meta page states.
     pub fn open(path: impl AsRef<Path>) -> Result<Self, ReadError> {
         let path = path.as_ref();
         let file = File::open(path).map_err(|error| ReadError::io("opening", path, error))?;
@@ -68,11 +68,11 @@ impl Reader {
         Names(Entries::new(self, self.buckets()))
     }
 
-    /// Reads all of the file and finds out whether every page is in use or free exactly once and all
-    /// keys are in order. Memory is one bit per page besides.
+    /// Reads the whole file and verifies that every page is either in use or free, exactly once, and that all keys are
+    /// in order. Needs one extra bit of memory per page.
     ///
     /// # Errors
-    /// With the first thing that is wrong.
+    /// The first inconsistency found.
     pub fn check(&self) -> Result<PageCensus, ReadError> {
         check::check(self)
     }

@@ -1,4 +1,4 @@
-//! Finding the meta that holds, and checking it against the size of the file.
+//! Finds the current meta page and validates it against the file size.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -7,8 +7,8 @@ use std::path::Path;
 use super::error::ReadError;
 use crate::format::{HEADER_BYTES, META_BYTES, META_PAGES, Meta, PAGE_BYTES_READ};
 
-/// Reads both metas and returns the newer valid one. With the first damaged the second is looked
-/// for at each page size there is.
+/// Returns the newer valid meta page. If the first is corrupt the page size is unknown, so the second is searched for
+/// at every supported page size.
 pub(super) fn newest_meta(file: &File, path: &Path) -> Result<Meta, ReadError> {
     let bytes = file.metadata().map_err(|error| ReadError::io("looking at", path, error))?.len();
     let read = |page_bytes: u32, page: u64| -> Result<Result<Meta, String>, ReadError> {

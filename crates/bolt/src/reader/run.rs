@@ -1,4 +1,4 @@
-//! One page with the overflow pages behind it, or the page inside a small bucket's value.
+//! A page with its overflow pages, or the page embedded in an inline bucket's value.
 
 use std::os::unix::fs::FileExt;
 
@@ -8,9 +8,9 @@ use crate::format::{
     BranchElement, ELEMENT_BYTES, HEADER_BYTES, Kind, LeafElement, META_PAGES, PageHeader, PageId,
 };
 
-/// A run of pages of which the first is in memory; the others are read where elements lead.
+/// A page and its overflow pages. Only the first page is held in memory; the rest is read on demand.
 pub(super) struct Run {
-    /// For messages, when inline: the page the bucket is in.
+    /// The page ID. For an inline bucket, the ID of the containing page, for error messages.
     pub id: PageId,
     pub kind: Kind,
     pub count: u16,
@@ -23,7 +23,7 @@ pub(super) struct Run {
 }
 
 impl Run {
-    /// Reads the first page. The run lies within the file, and says its own number.
+    /// Reads the first page, and checks that its header has the expected ID and that the run lies within the file.
     pub fn open(reader: &Reader, id: PageId) -> Result<Self, ReadError> {
         if !(META_PAGES..reader.meta.pages).contains(&id.0) {
             let reason = format!("it is not among the {} pages of the file", reader.meta.pages);
@@ -51,7 +51,7 @@ impl Run {
         Ok(Self { id, kind: header.kind, count: header.count, pages: 0, head, start: 0, bytes })
     }
 
-    /// Bytes of a range that has to lie in the run.
+    /// Reads `bytes` bytes at offset `at`. Fails if the range extends past the run.
     pub fn read(&self, reader: &Reader, at: u64, bytes: u64) -> Result<Vec<u8>, ReadError> {
         if at.checked_add(bytes).is_none_or(|end| end > self.bytes) {
             return Err(reader.damaged(self.id, "an element does not end in it"));
@@ -73,7 +73,7 @@ impl Run {
         self.element(reader, index).map(|bytes| BranchElement::from_bytes(&bytes))
     }
 
-    /// Where the element begins in the run, and the first one's data may begin at `count`.
+    /// Offset of element `index` in the run. With `count` as the index, this is where element data may begin.
     pub fn element_at(index: u16) -> u64 {
         HEADER_BYTES as u64 + u64::from(index) * ELEMENT_BYTES as u64
     }

@@ -1,5 +1,5 @@
-//! Tests with files made by hand, of what the writer never makes: pages inside values, larger
-//! pages, free pages, nested buckets.
+//! Tests with hand-built files, for features that the writer never produces: inline buckets, larger pages, free pages
+//! and nested buckets.
 
 use std::io::Write;
 
@@ -43,7 +43,7 @@ impl Handmade {
         self.push(Kind::Freelist, ids.len() as u16, &body)
     }
 
-    /// The file, whose metas are of the transactions and lead to the roots.
+    /// Writes the file. `metas` gives the transaction ID and root page of each meta page.
     fn file(&self, metas: [(u64, PageId); 2]) -> NamedTempFile {
         let mut bytes = self.pages.concat();
         for (page, (transaction, root)) in metas.into_iter().enumerate() {
@@ -146,7 +146,7 @@ fn the_newer_meta_holds_wherever_it_is() {
         let mut file = made.file(metas);
         let reader = Reader::open(file.path()).unwrap();
         assert_eq!(reader.names().map(Result::unwrap).collect::<Vec<_>>(), [names[newer]]);
-        // Without the first the page size is not known, and the second is found all the same.
+        // With the first meta page corrupt the page size is unknown, but the second is still found.
         std::io::Seek::rewind(file.as_file_mut()).unwrap();
         file.as_file().write_all(&[0; 100]).unwrap();
         let reader = Reader::open(file.path()).unwrap();

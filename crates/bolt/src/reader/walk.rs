@@ -1,6 +1,6 @@
-//! Going through the tree of one bucket in order. Keys must ascend strictly, so that no leaf is met
-//! twice, and depth is bounded: a hostile file cannot make the walk endless. Elements must lie one
-//! behind the other in their page, so that all that is read is no more than the file per level.
+//! In-order traversal of one bucket's tree. Keys must strictly ascend, so no leaf is visited twice, and the depth is
+//! bounded, so a malicious file cannot cause an endless walk. Elements must not overlap within a page, so each level
+//! reads at most the size of the file.
 
 use super::Reader;
 use super::error::ReadError;
@@ -10,11 +10,11 @@ use crate::format::{
     VALUE_BYTES_MAX,
 };
 
-/// What the walk meets.
+/// An item produced by the traversal.
 pub(super) enum Step {
-    /// A page and those behind it, before anything in it is looked at.
+    /// A page and its overflow pages, reported before their contents.
     Pages { first: PageId, count: u64 },
-    /// A pair, which is in the page.
+    /// A key-value pair and the page that contains it.
     Entry { page: PageId, entry: Entry },
 }
 
@@ -28,12 +28,12 @@ pub(super) struct Entry {
 /// Where the tree of a bucket is.
 pub(super) enum Root {
     Page(PageId),
-    /// In the value of the bucket, which is in that page.
+    /// An inline bucket: the ID of the containing page, and the embedded page.
     Inline(PageId, Vec<u8>),
 }
 
 impl Root {
-    /// Out of the value of a bucket in the page.
+    /// Parses the value of a bucket that is stored in `page`.
     pub fn from_value(
         reader: &Reader,
         page: PageId,
@@ -55,9 +55,9 @@ pub(super) struct Walk<'a> {
     /// What to open next: the root, or a child.
     pending: Option<Root>,
     levels: Vec<Level>,
-    /// The last key that was met, of a pair or of a child.
+    /// The last key seen, in a leaf or in a branch.
     floor: Vec<u8>,
-    /// The last key was a child's, which the first key below it may equal.
+    /// `floor` came from a branch element, so the first key in that subtree may equal it.
     floor_is_childs: bool,
 }
 
@@ -145,7 +145,7 @@ impl<'a> Walk<'a> {
         Ok(Step::Entry { page, entry: Entry { key, value, is_bucket } })
     }
 
-    /// Compares a key with the one before and remembers it.
+    /// Checks that `key` is in order after the previous key, and remembers it.
     fn accept(&mut self, key: &[u8], is_childs: bool) -> Result<(), ReadError> {
         let floor = self.floor.as_slice();
         if key < floor || key == floor && !self.floor_is_childs {

@@ -6,8 +6,8 @@ use super::FILL_BYTES;
 use super::pages::Pages;
 use crate::format::{BranchElement, ELEMENT_BYTES, HEADER_BYTES, Kind, PAGE_BYTES, PageId};
 
-/// Fewest children of a branch. With one, bbolt would end when a deletion makes it merge the child
-/// with a sibling that does not exist.
+/// Minimum children of a branch. With only one, bbolt would panic when a deletion makes it merge the child with a
+/// sibling that does not exist.
 const CHILDREN_MIN: usize = 2;
 
 /// A page and the smallest key in or below it.
@@ -16,16 +16,16 @@ pub(super) struct Child {
     pub page: PageId,
 }
 
-/// Children that go into the next page, and the first ones of the page after it: the last page too
-/// must have [`CHILDREN_MIN`].
+/// The children of the next branch page, plus the first children of the page after it, which are held back so that the
+/// last page also gets [`CHILDREN_MIN`].
 #[derive(Default)]
 pub(super) struct Branch {
     children: Vec<Child>,
 }
 
 impl Branch {
-    /// Adds a child. When that makes a page full and leaves enough for another, it is written and
-    /// is itself a child, of the level above.
+    /// Adds a child. Once a page is full and enough children remain for another, writes the page and returns it as a
+    /// child for the level above.
     pub fn push<W: Write + Seek>(
         &mut self,
         child: Child,
@@ -39,7 +39,7 @@ impl Branch {
         self.write(fitting, pages).map(Some)
     }
 
-    /// The one child when there is no more: it needs no branch above it.
+    /// The only child, if there is exactly one. It then needs no branch above it.
     pub fn only_child(&self) -> Option<PageId> {
         match self.children.as_slice() {
             [child] => Some(child.page),
@@ -56,7 +56,7 @@ impl Branch {
         Ok(vec![self.write(count / 2, pages)?, self.write(count - count / 2, pages)?])
     }
 
-    /// How many children make a page full, [`CHILDREN_MIN`] however long their keys are.
+    /// How many children fill a page; at least [`CHILDREN_MIN`], however long their keys are.
     fn fitting(&self) -> usize {
         let mut bytes = HEADER_BYTES;
         let fits = |child: &&Child| {

@@ -10,47 +10,47 @@ use crate::format::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
 /// Bytes of a key that a message shows.
 const SHOWN_BYTES_MAX: usize = 48;
 
-/// A file cannot be written, or not that way.
+/// An I/O error or invalid input while writing a file.
 #[derive(Debug, Error)]
 pub enum WriteError {
-    /// The sink refused; nothing can be written any more.
+    /// Writing to the sink failed. The writer cannot be used any more.
     #[error("writing the bolt file: {0}")]
     Io(#[from] io::Error),
-    /// The key does not follow the one before it; the bucket is as it was.
+    /// The key is not greater than the previous key. The bucket is unchanged.
     #[error(
         "key \"{key}\" does not come after \"{previous}\", write the keys of a bucket in order, each once"
     )]
     Order {
-        /// The key, cut.
+        /// The rejected key, truncated for display.
         key: String,
-        /// The one before, cut.
+        /// The previous key, truncated for display.
         previous: String,
     },
     /// A key or the name of a bucket is empty or too long; nothing has changed.
     #[error("a key or name of {bytes} bytes does not fit a bolt file, 1 to {KEY_BYTES_MAX} do")]
     KeyLength {
-        /// Its length.
+        /// The length of the key or name, in bytes.
         bytes: usize,
     },
-    /// A value is too long; the bucket is as it was.
+    /// A value is too long. The bucket is unchanged.
     #[error("a value of {bytes} bytes does not fit a bolt file, at most {VALUE_BYTES_MAX} do")]
     ValueLength {
-        /// Its length.
+        /// The length of the value, in bytes.
         bytes: usize,
     },
     /// There is a bucket of that name in the file; nothing has changed.
     #[error("bucket \"{name}\" has been written, write each once")]
     BucketTwice {
-        /// Its name, cut.
+        /// The bucket name, truncated for display.
         name: String,
     },
-    /// The file holds as many buckets as it may; nothing has changed.
+    /// The file already has [`crate::BUCKETS_MAX`] buckets; nothing has changed.
     #[error("the file holds {BUCKETS_MAX} buckets, the most it may")]
     TooManyBuckets,
-    /// A bucket was begun and given up, so the file has pages that nothing leads to.
+    /// A bucket was dropped without being finished, so the file has unreachable pages.
     #[error("bucket \"{name}\" was not finished, throw the file away and write another")]
     Unfinished {
-        /// Its name, cut.
+        /// The bucket name, truncated for display.
         name: String,
     },
 }

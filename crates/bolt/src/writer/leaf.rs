@@ -11,7 +11,7 @@ use crate::format::{ELEMENT_BYTES, HEADER_BYTES, Kind, LeafElement, PAGE_BYTES, 
 pub(super) struct Leaf {
     /// Lengths of keys and values.
     lengths: Vec<(u32, u32)>,
-    /// Each key and its value, one behind the other.
+    /// The keys and values, concatenated.
     data: Vec<u8>,
 }
 
@@ -20,7 +20,7 @@ impl Leaf {
         self.lengths.is_empty()
     }
 
-    /// Whether the pair can join those that are here.
+    /// Whether the pair fits into this page.
     pub fn has_room(&self, key: &[u8], value: &[u8]) -> bool {
         let elements = (self.lengths.len() + 1) * ELEMENT_BYTES;
         HEADER_BYTES + elements + self.data.len() + key.len() + value.len() <= FILL_BYTES
@@ -37,7 +37,7 @@ impl Leaf {
         self.data[..self.lengths[0].0 as usize].to_vec()
     }
 
-    /// Writes what is here, and is empty then.
+    /// Writes the buffered pairs as a page and clears the buffer.
     pub fn write<W: Write + Seek>(
         &mut self,
         pages: &mut Pages<W>,
@@ -51,7 +51,7 @@ impl Leaf {
     }
 }
 
-/// Writes a page for one pair, uncopied, for those that do not fit in a page with others.
+/// Writes a pair that is too large to share a page as its own leaf, without copying it.
 pub(super) fn write_alone<W: Write + Seek>(
     pages: &mut Pages<W>,
     flags: u32,

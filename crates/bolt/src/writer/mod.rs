@@ -21,13 +21,11 @@ use crate::format::{
 /// Most buckets in one file; their names and roots are kept in memory. etcd has a dozen.
 pub const BUCKETS_MAX: usize = 1024;
 
-/// How full a page is made, as etcd does where keys only ascend: a pair that grows a little does not
-/// split it.
+/// Target fill of a page: 90%, as etcd uses for ascending keys, so that a pair can grow slightly without a split.
 const FILL_BYTES: usize = PAGE_BYTES / 10 * 9;
 
-/// A bolt file that is being written into an empty sink, from its start. What it keeps in memory is
-/// a buffer of 256 KiB, a page or a little more per level of one bucket, and the names of buckets;
-/// values that do not fit in a page are written from where they are.
+/// Writes a bbolt file sequentially into an empty sink. Holds in memory a 256 KiB buffer, about one page per tree level
+/// of the current bucket, and the bucket names. Values larger than a page are written without being copied.
 pub struct Writer<W: Write + Seek> {
     pages: Pages<W>,
     buckets: BTreeMap<Vec<u8>, PageId>,
@@ -38,7 +36,7 @@ pub struct Writer<W: Write + Seek> {
 /// A file that is complete.
 #[derive(Debug)]
 pub struct Finished<W> {
-    /// Where it was written, standing at its end; neither flushed nor synced.
+    /// The sink, positioned at the end of the file; neither flushed nor synced.
     pub sink: W,
     /// Size of the file, a multiple of 4096.
     pub size_bytes: u64,
@@ -48,7 +46,7 @@ impl<W: Write + Seek> Writer<W> {
     /// Begins a file.
     ///
     /// # Errors
-    /// When the sink refuses.
+    /// When writing to the sink fails.
     pub fn new(sink: W) -> Result<Self, io::Error> {
         Ok(Self { pages: Pages::new(sink)?, buckets: BTreeMap::new(), unfinished: None })
     }
@@ -71,10 +69,10 @@ impl<W: Write + Seek> Writer<W> {
         Ok(BucketWriter { writer: self, tree: Tree::new(0), last_key: Vec::new() })
     }
 
-    /// Completes the file: the list of buckets, and last the metas, without which it is none.
+    /// Completes the file. Writes the root bucket and finally the meta pages, without which the file is invalid.
     ///
     /// # Errors
-    /// When the sink refuses or a bucket was not finished.
+    /// When writing to the sink fails or a bucket was not finished.
     pub fn finish(mut self) -> Result<Finished<W>, WriteError> {
         self.check_finished()?;
         let mut root = Tree::new(ELEMENT_IS_BUCKET);
@@ -95,20 +93,20 @@ impl<W: Write + Seek> Writer<W> {
     }
 }
 
-/// A bucket that is being written. One that is dropped unfinished spoils the file.
+/// A bucket that is being written. Dropping it without calling `finish` makes the file unusable.
 pub struct BucketWriter<'a, W: Write + Seek> {
     writer: &'a mut Writer<W>,
     tree: Tree,
-    /// Empty before the first one: no key is.
+    /// Empty before the first key, which is unambiguous because keys are never empty.
     last_key: Vec<u8>,
 }
 
 impl<W: Write + Seek> BucketWriter<'_, W> {
-    /// Adds a pair behind those that are there.
+    /// Appends a pair. Keys must be strictly ascending.
     ///
     /// # Errors
-    /// When the key does not come after the one before, it is empty or longer than
-    /// [`KEY_BYTES_MAX`], the value is longer than [`VALUE_BYTES_MAX`], or the sink refuses.
+    /// When the key does not come after the one before, it is empty or longer than [`KEY_BYTES_MAX`], the value is
+    /// longer than [`VALUE_BYTES_MAX`], or writing to the sink fails.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), WriteError> {
         check_key(key)?;
         if value.len() > VALUE_BYTES_MAX {
@@ -127,7 +125,7 @@ impl<W: Write + Seek> BucketWriter<'_, W> {
     /// Completes the bucket, which may be empty.
     ///
     /// # Errors
-    /// When the sink refuses.
+    /// When writing to the sink fails.
     pub fn finish(self) -> Result<(), WriteError> {
         let root = self.tree.finish(&mut self.writer.pages)?;
         let name = self.writer.unfinished.take().expect("set when the bucket was begun");

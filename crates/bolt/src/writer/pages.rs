@@ -1,24 +1,24 @@
-//! The file under a writer: pages get the next number and are written where the last one ended.
+//! The page-level output of a writer: numbers pages consecutively and appends them to the file.
 
 use std::io::{self, BufWriter, Seek, SeekFrom, Write};
 
 use crate::format::{HEADER_BYTES, Kind, META_PAGES, Meta, PAGE_BYTES, PageHeader, PageId};
 
-/// What is collected before it goes to the sink, bytes.
+/// Size of the write buffer, in bytes.
 const BUFFER_BYTES: usize = 256 << 10;
-/// The free list has the first page behind the metas. It is empty: nothing is ever given up here.
+/// The free list is the first page after the meta pages. It is empty, because the writer never frees a page.
 const FREELIST: PageId = PageId(META_PAGES);
 
 /// Pages in the order of their numbers.
 pub(super) struct Pages<W: Write + Seek> {
     sink: BufWriter<W>,
     next: PageId,
-    /// A write failed: where the sink stands is unknown.
+    /// A write failed, so the sink's position is unknown.
     failed: bool,
 }
 
 impl<W: Write + Seek> Pages<W> {
-    /// Writes the free list, and leaves room for the metas.
+    /// Reserves space for the meta pages and writes the free list.
     pub fn new(mut sink: W) -> io::Result<Self> {
         sink.seek(SeekFrom::Start(0))?;
         let mut sink = BufWriter::with_capacity(BUFFER_BYTES, sink);
@@ -52,8 +52,8 @@ impl<W: Write + Seek> Pages<W> {
         Ok(header.id)
     }
 
-    /// Writes the metas, whose transactions are 0 and 1 as in a new file of bbolt. Returns the sink,
-    /// standing at its end, and the size of the file.
+    /// Writes the meta pages with transaction IDs 0 and 1, as in a new bbolt file. Returns the sink, positioned at the
+    /// end, and the file size.
     pub fn finish(mut self, root: PageId) -> io::Result<(W, u64)> {
         self.sink.seek(SeekFrom::Start(0))?;
         for transaction in 0..META_PAGES {

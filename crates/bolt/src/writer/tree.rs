@@ -22,7 +22,7 @@ impl Tree {
         Self { flags, leaf: Leaf::default(), branches: Vec::new() }
     }
 
-    /// Adds a pair, which the caller has compared with the one before.
+    /// Adds a pair. The caller has checked the key order.
     pub fn put<W: Write + Seek>(
         &mut self,
         key: &[u8],
@@ -40,10 +40,10 @@ impl Tree {
         self.add(Child { key: key.to_vec(), page }, 0, pages)
     }
 
-    /// Writes what is left and returns the root; a tree of nothing is an empty leaf.
+    /// Writes the remaining pages and returns the root. An empty bucket gets an empty leaf.
     pub fn finish<W: Write + Seek>(mut self, pages: &mut Pages<W>) -> io::Result<PageId> {
         if self.branches.is_empty() {
-            // All there is fits in one leaf.
+            // The whole bucket fits in one leaf.
             return self.leaf.write(pages, self.flags);
         }
         if !self.leaf.is_empty() {
