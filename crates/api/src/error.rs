@@ -1,4 +1,4 @@
-//! The one table from what went wrong to the gRPC code and the exact text etcd sends.
+//! Maps each error to the gRPC code and the exact text that etcd sends.
 //!
 //! Clients compare the text (the Go client turns it back into a typed error), so both columns are
 //! contract. Source: etcd's `api/v3rpc/rpctypes` and `v3rpc/util.go`.
@@ -9,7 +9,7 @@ use tonic::{Code, Status};
 
 macro_rules! table {
     ($($(#[$doc:meta])* $name:ident => $code:ident, $text:literal;)*) => {
-        /// Everything a client can be told went wrong, by etcd's own names.
+        /// Every error that a client can receive, named as in etcd.
         #[derive(Clone, Debug, PartialEq, Eq)]
         #[non_exhaustive]
         pub enum Error {
@@ -24,8 +24,8 @@ macro_rules! table {
             ResourceExhausted(String),
             /// `Unavailable` with a text of its own: nothing was executed.
             Unavailable(String),
-            /// Said as [`Self::Stopped`], by a member that has left its cluster: nothing was executed, for
-            /// certain.
+            /// Returned by a member that has left its cluster. Clients see [`Self::Stopped`], but the request was
+            /// definitely not executed.
             HasLeft,
             /// `Internal`: the member itself is at fault.
             Internal(String),
@@ -70,7 +70,7 @@ macro_rules! table {
             }
         }
 
-        /// Every row of the table, in order. The order is peer protocol: append only.
+        /// Every row of the table, in order. The order is part of the peer protocol, so only append.
         const ALL: &[Error] = &[$(Error::$name,)*];
     };
 }
@@ -92,7 +92,7 @@ table! {
     WatchCanceled => Cancelled, "etcdserver: watch canceled";
     MemberExist => FailedPrecondition, "etcdserver: member ID already exist";
     PeerUrlExist => FailedPrecondition, "etcdserver: Peer URLs already exists";
-    /// Declared FailedPrecondition in etcd, but leaves its server unmapped.
+    /// Declared FailedPrecondition in etcd, but its server does not map the error, so clients get Unknown.
     MemberNotEnoughStarted => Unknown, "etcdserver: re-configuration failed due to not enough started members";
     MemberBadUrls => InvalidArgument, "etcdserver: given member URLs are invalid";
     MemberNotFound => NotFound, "etcdserver: member not found";
@@ -101,7 +101,7 @@ table! {
     TooManyLearners => FailedPrecondition, "etcdserver: too many learner members in cluster";
     ClusterIdMismatch => FailedPrecondition, "etcdserver: cluster ID mismatch";
     RequestTooLarge => InvalidArgument, "etcdserver: request is too large";
-    /// Declared ResourceExhausted in etcd, but leaves its server unmapped.
+    /// Declared ResourceExhausted in etcd, but its server does not map the error, so clients get Unknown.
     TooManyRequests => Unknown, "etcdserver: too many requests";
     NoLeader => Unavailable, "etcdserver: no leader";
     NotLeader => FailedPrecondition, "etcdserver: not leader";
@@ -145,7 +145,7 @@ table! {
     DowngradeInProcess => FailedPrecondition, "etcdserver: cluster has a downgrade job in progress";
     NoInflightDowngrade => FailedPrecondition, "etcdserver: no inflight downgrade job";
     InvalidClientApiVersion => InvalidArgument, "etcdserver: invalid client api version";
-    /// Unmapped in etcd: no leader was there for it in time, and nothing was executed.
+    /// Unmapped in etcd: no leader was available before the deadline, and nothing was executed.
     NotProposed => DeadlineExceeded, "context deadline exceeded";
 }
 

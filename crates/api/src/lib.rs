@@ -1,9 +1,7 @@
-//! etcd's wire vocabulary: protobuf messages and the table of error codes and texts that clients match
-//! on.
+//! etcd's wire types: the protobuf messages, and the error codes and texts that clients match on.
 //!
-//! Nothing here decides anything; the crate must never depend on another one of the project.
-//! Everybody calls it: the store speaks in its messages, the agent answers with them. They are made
-//! from the .proto files beside this folder: `cargo xtask proto` writes `generated` anew.
+//! This crate has no logic of its own and must never depend on another crate of the project. The store and the agent
+//! both use its messages. `cargo xtask proto` regenerates `generated` from the crate's .proto files.
 
 mod error;
 pub mod schema;
@@ -24,7 +22,7 @@ pub mod etcdserverpb {
     include!("generated/etcdserverpb.rs");
 }
 
-/// What roles are granted (etcd's package `authpb`).
+/// Users, roles and permissions (etcd's package `authpb`).
 #[allow(missing_docs, clippy::all, rustdoc::all)]
 pub mod authpb {
     include!("generated/authpb.rs");

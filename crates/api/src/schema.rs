@@ -1,11 +1,11 @@
-//! The messages as data: what a field is called, how it is numbered and what it holds.
+//! Runtime descriptors of the protobuf messages: field names, numbers and types.
 //!
 //! Made from the .proto files; JSON is read and written by walking these tables.
 
-/// A message.
+/// The descriptor of a protobuf message.
 #[derive(Debug)]
 pub struct Message {
-    /// Fully qualified.
+    /// The fully qualified message name.
     pub name: &'static str,
     /// In the order of the .proto file.
     pub fields: &'static [Field],
@@ -14,21 +14,21 @@ pub struct Message {
 /// A field of a message.
 #[derive(Debug)]
 pub struct Field {
-    /// As on the wire.
+    /// The protobuf field number.
     pub number: u32,
-    /// As in the .proto file; what etcd's JSON says.
+    /// The name in the .proto file, which etcd's JSON output uses.
     pub name: &'static str,
     /// protobuf's own JSON name: lowerCamelCase.
     pub json_name: &'static str,
-    /// What it holds.
+    /// The field's type.
     pub kind: Kind,
     /// Whether it is a list.
     pub repeated: bool,
-    /// The group of fields of which at most one is set, by its index in the message.
+    /// The index within the message of the `oneof` that contains the field, if any.
     pub oneof: Option<i32>,
 }
 
-/// What a field holds.
+/// The type of a field.
 #[derive(Clone, Copy, Debug)]
 pub enum Kind {
     /// `true` or `false`.
@@ -45,31 +45,31 @@ pub enum Kind {
     String,
     /// Bytes.
     Bytes,
-    /// One of some names.
+    /// An enum value.
     Enum(&'static Enum),
     /// A message.
     Message(&'static Message),
 }
 
-/// Names for numbers.
+/// The descriptor of a protobuf enum.
 #[derive(Debug)]
 pub struct Enum {
-    /// Fully qualified.
+    /// The fully qualified enum name.
     pub name: &'static str,
     /// Number and name.
     pub values: &'static [(i32, &'static str)],
 }
 
-/// What a call takes and answers.
+/// The request and response types of an RPC.
 #[derive(Debug)]
 pub struct Call {
-    /// Fully qualified.
+    /// The fully qualified service name.
     pub service: &'static str,
     /// Name within the service.
     pub method: &'static str,
-    /// What it takes.
+    /// The request message.
     pub request: &'static Message,
-    /// What it answers.
+    /// The response message.
     pub response: &'static Message,
 }
 
@@ -79,7 +79,7 @@ impl Message {
         self.fields.iter().find(|field| field.number == number)
     }
 
-    /// The field of this name, in either spelling, and its place among the fields.
+    /// Looks up a field by its .proto or JSON name. Returns its index in `fields` and its descriptor.
     pub fn by_name(&self, name: &str) -> Option<(usize, &'static Field)> {
         self.fields
             .iter()
@@ -118,7 +118,7 @@ mod tests {
             assert_eq!((field.number, field.name), (2, "range_end"));
             assert!(matches!(field.kind, Kind::Bytes) && !field.repeated && field.oneof.is_none());
         }
-        // Names that etcd spells in its own way are both the same.
+        // For a field such as `TTL`, the .proto name and the JSON name are equal.
         let (_, field) = ETCDSERVERPB_LEASEGRANTREQUEST.by_name("TTL").expect("etcd has it");
         assert_eq!(field.json_name, "TTL");
     }

@@ -1,5 +1,4 @@
-//! Versions: what a member says of them on the wire and to whoever asks for `/version`, and how two are
-//! compared.
+//! The versions that a member reports over gRPC and at `/version`, and version comparison.
 
 use std::fmt;
 
@@ -28,12 +27,12 @@ pub struct Version {
 }
 
 impl Version {
-    /// What this release is.
+    /// The etcd version that this release reports.
     pub fn own() -> Self {
         Self::parse(ETCD_VERSION).expect("our own version is one")
     }
 
-    /// Reads `3.6.1`, also with what semantic versions may have behind that, and the short `3.6`.
+    /// Parses `3.6.1`, optionally with a semver pre-release or build suffix, or the short form `3.6`.
     pub fn parse(text: &str) -> Option<Self> {
         let bare = text.split(['+', '-']).next()?;
         let numbers: Option<Vec<u64>> = bare.split('.').map(number).collect();
@@ -44,12 +43,12 @@ impl Version {
         }
     }
 
-    /// The only version that may be gone down to from here; `None` from the first of a major one.
+    /// The only valid downgrade target: the previous minor version. `None` if the minor version is 0.
     pub fn below(self) -> Option<Self> {
         Some(Self { minor: self.minor.checked_sub(1)?, ..self })
     }
 
-    /// `3.6`, as the answers to the RPC have it.
+    /// The form `3.6`, used in Downgrade responses.
     pub fn short(self) -> String {
         format!("{}.{}", self.major, self.minor)
     }
