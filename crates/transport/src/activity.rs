@@ -1,6 +1,5 @@
-//! What goes on on a connection. Over HTTP/2 the rule for pings asks (grpc-go's: a ping is fair when
-//! the member has sent something since the last one, and rarer while no call is open), over HTTP/1
-//! whether it is idle.
+//! Tracks the calls on a connection. HTTP/2 uses this for grpc-go's ping policy (a ping is allowed if the member has
+//! sent data since the last one, and less often while no call is open). HTTP/1 uses it to detect idle connections.
 
 use std::cell::Cell;
 use std::io::IoSlice;
@@ -20,8 +19,8 @@ use crate::cadence::Cadence;
 use crate::rpc::frame::Frame;
 use crate::rpc::response_body::Answer;
 
-/// Of one connection. Written by its calls and read when a ping comes in, each on its own: nothing
-/// depends on the order.
+/// The activity of one connection. Updated by its calls and read when a ping arrives. The fields are independent, so
+/// relaxed ordering is enough.
 #[derive(Debug, Default)]
 pub struct Activity {
     cadence: Cadence,
@@ -36,8 +35,8 @@ impl Activity {
         self.calls.load(Relaxed) > 0
     }
 
-    /// Notes that the connection has been woken. False for a lone client: no other connection of this thread
-    /// was since the last time, and there is at most one call or unsent piece of an answer.
+    /// Records that the connection's task was woken. Returns false for a lone client: no other connection on this
+    /// thread was woken since the last time, and there is at most one open call or unsent response piece.
     pub(crate) fn wakes_in_company(&self) -> bool {
         thread_local! {
             static LAST_WOKEN: Cell<*const Activity> = const { Cell::new(std::ptr::null()) };
@@ -45,23 +44,23 @@ impl Activity {
         !std::ptr::eq(LAST_WOKEN.replace(self), self) || self.calls.load(Relaxed) > 1
     }
 
-    /// Whether something was sent since this was asked last.
+    /// Whether anything was sent since the last call of this method.
     pub fn take_answered(&self) -> bool {
         self.has_answered.load(Relaxed) && self.has_answered.swap(false, Relaxed)
     }
 
-    /// The client is being told to make no more calls here.
+    /// Records that a GOAWAY is being sent, which tells the client to start no more calls on this connection.
     pub fn close(&self) {
         self.closes.send_replace(true);
     }
 }
 
-/// One call, open until it and the last of its answer are dropped.
+/// Counts one call as open until this guard and the last piece of its response are dropped.
 #[derive(Debug)]
 pub struct Call(Arc<Activity>);
 
 impl Call {
-    /// That of its connection.
+    /// The request timing tracker of the call's connection.
     pub(crate) fn cadence(&self) -> &Cadence {
         &self.0.cadence
     }
@@ -72,14 +71,14 @@ impl Call {
         Self(activity)
     }
 
-    /// Waits until the client is told to make no more calls here, up to `limit`.
+    /// Waits up to `limit` until the connection starts its graceful shutdown.
     pub async fn connection_closes(&self, limit: Duration) {
         let mut closes = self.0.closes.subscribe();
-        // Late or not, the caller goes on.
+        // The caller continues even after a timeout.
         let _ = tokio::time::timeout(limit, closes.wait_for(|closes| *closes)).await;
     }
 
-    /// Its answer begins.
+    /// Starts the response. The call stays open as long as the returned body exists.
     pub fn answer(self, answer: Answer) -> CallBody {
         self.0.has_answered.store(true, Relaxed);
         CallBody { answer, call: self }
@@ -92,10 +91,9 @@ impl Drop for Call {
     }
 }
 
-/// A piece of an answer on its way out. The HTTP/2 library takes a large one at once and writes it as
-/// fast as the client reads, long after the body has ended; the client measures that with pings, or
-/// keeps the connection alive while it reads nothing. So what counts is what was written, and the
-/// call is open until all of it was.
+/// A piece of a response being sent. The HTTP/2 library accepts a large piece at once and writes it only as fast as the
+/// client reads, possibly long after the body has ended. Meanwhile the client pings, to estimate bandwidth or as a
+/// keepalive. So activity is recorded as bytes are written, and the call stays open until all of them are.
 #[derive(Debug)]
 pub struct Piece {
     frame: Frame,
@@ -122,7 +120,7 @@ impl Buf for Piece {
     }
 }
 
-/// The answer of a call.
+/// A response body that keeps its call open.
 pub struct CallBody {
     answer: Answer,
     call: Call,
@@ -175,8 +173,9 @@ mod tests {
         assert!(one.wakes_in_company());
     }
 
-    /// etcdctl pings once per round trip while it reads a large answer: 12 MB and more never arrived,
-    /// because the answer counted once, when the library took it whole, and the call as ended.
+    /// Regression test: etcdctl pings once per round trip while it reads a large response. Responses of 12 MB or more
+    /// never arrived, because activity was recorded only once, when the library accepted the whole response, and the
+    /// call then counted as finished.
     #[test]
     fn an_answer_counts_as_it_is_written_and_its_call_is_open_as_long() {
         let activity = Arc::<Activity>::default();

@@ -1,7 +1,7 @@
-//! How much memory answers take that wait for their readers, over all connections.
+//! Limits the memory of unsent responses across all connections.
 //!
-//! A client that asks and does not read costs what was made for it. Long answers are made as they are
-//! read, in pieces; how long a piece may be depends on how much waits already.
+//! A client that sends requests without reading holds the memory of its responses. Long responses are therefore
+//! produced in pieces as they are read, and the piece size depends on the current backlog.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -11,44 +11,42 @@ use bytes::Bytes;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
-/// Waiting now, bytes. One for the process, as memory is. Each change counts on its own, so the
-/// order in which others see them does not matter.
+/// Bytes of unsent responses in the whole process. Updates are independent, so relaxed ordering is enough.
 static WAITING_BYTES: AtomicUsize = AtomicUsize::new(0);
 
-/// Less is not counted: it would cost small answers more than it tells.
+/// Smaller responses are not counted: the overhead would outweigh the gain in accuracy.
 const COUNTED_BYTES_MIN: usize = 4 << 10;
 
-/// From here on everybody gets small pieces.
+/// Backlog from which all clients get small pieces.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 
-/// From here on large values are refused: a piece is never smaller than one key-value pair.
+/// Backlog from which large values are rejected, because a piece is never smaller than one key-value pair.
 const REFUSING_BYTES: usize = 512 << 20;
 
-/// A piece of a long answer, bytes. Long enough that making it costs more than the way to the thread
-/// that makes it.
+/// Normal piece size of a long response, in bytes. Large enough to outweigh the handoff to the thread that encodes it.
 const PIECE_BYTES: usize = 256 << 10;
 
-/// A piece while too much waits, bytes: as much as a reader's socket takes anyway.
+/// Piece size while the backlog is high, in bytes: about what the client's socket buffers anyway.
 const SMALL_PIECE_BYTES: usize = 16 << 10;
 
-/// Room for long answers that have to be made whole, until they are sent.
+/// Memory budget for long responses that must be built whole. Permits are held until the response is sent.
 static PERMITS: Semaphore = Semaphore::const_new(PERMITS_KILOBYTES);
 
-/// An answer from this length on needs a permit.
+/// A response of at least this length needs a permit.
 const LONG_ANSWER_BYTES: usize = 2 * PIECE_BYTES;
 
-/// All there is for them.
+/// The total budget of `PERMITS`, in KiB.
 const PERMITS_KILOBYTES: usize = 256 << 10;
 
-/// How long such an answer waits for its permit.
+/// How long a response waits for its permit.
 const PERMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// Bytes of an answer that are not sent yet, counted until this is dropped.
+/// Unsent response bytes, counted in the backlog until this guard is dropped.
 #[derive(Debug)]
 pub struct UnsentBytes(usize);
 
 impl UnsentBytes {
-    /// Counts them.
+    /// Adds `bytes` to the backlog, unless the amount is too small to be counted.
     pub fn count(bytes: usize) -> Self {
         let counted = if bytes < COUNTED_BYTES_MIN { 0 } else { bytes };
         if counted > 0 {
@@ -66,18 +64,18 @@ impl Drop for UnsentBytes {
     }
 }
 
-/// What waits now, bytes.
+/// The current backlog of unsent responses, in bytes.
 pub fn waiting_bytes() -> usize {
     WAITING_BYTES.load(Relaxed)
 }
 
-/// Memory for an answer that has to be made whole, whoever reads it and when. Readers that read give
-/// theirs back soon; the others keep the rest waiting, not the memory growing.
+/// Reserves memory for a response that must be built whole, however slowly it is read. Slow clients make other long
+/// responses wait instead of making memory grow.
 #[derive(Debug)]
 pub struct MemoryPermit(Option<SemaphorePermit<'static>>);
 
 impl MemoryPermit {
-    /// Takes one for so many bytes, if there is one now. Short answers need none.
+    /// Reserves `bytes` if they are available now. Short responses always succeed.
     pub fn try_take(bytes: usize) -> Option<Self> {
         match kilobytes(bytes) {
             0 => Some(Self(None)),
@@ -85,7 +83,7 @@ impl MemoryPermit {
         }
     }
 
-    /// Takes one for so many bytes, waiting up to five seconds for other responses to be sent.
+    /// Reserves `bytes`, waiting up to five seconds for other responses to be sent.
     ///
     /// # Errors
     /// `ResourceExhausted` when the response alone exceeds the limit; `TooManyRequests` when slow
@@ -108,7 +106,7 @@ impl MemoryPermit {
         }
     }
 
-    /// Has it for as long as these bytes live.
+    /// Ties the permit to `bytes`, so that it is released when they are dropped.
     pub fn hold(self, bytes: Bytes) -> Bytes {
         if self.0.is_none() { bytes } else { Bytes::from_owner(HeldBytes { bytes, _permit: self }) }
     }
@@ -139,17 +137,17 @@ pub fn admit(bytes: usize) -> Result<(), Error> {
     if is_refused { Err(Error::TooManyRequests) } else { Ok(()) }
 }
 
-/// Whether so much waits that nobody gets long pieces.
+/// Whether the backlog is so high that only small pieces are produced.
 fn is_high() -> bool {
     waiting_bytes() >= WAITING_BYTES_MAX
 }
 
-/// How long a piece of an answer may be now, bytes.
+/// The current size limit for a piece of a response, in bytes.
 pub fn piece_bytes() -> usize {
     if is_high() { SMALL_PIECE_BYTES } else { PIECE_BYTES }
 }
 
-/// How long an answer may be that is made whole, bytes.
+/// The current size limit, in bytes, for building a response whole without a permit.
 pub fn whole_bytes() -> usize {
     if is_high() { SMALL_PIECE_BYTES } else { LONG_ANSWER_BYTES }
 }

@@ -1,20 +1,20 @@
-//! Whether a client makes its calls back to back: it then loses all the time that one of them is held.
+//! Detects clients that issue calls back to back. Any delay to one call directly reduces such a client's throughput.
 
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// From an answer to the next call of such a client: a round trip within a site.
+/// Maximum gap between a response and the next call of a back-to-back client: one round trip within a data center.
 const GAP_MAX: Duration = Duration::from_millis(1);
 
-/// So many such gaps in a row are no coincidence.
+/// Consecutive short gaps required to classify a client as back to back.
 const STREAK_MIN: u8 = 3;
 
 tokio::task_local! {
     pub(crate) static IS_BACK_TO_BACK: bool;
 }
 
-/// Whether the call that is being answered is one of such a client; false outside of a call.
+/// Whether the current call comes from a back-to-back client; false outside a call.
 pub fn is_back_to_back() -> bool {
     IS_BACK_TO_BACK.try_with(|it| *it).unwrap_or(false)
 }
@@ -23,10 +23,10 @@ pub fn is_back_to_back() -> bool {
 #[derive(Debug, Default)]
 pub(crate) struct Cadence(Mutex<Last>);
 
-/// What has happened last, with the number of short gaps before it.
+/// The last event on the connection, with the number of consecutive short gaps before it.
 #[derive(Clone, Copy, Debug, Default)]
 enum Last {
-    /// Nothing, or calls that overlapped have been answered.
+    /// No call yet, or the last response was to overlapping calls.
     #[default]
     Unknown,
     OneCall(u8),
@@ -35,7 +35,7 @@ enum Last {
 }
 
 impl Cadence {
-    /// A call has come; returns whether calls and answers have been taking turns without pauses.
+    /// Records a call. Returns whether calls and responses have been alternating without pauses.
     pub fn called(&self, now: impl FnOnce() -> Instant) -> bool {
         let mut last = self.0.lock();
         *last = match *last {
@@ -48,7 +48,7 @@ impl Cadence {
         matches!(*last, Last::OneCall(STREAK_MIN..))
     }
 
-    /// An answer, or the beginning of a stream, is ready.
+    /// Records that a response, or the start of a stream, is ready.
     pub fn answered(&self, now: impl FnOnce() -> Instant) {
         let mut last = self.0.lock();
         *last = match *last {
@@ -62,7 +62,7 @@ impl Cadence {
 mod tests {
     use super::*;
 
-    /// Of a call after these calls, answers and pauses.
+    /// Whether a call counts as back to back after this sequence of calls, responses and pauses.
     fn after(events: &str) -> bool {
         let (cadence, mut now) = (Cadence::default(), Instant::now());
         for event in events.chars() {

@@ -1,4 +1,4 @@
-//! Tells HTTP/2, HTTP/1 and TLS apart by the first bytes of a connection and gives the bytes back.
+//! Detects HTTP/2, HTTP/1 or TLS from a connection's first bytes, and replays those bytes to the reader.
 
 use std::io;
 use std::pin::Pin;
@@ -6,9 +6,8 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
-/// HTTP/2 with prior knowledge opens with these bytes (RFC 9113, section 3.4); no HTTP/1 request
-/// does. The header of the first frame belongs to them. All of it is waited for: whoever sends a part
-/// and stops has said nothing yet.
+/// HTTP/2 with prior knowledge opens with these bytes (RFC 9113, section 3.4); no HTTP/1 request does. Detection also
+/// waits for the first frame header, so a client that sends only part of this still counts as silent.
 const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// The preface, and the header of a frame (RFC 9113, section 4.1).
@@ -40,7 +39,7 @@ pub enum Protocol {
     Http1,
     /// HTTP/2 with prior knowledge.
     Http2,
-    /// TLS, where something else is expected.
+    /// TLS, on a connection where plaintext was expected.
     Tls,
 }
 
@@ -153,7 +152,8 @@ mod tests {
         assert_eq!(open(b"PR").await.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
     }
 
-    /// It stayed open until the keepalive asked, two hours later; in etcd it ends after two minutes.
+    /// Regression test: a connection with an incomplete opening stayed open until the keepalive ping two hours later.
+    /// etcd closes it after two minutes.
     #[tokio::test]
     async fn a_client_that_stops_after_the_preface_has_not_said_what_it_speaks() {
         let (mut client, server) = tokio::io::duplex(64);

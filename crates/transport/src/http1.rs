@@ -16,8 +16,8 @@ use super::listener::DRAIN_MAX;
 
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
-/// Serves it until the client closes it or takes too long, or the member stops; then what is in
-/// progress may finish. What a client did to its own connection is nothing to report.
+/// Serves the connection until the client closes it or times out, or the member stops. A request in progress may then
+/// finish. Errors caused by the client are not logged.
 pub async fn serve<S, H, F>(stream: S, handler: H, mut stop: watch::Receiver<bool>)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
@@ -64,7 +64,7 @@ mod tests {
     const GET: &[u8] = b"GET / HTTP/1.1\r\nhost: a\r\n\r\n";
     const BODY: &[u8] = b"answer";
 
-    /// A client of a member that takes as long for each answer.
+    /// A client of a test server that delays every response by a fixed time.
     struct Client {
         stream: DuplexStream,
         stop: watch::Sender<bool>,
@@ -75,7 +75,7 @@ mod tests {
         let (stop, stopped) = watch::channel(false);
         let handler = move |_request: Request<Incoming>, activity: Arc<Activity>| async move {
             let call = Call::open(activity);
-            // Without a pause it must not wait at all: answer and all are there in one poll then.
+            // With no delay the handler must not yield, so that the whole exchange completes in one poll.
             if !answer_takes.is_zero() {
                 sleep(answer_takes).await;
             }
@@ -104,7 +104,7 @@ mod tests {
             self.hear().await;
         }
 
-        /// How long it takes from now until the member closes it, without another byte.
+        /// Time from now until the server closes the connection, without sending another byte.
         async fn lasts(&mut self) -> Duration {
             let begin = Instant::now();
             let count = timeout(10 * IDLE_MAX, self.stream.read(&mut [0])).await;
@@ -113,10 +113,10 @@ mod tests {
         }
     }
 
-    /// With an answer that is there at once and one that is not.
+    /// Response delays: immediate and delayed.
     const PACES: [Duration; 2] = [Duration::ZERO, SECOND];
 
-    /// It was closed after 10 s, and clients that keep connections had a request fail now and then.
+    /// Regression test: idle connections were closed after 10 s, so clients that reuse them saw occasional failures.
     #[tokio::test(start_paused = true)]
     async fn an_idle_connection_is_kept_for_long_and_from_its_last_answer_on() {
         for pace in PACES {

@@ -1,8 +1,8 @@
-//! How long a client on an HTTP/1 connection is waited for: long between two requests, little once a
-//! request has begun, and without limit while one is being served.
+//! HTTP/1 timeouts: long between requests, short once a request's headers have begun, and none while a request is being
+//! served.
 //!
-//! hyper's own limit (`header_read_timeout`) does not tell the first two apart: it runs from the end
-//! of the request before.
+//! hyper's `header_read_timeout` cannot distinguish the first two cases, because it starts when the previous request
+//! ends.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -17,15 +17,14 @@ use tokio::time::{Instant, Sleep};
 use super::activity::Activity;
 use super::listener::HEADERS_TIMEOUT;
 
-/// How long a connection is kept for a client's next request. etcd keeps it for ever; most clients
-/// and balancers give up theirs after a minute or two, some after 10 or 20, and who closes first must
-/// be the client: a request that meets the end of its connection fails. A client that has vanished
-/// takes one of [`CLIENTS_MAX`](super::open_files::CLIENTS_MAX) places as long; over HTTP/2 it
-/// does so for `--grpc-keepalive-interval`, two hours.
+/// How long an idle connection is kept. etcd keeps it forever. Most clients and load balancers close theirs after a
+/// minute or two, some after 10 or 20. The client must close first, because a request that races with the server's
+/// close fails. A vanished client occupies one of the [`CLIENTS_MAX`](super::open_files::CLIENTS_MAX) slots for this
+/// long; over HTTP/2 it does so for `--grpc-keepalive-interval`, two hours.
 pub const IDLE_MAX: Duration = Duration::from_secs(30 * 60);
 
-/// What went over a connection since somebody looked: whether something was written, and whether
-/// something was read after that. Touched by one task alone; atomic, as that task may move.
+/// A connection's I/O since the last check: whether anything was written, and whether anything was read after that.
+/// Used by a single task, but atomic because the task may move between threads.
 #[derive(Debug, Default)]
 pub struct Traffic(AtomicU8);
 
@@ -53,24 +52,24 @@ impl Traffic {
 enum Wait {
     /// The next request.
     Request,
-    /// The rest of a head that has begun.
+    /// The rest of a request's headers.
     Head,
-    /// Nothing of the client: it is the one who waits.
+    /// Nothing: a request is being served.
     Nothing,
 }
 
 /// How a connection ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ended {
-    /// By itself.
+    /// The connection closed without a timeout.
     Over,
     /// It was idle for too long.
     Idle,
-    /// The head of a request took too long.
+    /// A request's headers took too long to arrive.
     Slow,
 }
 
-/// Watches one connection.
+/// Enforces the timeouts of one connection.
 #[derive(Debug)]
 pub struct Timeouts {
     traffic: Arc<Traffic>,
@@ -80,14 +79,14 @@ pub struct Timeouts {
 }
 
 impl Timeouts {
-    /// For a connection on which a request has begun: its first bytes were read to know that it
-    /// speaks HTTP/1. `activity` is where its calls are noted.
+    /// Starts with the header timeout, because protocol detection has already read the first bytes of a request.
+    /// `activity` tracks the connection's open calls.
     pub fn new(activity: Arc<Activity>) -> Self {
         let until = Box::pin(tokio::time::sleep(HEADERS_TIMEOUT));
         Self { traffic: Arc::default(), activity, wait: Wait::Head, until }
     }
 
-    /// The stream of the connection, as it has to be read and written.
+    /// Wraps the connection's stream so that its reads and writes are recorded.
     pub fn track<S>(&self, stream: S) -> TrackedStream<S> {
         TrackedStream { stream, traffic: self.traffic.clone() }
     }
@@ -101,8 +100,8 @@ impl Timeouts {
         .await
     }
 
-    /// Looks at what the connection has just done. What a client sends ahead, before it has its
-    /// answer, is not known to be a head until more of it comes: up to then the connection is idle.
+    /// Updates the timeout after the connection was polled. Bytes pipelined before the previous response are not
+    /// recognized as headers until more arrive; until then the connection counts as idle.
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<Ended> {
         if self.activity.has_calls() {
             self.wait = Wait::Nothing;
@@ -110,7 +109,7 @@ impl Timeouts {
         }
         match self.traffic.take() {
             0 if self.wait != Wait::Nothing => {}
-            // The first byte of it counts, not the last one.
+            // The header timeout runs from the first byte, so later bytes do not reset it.
             READ if self.wait == Wait::Head => {}
             flags if flags & READ != 0 => self.begin(Wait::Head, HEADERS_TIMEOUT),
             _ => self.begin(Wait::Request, IDLE_MAX),

@@ -1,6 +1,6 @@
 //! Client connections: sockets, TLS, HTTP/1 and HTTP/2, and the threads that serve them.
 //!
-//! What is served is a [`listener::Service`]; nothing here knows a member.
+//! Requests go to a [`listener::Service`]; this crate does not depend on the member's internals.
 
 mod activity;
 pub mod backlog;

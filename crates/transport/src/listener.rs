@@ -21,15 +21,15 @@ use crate::rpc::caller::Connection;
 use crate::rpc::response_body::Answer;
 use crate::rpc::status;
 
-/// Connections at once that have not said yet which protocol they speak, TLS included.
+/// Maximum concurrent connections that are still in the TLS handshake or in protocol detection.
 pub const OPENINGS_MAX: usize = 1024;
 
-/// How long a client may take to say which protocol it speaks, after the handshake if there is one,
-/// and in HTTP/1 to send the headers of a request, from their first byte on.
+/// Time limit for protocol detection after any TLS handshake, and for an HTTP/1 request's headers, counted from their
+/// first byte.
 pub const HEADERS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long answers in progress may take once the member stops; then they are cut off. The process
-/// may live on without the member, so its end does not do that.
+/// How long responses in progress may take after the member stops, before their connections are closed. The process can
+/// outlive the member, so process exit cannot be relied on to close them.
 pub const DRAIN_MAX: Duration = Duration::from_secs(2);
 
 /// Shortest time between two warnings of a listener that the connection limit is reached.
@@ -45,7 +45,7 @@ pub enum Port {
     Clients,
     /// gRPC alone, when HTTP has addresses of its own.
     Grpc,
-    /// `--listen-client-http-urls`: what clients are served but gRPC.
+    /// `--listen-client-http-urls`: all client endpoints except gRPC.
     Http,
     /// `--listen-metrics-urls`: HTTP only.
     Metrics,
@@ -61,7 +61,7 @@ impl Port {
         }
     }
 
-    /// Whether a connection of that protocol can be of use here.
+    /// Whether this port accepts connections of the given protocol.
     fn serves(self, protocol: Protocol) -> bool {
         match protocol {
             Protocol::Http1 => self != Self::Grpc,
@@ -71,20 +71,20 @@ impl Port {
     }
 }
 
-/// An open socket and what it lets in.
+/// A listening socket and its policy for accepting connections.
 #[derive(Debug)]
 pub struct Listener {
     /// The socket.
     pub socket: Listening,
     /// Plain connections, TLS, or both.
     pub door: Door,
-    /// The common name of a certificate says who a client is (`--client-cert-auth`).
+    /// The client certificate's common name identifies the user (`--client-cert-auth`).
     pub names_users: bool,
 }
 
 /// Answers the requests of all connections.
 pub trait Service: Clone + Send + Sync + 'static {
-    /// Answers one. What goes wrong is an answer too.
+    /// Handles one request. Errors are returned as responses.
     fn answer(
         self,
         port: Port,
@@ -152,10 +152,10 @@ impl<S: Service> Acceptor<S> {
         let this = self.clone();
         self.threads.spawn(stream, move |stream| async move {
             let port = handshake.port;
-            // A task is as large as the largest thing it ever does, and most connections are idle: what they
-            // do only once, or not at all, has boxes of its own.
+            // A future is as large as its largest state, and most connections are idle, so steps that run at most once
+            // are boxed.
             let opening = opening.wait_for(Box::pin(handshake.open(stream)));
-            // What is wrong with a client's connection is counted, and nothing to report.
+            // Failed client connections are counted in metrics, not logged.
             if let Some(Some(mut opened)) = opening.await {
                 opened.stream.hold(permit);
                 this.serve(opened, port).await;
@@ -168,8 +168,8 @@ impl<S: Service> Acceptor<S> {
         let handler = Handler { service: self.service, port, connection: Arc::new(connection) };
         match protocol {
             Protocol::Http1 => {
-                // A connection keeps room for a request as long as it lasts, and one that waits for an event
-                // may last for hours: so the room is its own only while the request is looked at.
+                // hyper reserves space for the handler's future for the life of the connection, which can be hours for
+                // a long poll. Boxing allocates that memory only while a request is being handled.
                 let handler = |request, activity| Box::pin(handler.clone().call(request, activity));
                 Box::pin(super::http1::serve(stream, handler, self.stop)).await;
             }
@@ -202,7 +202,7 @@ async fn slot(slots: &Slots, port: Port, warned_at: &mut Option<Instant>) -> Own
     permit.expect("the pools are never closed")
 }
 
-/// What a connection meets before its first request.
+/// The steps that a connection goes through before its first request.
 #[derive(Clone)]
 struct Handshake {
     door: Door,
@@ -210,7 +210,7 @@ struct Handshake {
     port: Port,
 }
 
-/// A connection that has said what it speaks.
+/// A connection whose protocol has been detected.
 struct DetectedConnection {
     protocol: Protocol,
     stream: Rewind<tls::Stream<Socket>>,
@@ -218,10 +218,10 @@ struct DetectedConnection {
 }
 
 impl Handshake {
-    /// Lets a connection in and waits for its first bytes.
+    /// Performs the TLS handshake, if any, and detects the protocol.
     async fn open(self, stream: Socket) -> Option<DetectedConnection> {
         stream.set_nodelay().ok()?;
-        // The handshake has a limit of its own, but nobody limits the wait for its first byte.
+        // The TLS handshake has its own timeout, but that does not cover the wait for the first byte.
         let entering = tokio::time::timeout(2 * HEADERS_TIMEOUT, self.door.enter(stream));
         let Entered { stream, peer } = entering.await.ok()?.ok()?;
         let is_secure = stream.is_tls();
@@ -238,7 +238,7 @@ impl Handshake {
     }
 }
 
-/// What every request of a connection is given to.
+/// Passes each request of a connection to the service.
 #[derive(Clone)]
 struct Handler<S> {
     service: S,
@@ -247,10 +247,10 @@ struct Handler<S> {
 }
 
 impl<S: Service> Handler<S> {
-    /// A request, noted for what depends on whether one is being served.
+    /// Handles a request and records it as an open call for the timeouts and the ping policy.
     ///
     /// # Errors
-    /// When the client is to repeat it on another connection.
+    /// When the client should retry the request on another connection.
     async fn call(
         self,
         request: Request<Incoming>,
@@ -267,8 +267,8 @@ impl<S: Service> Handler<S> {
     }
 }
 
-/// Clients repeat by themselves, and once, what they are told in this way was not looked at. By then they
-/// must have heard that this connection ends, or they repeat it here.
+/// Resets the stream with REFUSED_STREAM, which gRPC clients retry once automatically. Waits for the GOAWAY first, or
+/// the client would retry on this same connection.
 async fn refuse(call: Call) -> h2::Error {
     call.connection_closes(DRAIN_MAX).await;
     h2::Reason::REFUSED_STREAM.into()

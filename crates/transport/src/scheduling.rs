@@ -1,8 +1,8 @@
-//! Tasks that work for many others wait for their turn.
+//! Lets tasks that batch work for many others run after the other ready tasks.
 //!
-//! tokio runs a task that has been woken right after the one that woke it. A connection then writes each answer
-//! by itself, and raft appends each proposal by itself, although twenty more are ready. tokio's own switch for
-//! that needs a compiler flag, which `cargo install` does not pass.
+//! tokio's LIFO slot runs a woken task right after the task that woke it. A connection then writes each response
+//! separately, and raft appends each proposal separately, although twenty more are ready. tokio's option to disable the
+//! slot needs a compiler flag that `cargo install` does not pass.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -14,7 +14,7 @@ pub fn in_turn<F: Future>(future: F) -> impl Future<Output = F::Output> {
     in_turn_if(|| true, future)
 }
 
-/// The same only while waiting may bring more to do; at once otherwise.
+/// Like [`in_turn`], but yields only while `expects_more` returns true. Otherwise polls `future` at once.
 pub(crate) async fn in_turn_if<F: Future>(expects_more: impl Fn() -> bool, future: F) -> F::Output {
     let (mut future, mut is_its_turn) = (pin!(future), true);
     poll_fn(|context| {

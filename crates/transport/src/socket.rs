@@ -17,9 +17,9 @@ use crate::unix_socket::SocketFile;
 /// An open socket that accepts connections.
 #[derive(Debug)]
 pub enum Listening {
-    /// At an address.
+    /// A TCP socket.
     Tcp(TcpListener),
-    /// At a file, which goes when this does.
+    /// A Unix socket. Its file is removed on drop.
     Unix(UnixListener, SocketFile),
 }
 
@@ -32,7 +32,7 @@ impl Listening {
         })
     }
 
-    /// Its address, unless it is a file.
+    /// The local TCP address; `None` for a Unix socket.
     pub fn address(&self) -> Option<SocketAddr> {
         match self {
             Self::Tcp(listener) => listener.local_addr().ok(),
@@ -40,7 +40,7 @@ impl Listening {
         }
     }
 
-    /// Where it listens, for a person.
+    /// The address or path, for messages.
     pub fn place(&self) -> String {
         match self {
             Self::Tcp(_) => self.address().map(|address| address.to_string()).unwrap_or_default(),
@@ -52,9 +52,9 @@ impl Listening {
 /// A connection.
 #[derive(Debug)]
 pub enum Socket {
-    /// Over the network.
+    /// A TCP connection.
     Tcp(TcpStream),
-    /// From this machine.
+    /// A Unix socket connection.
     Unix(UnixStream),
 }
 
@@ -67,7 +67,7 @@ impl Socket {
         }
     }
 
-    /// Takes it away from the thread that reports its readiness, for another one to attach it.
+    /// Deregisters the socket from the current runtime, so that another thread's runtime can attach it.
     pub(super) fn detach(self) -> io::Result<Detached> {
         Ok(match self {
             Self::Tcp(stream) => Detached::Tcp(stream.into_std()?),
@@ -84,7 +84,7 @@ pub(super) enum Detached {
 }
 
 impl Detached {
-    /// From now on its readiness is reported to the thread this is called on.
+    /// Registers the socket with the calling thread's runtime.
     pub(super) fn attach(self) -> io::Result<Socket> {
         Ok(match self {
             Self::Tcp(stream) => Socket::Tcp(TcpStream::from_std(stream)?),

@@ -28,7 +28,7 @@ struct Thread {
 }
 
 impl ConnectionThreads {
-    /// The thread of the runtime this is called from, and `more` of their own.
+    /// Uses the calling runtime's thread and starts `more` additional threads.
     ///
     /// # Errors
     /// When a thread cannot be started.
@@ -43,7 +43,7 @@ impl ConnectionThreads {
         Ok(Self { threads })
     }
 
-    /// Serves an accepted connection on the thread with the fewest, the first one among equals.
+    /// Serves an accepted connection on the thread with the fewest connections; ties go to the earliest thread.
     pub fn spawn<S, F>(&self, stream: Socket, serve: S)
     where
         S: FnOnce(Socket) -> F + Send + 'static,
@@ -53,7 +53,7 @@ impl ConnectionThreads {
         else {
             return;
         };
-        // Its readiness must be reported to the thread that serves it.
+        // The socket must be registered with the runtime of the thread that serves it.
         let Ok(stream) = stream.detach() else { return };
         let counted = Counted::new(thread.open.clone());
         thread.handle.spawn(async move {
@@ -70,13 +70,13 @@ impl ConnectionThreads {
 /// # Errors
 /// When the thread cannot be started.
 pub fn runtime() -> io::Result<Runtime> {
-    // The runtime of one thread cannot hand its tasks to another while one of them waits for the
-    // disk (`block_in_place`); this one can.
+    // A current-thread runtime does not support `block_in_place`, which tasks use to wait for the disk, so use a
+    // multi-thread runtime with one worker.
     Builder::new_multi_thread().worker_threads(1).thread_name("quorate").enable_all().build()
 }
 
 impl Drop for ConnectionThreads {
-    /// What still runs then belongs to connections that did not end in time.
+    /// Does not wait for remaining tasks: they belong to connections that missed the drain timeout.
     fn drop(&mut self) {
         self.threads
             .drain(..)

@@ -1,5 +1,5 @@
-//! Unix sockets to listen on: the file is there with its final mode or not at all, it never replaces
-//! one that is in use, and it goes when its owner does.
+//! Listening Unix sockets. The socket file appears atomically with its final mode, never replaces a socket in use, and
+//! is removed when its owner is dropped.
 
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata, Permissions};
@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use rustix::fs::{FlockOperation, flock};
 use tokio::net::{UnixListener, UnixSocket, UnixStream};
 
-/// How long the file's present owner may take to accept: one that accepts nothing is alive.
+/// Timeout for probing an existing socket. A socket that times out is considered in use.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long another process that opens a socket in the same directory is waited for.
@@ -21,9 +21,9 @@ const LOCK_RETRY: Duration = Duration::from_millis(20);
 /// What a socket is for.
 #[derive(Clone, Copy, Debug)]
 pub struct Purpose {
-    /// Its name in a sentence.
+    /// The socket's name in error messages.
     pub name: &'static str,
-    /// The flag that says where it is.
+    /// The flag that sets the socket's path.
     pub flag: &'static str,
     /// Who may connect, as the mode of the file; `None` leaves that to the process's umask.
     pub mode: Option<u32>,
@@ -40,7 +40,7 @@ pub struct SocketFile {
 }
 
 impl SocketFile {
-    /// Where it is.
+    /// The path of the socket file.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -57,10 +57,9 @@ impl Drop for SocketFile {
 
 /// Listens at a path.
 ///
-/// The socket is bound under another name in the same directory, gets its mode before it listens,
-/// and is then renamed: a change of the process's umask would be a change for all its threads. Two
-/// processes at once take turns by a lock on the directory, so neither takes the other's socket for
-/// a stale one.
+/// The socket is bound under another name in the same directory, gets its mode before it listens, and is then renamed,
+/// because changing the umask would affect all threads of the process. Two processes at once take turns by a lock on
+/// the directory, so neither takes the other's socket for a stale one.
 ///
 /// # Errors
 /// One line that names the path and what to do.
@@ -75,7 +74,7 @@ async fn attempt(path: &Path, purpose: Purpose) -> io::Result<(UnixListener, Soc
     let (directory, draft) = draft(path)?;
     let _lock = lock(directory).await?;
     check_free(path, purpose.flag).await?;
-    // Left by a process of the same id that was killed: nobody else is here now.
+    // Remove a leftover of a killed process with the same PID. The directory lock rules out a live owner.
     let _ = fs::remove_file(&draft);
     let socket = UnixSocket::new_stream()?;
     socket.bind(&draft)?;
@@ -97,7 +96,7 @@ fn set_mode(path: &Path, mode: Option<u32>) -> io::Result<()> {
     }
 }
 
-/// The directory of a socket, and the name it has there before it is ready.
+/// Returns the socket's directory and the temporary path under which it is bound first.
 fn draft(path: &Path) -> io::Result<(&Path, PathBuf)> {
     let name = path.file_name().ok_or_else(|| invalid("expected the path of a file"))?;
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -122,7 +121,7 @@ async fn lock(directory: &Path) -> io::Result<File> {
     }
 }
 
-/// Whether there is nothing at the path but, at most, a socket that nobody listens on.
+/// Succeeds if nothing is at `path`, or only a stale socket that no process listens on.
 async fn check_free(path: &Path, flag: &str) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.file_type().is_socket() => {}

@@ -1,4 +1,4 @@
-//! Runs a request where it arrived, if it can be answered at once.
+//! An executor that runs a request on its connection's task if the request completes without waiting.
 
 use std::pin::pin;
 use std::task::{Context, Waker};

@@ -29,21 +29,21 @@ const FRAME_BYTES_MAX: u32 = 64 << 10;
 const SEND_BUFFER_BYTES_MAX: usize = 1 << 20;
 const HEADER_LIST_BYTES_MAX: u32 = 16 << 10;
 
-/// What the operator chose about connections.
+/// HTTP/2 connection settings from the operator's flags.
 #[derive(Clone, Copy, Debug)]
 pub struct Settings {
-    /// Calls under way on one.
+    /// Maximum concurrent streams per connection.
     pub streams_max: u32,
-    /// A client that pings more often is cut off.
+    /// A client that pings at shorter intervals is disconnected.
     pub keepalive_min_time: Duration,
-    /// A connection that is idle for as long is asked whether it is there; `None` never.
+    /// Idle time after which the server pings the client; `None` disables keepalive pings.
     pub keepalive_interval: Option<Duration>,
-    /// And given up without an answer.
+    /// The connection is closed if a keepalive ping is not acknowledged within this time.
     pub keepalive_timeout: Duration,
 }
 
-/// Serves it until the client closes it, pings too often or answers no ping, or the member stops; then
-/// what is in progress may finish. What a client did to its own connection is nothing to report.
+/// Serves the connection until the client closes it, pings too often or misses a keepalive, or the member stops. On a
+/// stop, calls in progress may finish. Errors caused by the client are not logged.
 pub async fn serve<S, H, F>(
     stream: S,
     settings: &Settings,
@@ -107,7 +107,7 @@ mod tests {
 
     const REQUESTS: usize = 20;
 
-    /// More than the library copies together with what stands before it.
+    /// Too large for the HTTP/2 library to copy into the same buffer as the preceding frames.
     const BODY: [u8; 1000] = [7; 1000];
 
     const SETTINGS: Settings = Settings {
@@ -160,7 +160,7 @@ mod tests {
         leave_together(1).await;
     }
 
-    /// On the runtime of a member, which runs next whom a task has woken.
+    /// Uses the same runtime flavor as a member, whose LIFO slot runs a woken task next.
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn answers_that_have_waited_for_the_same_leave_together() {
         leave_together(REQUESTS).await;

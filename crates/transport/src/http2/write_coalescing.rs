@@ -1,11 +1,11 @@
-//! What a connection writes in one turn leaves with one write.
+//! Combines everything a connection writes during one poll into a single write.
 //!
-//! The HTTP/2 library writes and flushes before it takes up the next request, and can put only one
-//! piece of 256 bytes or more into a write. Twenty reads that arrive together and are answered where
-//! they arrived would so leave with twenty system calls: half of what such a read costs.
+//! The HTTP/2 library writes and flushes before it handles the next request, and can put only one piece of 256 bytes or
+//! more into a write. Twenty reads that arrive together and are served inline would thus take twenty system calls,
+//! which is half the cost of such a read.
 //!
-//! A turn is one poll of the connection. Whatever it writes is held back until the turn is over, up to
-//! [`BUFFERED_BYTES_MAX`]; nothing waits for a timer or for another turn.
+//! Output is buffered until the poll of the connection returns, up to [`BUFFERED_BYTES_MAX`]. Nothing waits for a timer
+//! or for a later poll.
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
@@ -16,15 +16,15 @@ use std::task::{Context, Poll, ready};
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// Held back at most, bytes: four of the largest pieces that clients let an answer be cut into by
-/// default. A longer write goes through as it is, after what is held.
+/// Maximum bytes buffered: four DATA frames of the default maximum size. A longer write bypasses the buffer after the
+/// buffered bytes are written.
 const BUFFERED_BYTES_MAX: usize = 66 << 10;
 
-/// Memory a connection keeps between two turns, bytes: enough for a lone client's answers.
+/// Buffer capacity kept between polls, in bytes: enough for a lone client's responses.
 const MEMORY_BYTES_KEPT: usize = 1 << 10;
 
-/// A stream, as the library has it and as whoever drives the connection has it. Only the task of the
-/// connection locks it.
+/// A buffered stream, shared between the HTTP/2 library and the code that drives the connection. Only the connection's
+/// task takes the lock.
 #[derive(Debug)]
 pub struct WriteCoalescer<S>(Arc<Mutex<Buffered<S>>>);
 
@@ -32,9 +32,9 @@ pub struct WriteCoalescer<S>(Arc<Mutex<Buffered<S>>>);
 struct Buffered<S> {
     stream: S,
     bytes: Vec<u8>,
-    /// How many of them are written.
+    /// How many of `bytes` have been written.
     written: usize,
-    /// Something was written that the stream itself may hold.
+    /// The inner stream has been written to since its last flush.
     is_unflushed: bool,
 }
 
@@ -66,8 +66,8 @@ impl<S: AsyncWrite + Unpin> WriteCoalescer<S> {
 }
 
 impl<S: AsyncWrite + Unpin> Buffered<S> {
-    /// Room for `count` bytes more; those that stand in the way are written first. False when there
-    /// are too many to be held.
+    /// Makes space for `count` more bytes, draining the buffer first if needed. Returns false if `count` is too large
+    /// to buffer.
     fn poll_room(&mut self, context: &mut Context<'_>, count: usize) -> Poll<io::Result<bool>> {
         if self.bytes.len() + count > BUFFERED_BYTES_MAX {
             ready!(self.poll_drain(context))?;
@@ -101,7 +101,7 @@ impl<S: AsyncWrite + Unpin> Buffered<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Has everything leave.
+    /// Drains the buffer and flushes the inner stream.
     fn poll_flush_all(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_drain(context))?;
         if self.is_unflushed {
@@ -150,7 +150,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WriteCoalescer<S> {
         true
     }
 
-    /// Says that everything has left, which it will when the turn is over.
+    /// Reports success at once. `drive` does the real flush after the current poll.
     fn poll_flush(self: Pin<&mut Self>, _context: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }

@@ -1,16 +1,16 @@
-//! Who calls, as far as connection and metadata say; whether that is so is checked elsewhere.
+//! The identity that a caller presents through its connection and metadata. Authentication happens elsewhere.
 
 use std::sync::Arc;
 
 use http::HeaderMap;
 
-/// What the connection itself says of the client.
+/// What the connection reveals about the client.
 #[derive(Clone, Debug, Default)]
 pub struct Connection {
-    /// The common name of the certificate the client has shown, verified; empty when it has none,
-    /// `None` without a certificate that counts.
+    /// The common name of the verified client certificate; empty if the certificate has none. `None` without a
+    /// certificate that identifies a user.
     pub common_name: Option<Arc<str>>,
-    /// It is encrypted.
+    /// The connection uses TLS.
     pub is_secure: bool,
 }
 
@@ -19,18 +19,18 @@ pub struct Connection {
 pub enum Entry {
     /// As gRPC.
     Grpc,
-    /// As JSON over HTTP: whoever speaks for many clients there must not lend them its certificate.
+    /// As JSON over HTTP. A gateway that serves many clients must not let them authenticate with its certificate.
     Gateway,
 }
 
-/// Who calls.
+/// The source of a call, for authentication.
 #[derive(Clone, Copy, Debug)]
 pub struct Caller<'a> {
-    /// Where the call came in.
+    /// The connection on which the call arrived.
     pub connection: &'a Connection,
-    /// Its metadata.
+    /// The call's metadata.
     pub headers: &'a HeaderMap,
-    /// In which form.
+    /// Whether the call arrived as gRPC or through the JSON gateway.
     pub entry: Entry,
 }
 

@@ -1,4 +1,4 @@
-//! One piece of a response body: a few bytes made here in front of bytes shared with their maker.
+//! One piece of a response body: a small inline header followed by shared bytes.
 
 use std::io::IoSlice;
 
@@ -13,8 +13,8 @@ pub const PREFIX_BYTES: usize = 5;
 
 /// A length-prefixed gRPC message, or plain bytes of an HTTP answer.
 ///
-/// The head is kept apart from the body so that a large answer that somebody else encoded is sent
-/// without being copied behind its prefix.
+/// The head is kept apart from the body so that a large, already encoded response is sent without being copied behind
+/// its prefix.
 #[derive(Debug, Default)]
 pub struct Frame {
     head: [u8; HEAD_BYTES_MAX],
@@ -24,7 +24,7 @@ pub struct Frame {
 }
 
 impl Frame {
-    /// Bytes as they are.
+    /// Bytes without a gRPC prefix.
     pub fn plain(body: Bytes) -> Self {
         Self { body, ..Self::default() }
     }
@@ -60,8 +60,8 @@ impl Frame {
         frame
     }
 
-    /// An encoded message that gets one more field in front, a number, with gRPC's prefix. Many can be told the
-    /// same under numbers of their own without a copy.
+    /// An encoded message with gRPC's prefix and an extra varint field prepended. Lets many recipients share one
+    /// message, each with its own number, without a copy.
     pub fn numbered(tag: u32, number: u64, body: Bytes) -> Self {
         let mut field = [0; HEAD_BYTES_MAX - PREFIX_BYTES];
         let mut rest = &mut field[..];
@@ -86,7 +86,7 @@ impl Frame {
         self.copy_to_bytes(self.remaining())
     }
 
-    /// How many gRPC messages it has, of one that begins and ends with a whole one.
+    /// The number of gRPC messages in the frame, which must begin and end on message boundaries.
     pub fn messages(&self) -> usize {
         let (mut count, mut at) = (0, 0);
         while at < self.remaining() {

@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use http::{HeaderMap, HeaderName};
 
-/// Read from the start: every call is asked for them.
+/// Parsed at compile time, because every call looks up these headers.
 const TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
 const HAS_LEADER: HeaderName = HeaderName::from_static("hasleader");
 
 /// The longest digit string of a `grpc-timeout` (PROTOCOL-HTTP2, "TimeoutValue").
 const TIMEOUT_DIGITS_MAX: usize = 8;
 
-/// The client's wish for an end: how long it will wait.
+/// The client's deadline (`grpc-timeout`), as a duration.
 pub fn timeout(headers: &HeaderMap) -> Option<Duration> {
     parse_timeout(headers.get(&TIMEOUT)?.as_bytes())
 }
 
-/// The client would rather fail than be served by a member that sees no leader.
+/// Whether the client set `hasleader`, asking for the call to fail if the member has no leader.
 pub fn requires_leader(headers: &HeaderMap) -> bool {
     headers.get(&HAS_LEADER).is_some_and(|value| value.as_bytes() == b"true")
 }

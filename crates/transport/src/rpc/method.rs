@@ -4,7 +4,7 @@
 use http::Request;
 use http::header::CONTENT_TYPE;
 
-/// Whether a request is a call, by its content type.
+/// Whether a request is a gRPC call, judging by its method and content type.
 pub fn is_call<B>(request: &Request<B>) -> bool {
     request.method() == http::Method::POST
         && request
@@ -16,9 +16,9 @@ pub fn is_call<B>(request: &Request<B>) -> bool {
 /// How messages flow in a call; the label `grpc_type` of the metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// One request, one answer.
+    /// One request, one response.
     Unary,
-    /// One request, a stream of answers.
+    /// One request, a stream of responses.
     ServerStream,
     /// Streams both ways.
     BidiStream,
@@ -37,7 +37,7 @@ impl Kind {
 
 macro_rules! methods {
     ($($name:ident: $kind:ident $service:literal / $method:literal;)*) => {
-        /// A call.
+        /// A gRPC method.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         #[repr(u8)]
         pub enum Method {
@@ -135,14 +135,14 @@ impl Method {
         matches!(self, Self::Range | Self::RangeStream | Self::Status | Self::Snapshot)
     }
 
-    /// Whether a member may answer it out of what it has, on its way in as on its way out.
+    /// Whether a member may serve the method from local state, even while it is joining or leaving the cluster.
     pub fn is_local(self) -> bool {
         self.served_by_learner()
             || matches!(self, Self::Watch | Self::Alarm | Self::MemberList)
             || matches!(self, Self::Hash | Self::HashKv | Self::Defragment)
     }
 
-    /// Whether it is answered when other clients let it, however long that takes.
+    /// Whether the call blocks until another client releases something, for an unbounded time.
     pub fn waits_for_others(self) -> bool {
         matches!(self, Self::Lock | Self::ElectionCampaign)
     }

@@ -1,6 +1,4 @@
-//! What a call consists of, whoever serves it: its method, its frames, its status, who makes it.
-//!
-//! Nothing here knows a member.
+//! The parts of a gRPC call: method, frames, status and caller. Independent of the service that handles it.
 
 pub mod caller;
 pub mod frame;

@@ -14,8 +14,8 @@ use super::status::Failure;
 /// in the middle of a frame holds nothing longer than this.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Bytes kept ready for a message whose announced length has not arrived yet: a client must send
-/// what it announces before memory is given to it.
+/// Initial buffer for a message that arrives in parts. The buffer grows with the bytes received, never with the
+/// announced length.
 const FIRST_RESERVE_BYTES: usize = 16 * 1024;
 
 /// Reads one length-prefixed message.
@@ -23,8 +23,8 @@ const FIRST_RESERVE_BYTES: usize = 16 * 1024;
 /// The usual message arrives in one piece and is returned without a copy.
 ///
 /// # Errors
-/// `ResourceExhausted` above `bytes_max` with grpc-go's text, `Internal` for a compressed or a
-/// truncated message, `DeadlineExceeded` when it does not arrive.
+/// `ResourceExhausted` above `bytes_max` with grpc-go's text, `Unimplemented` for a compressed message, `Internal` for
+/// a truncated one, `DeadlineExceeded` when it does not arrive.
 pub async fn read<B>(body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
 where
     B: Body<Data = Bytes> + Unpin,
@@ -49,8 +49,8 @@ where
     Ok(message)
 }
 
-/// Reads up to the end of the request, which usually has come already: leaving earlier would reset
-/// the stream under the answer.
+/// Reads to the end of the request, which has usually arrived already. Dropping the body earlier would reset the stream
+/// before the response is sent.
 async fn drain<B>(body: &mut B) -> Result<(), Failure>
 where
     B: Body<Data = Bytes> + Unpin,

@@ -1,4 +1,4 @@
-//! Where the messages of a call come from: the network, or something here that speaks for a client.
+//! The source of a call's request messages: the network, or in-process code that acts for a client.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -12,11 +12,11 @@ use tonic::Status;
 /// The body of a call's request.
 #[derive(Debug)]
 pub enum RequestBody {
-    /// As it comes in.
+    /// A body read from the connection.
     Network(Incoming),
-    /// Length-prefixed messages that were made here; the sender's end is the end of the request.
+    /// Length-prefixed messages produced in this process. Dropping the sender ends the request.
     Made(mpsc::Receiver<Bytes>),
-    /// One of these, all there is; empty once it is sent.
+    /// A single length-prefixed message produced in this process; empty once it has been read.
     Whole(Bytes),
 }
 

@@ -16,7 +16,7 @@ use super::status::{self, Failure};
 /// A boxed stream of frames, for answers that are produced while they are sent.
 pub type Frames = Pin<Box<dyn Body<Data = Frame, Error = Status> + Send>>;
 
-/// What a request is answered with.
+/// A response body.
 pub enum Answer {
     /// Headers only.
     Empty,
@@ -26,7 +26,7 @@ pub enum Answer {
     Trailers,
     /// An HTTP answer of known length.
     Full(Bytes),
-    /// Frames and trailers made by somebody else of ours.
+    /// A streamed body that supplies its own frames and trailers.
     Frames(Frames),
 }
 
@@ -72,7 +72,7 @@ impl Body for Answer {
     }
 }
 
-/// The messages of a stream, and the trailers that say how it ended. A failure is the end.
+/// Turns a stream of messages into a body that ends with status trailers. The first failure ends the stream.
 pub fn frames<S>(messages: S) -> Frames
 where
     S: Stream<Item = Result<Frame, Failure>> + Send + 'static,

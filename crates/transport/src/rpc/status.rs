@@ -11,14 +11,14 @@ const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
 const OK: HeaderValue = HeaderValue::from_static("0");
 
-/// An outcome that is not an answer: code and text as the client gets them.
+/// A failed call: the gRPC code and text that the client receives.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The gRPC code.
     pub code: Code,
     /// The text; clients match on it.
     pub text: std::borrow::Cow<'static, str>,
-    /// Nothing was executed, for certain, and another member can take the call.
+    /// The call was definitely not executed, and another member can serve it.
     pub is_unprocessed: bool,
 }
 
@@ -50,32 +50,32 @@ pub fn error_trailers(code: Code, text: &str) -> HeaderMap {
     trailers
 }
 
-/// The answer of a call that succeeds, or a stream that begins well.
+/// The response of a successful call, or of a stream that starts successfully.
 pub fn with_body(body: Answer) -> Response<Answer> {
     let mut response = Response::new(body);
     response.headers_mut().insert(CONTENT_TYPE, GRPC);
     response
 }
 
-/// The answer of a call that failed before any message was sent: headers are trailers at once.
+/// The Trailers-Only response of a call that failed before any message was sent.
 pub fn failure(code: Code, text: &str) -> Response<Answer> {
     let mut response = with_body(Answer::Empty);
     put_error(response.headers_mut(), code, text);
     response
 }
 
-/// Marks the answer to a call of which nothing was done, and which another member can take.
+/// Marks the response to a call that was not executed and that another member can serve.
 #[derive(Clone, Copy, Debug)]
 struct Unprocessed;
 
-/// As [`failure`], of a call that the client may repeat elsewhere whatever it is.
+/// Like [`failure`], for a call that was not executed, so that the client may retry it elsewhere even if it is a write.
 pub fn unprocessed(failure: &Failure) -> Response<Answer> {
     let mut response = self::failure(failure.code, &failure.text);
     response.extensions_mut().insert(Unprocessed);
     response
 }
 
-/// Whether an answer is one of [`unprocessed`].
+/// Whether a response was made by [`unprocessed`].
 pub fn is_unprocessed(response: &Response<Answer>) -> bool {
     response.extensions().get::<Unprocessed>().is_some()
 }

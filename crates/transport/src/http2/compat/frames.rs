@@ -12,7 +12,7 @@ const HEADERS: u8 = 1;
 const PING: u8 = 6;
 const CONTINUATION: u8 = 9;
 
-/// Of a PING that answers one of ours.
+/// Flag of a PING that acknowledges one of ours.
 const ACK: u8 = 0x1;
 
 const END_HEADERS: u8 = 0x4;
@@ -21,14 +21,14 @@ const PRIORITY: u8 = 0x20;
 /// Stream dependency (4) and weight.
 const PRIORITY_BYTES: usize = 5;
 
-/// Where in the frames of a connection the next byte stands.
+/// An incremental scanner of a connection's HTTP/2 frames.
 #[derive(Debug)]
 pub struct Frames {
     next: Next,
-    /// A header block whose fields are not all there, and so far end where a field ends.
+    /// The header block continues in another frame, and so far ends on a field boundary.
     block_goes_on: bool,
     frame_bytes_max: usize,
-    /// Pings that came in since they were asked for.
+    /// Pings received since the last `take_pings`.
     pings: u32,
     /// The highest stream that was opened.
     last_stream: u32,
@@ -36,7 +36,7 @@ pub struct Frames {
 
 #[derive(Clone, Copy, Debug)]
 enum Next {
-    /// Bytes nobody needs to look at.
+    /// Bytes to pass through without inspection.
     Pass(usize),
     /// The head of a frame, of which some bytes came with the previous read.
     Head { bytes: [u8; HEAD_BYTES], len: usize },
@@ -49,7 +49,7 @@ impl Next {
 }
 
 impl Frames {
-    /// At the preface.
+    /// A scanner positioned at the connection preface.
     pub fn new(frame_bytes_max: usize) -> Self {
         Self {
             next: Next::Pass(PREFACE_BYTES),
@@ -60,9 +60,9 @@ impl Frames {
         }
     }
 
-    /// Looks at the next bytes of the connection, mends what is whole and returns how many are
-    /// done with. The rest is the start of a header frame's payload: it must be given again, with
-    /// what follows it, up to [`block_bytes`](Self::block_bytes).
+    /// Scans the next bytes of the connection, repairs `:authority` in complete header frames, and returns the number
+    /// of bytes consumed. The remainder is the start of a header frame's payload: pass it again once all
+    /// [`block_bytes`](Self::block_bytes) have arrived.
     pub fn scan(&mut self, bytes: &mut [u8]) -> usize {
         let mut at = 0;
         while at < bytes.len() {
@@ -108,7 +108,7 @@ impl Frames {
         }
     }
 
-    /// Pings that came in since this was asked last, answers to ours left out.
+    /// Pings received since the last call, excluding acknowledgements.
     pub fn take_pings(&mut self) -> u32 {
         std::mem::take(&mut self.pings)
     }
@@ -139,8 +139,8 @@ impl Frames {
 
     fn block(&mut self, kind: u8, flags: u8, payload: &mut [u8]) {
         let fields = if kind == HEADERS { unpadded(flags, payload) } else { Some(payload) };
-        // A field cut between two frames ends the search: the authority comes before all other
-        // fields that can be long, so no client cuts there but to provoke.
+        // A field split across two frames ends the search. `:authority` precedes all fields that can be long, so only a
+        // malicious client splits a block before its end.
         let goes_on = fields.is_some_and(hpack_authority::mend);
         self.block_goes_on = goes_on && flags & END_HEADERS == 0;
     }

@@ -1,7 +1,7 @@
-//! Walks the fields of a header block (RFC 7541, section 6) up to `:authority` and mends its value.
+//! Scans the fields of an HPACK header block (RFC 7541, section 6) up to `:authority` and repairs its value.
 //!
-//! Only the boundaries of the fields matter, so no dynamic table is kept: a field that repeats an
-//! earlier one repeats it as it was mended.
+//! Only field boundaries matter, so no dynamic table is kept: an indexed reference to an earlier field resolves to the
+//! repaired value.
 
 use std::ops::Range;
 
@@ -51,8 +51,8 @@ const CODE_LIMITS: [(u32, u64); 8] = [
     (13, 0xfff0),
 ];
 
-/// Mends the authority if it is there and needs it. True when it may still come in a continuation
-/// of the block; a block that is malformed or cut within a field has none.
+/// Repairs `:authority` if it is present and invalid. Returns true if the field may still come in a CONTINUATION frame;
+/// false also if the block is malformed or ends inside a field.
 pub fn mend(block: &mut [u8]) -> bool {
     let mut fields = Fields { block, at: 0 };
     while fields.at < fields.block.len() {
@@ -92,10 +92,10 @@ struct Fields<'a> {
 impl Fields<'_> {
     fn next(&mut self) -> Option<Field> {
         match self.block.get(self.at)?.leading_zeros() {
-            // A name and value of a table, or a new size for the table.
+            // An indexed field, or a dynamic table size update.
             0 => self.integer(7).map(|_| Field::Other),
             2 => self.integer(5).map(|_| Field::Other),
-            // A value here, to be remembered or not.
+            // A literal field, with or without indexing.
             1 => self.literal(6),
             _ => self.literal(4),
         }
@@ -125,8 +125,7 @@ impl Fields<'_> {
         Some(Text { bytes, is_coded })
     }
 
-    /// A number in the low bits of the next byte or, from there on, in groups of 7 (section 5.1):
-    /// up to 4 groups, which is above all sizes that are accepted.
+    /// Decodes an HPACK integer (section 5.1). Allows up to 4 continuation bytes, which covers every accepted size.
     fn integer(&mut self, prefix_bits: u32) -> Option<usize> {
         let prefix_max = (1 << prefix_bits) - 1;
         let mut number = usize::from(self.next_byte()?) & prefix_max;

@@ -1,4 +1,4 @@
-//! Lets in clients that write a whole URL where HTTP/2 wants a host and a port.
+//! Accepts clients that send a whole URL in `:authority`, where HTTP/2 requires a host and a port.
 //!
 //! Some calls of etcd's Go client dial one endpoint as it stands in `--endpoints`: the maintenance
 //! calls of etcdctl 3.4 (`endpoint status`, `endpoint hashkv`, `defrag`, `move-leader`) do. The
@@ -9,18 +9,17 @@
 //!
 //! Dialling a unix socket, it takes the path: `:authority: /run/quorate.sock`.
 //!
-//! So the bytes are mended before the library reads them. A [`CompatStream`] walks the frames
-//! of a connection ([`frames`]) and the fields of their header blocks ([`hpack_authority`]), and turns
-//! `http://` into `httpx--`, and every other slash into a dash. Nothing moves: the replaced
-//! characters have Huffman codes as long as the new ones, so the field keeps its length, coded and
-//! decoded. Frames need no new lengths, and the dynamic tables of both ends keep the same entries
-//! (theirs has the name with `://`, ours with `x--`, and both count the same bytes).
+//! So the bytes are repaired before the library reads them. A [`CompatStream`] walks the frames of a connection
+//! ([`frames`]) and the fields of their header blocks ([`hpack_authority`]), and turns `http://` into `httpx--`, and
+//! every other slash into a dash. Nothing moves: the replaced characters have Huffman codes as long as the new ones, so
+//! the field keeps its length, coded and decoded. Frames need no new lengths, and the dynamic tables of both ends keep
+//! the same entries (theirs has the name with `://`, ours with `x--`, and both count the same bytes).
 //!
-//! Every other byte passes as it came, valid or not, and is the library's to judge.
+//! Every other byte passes through unchanged, and the library validates it.
 //!
-//! The same walk sees the pings ([`ping_policy`]), which the library answers and does not count. A client
-//! that sends too many is cut off as grpc-go does it: for the library the connection ends here, so
-//! it writes out what it has and closes, and before the close goes a GOAWAY that says why.
+//! The same scan counts pings ([`ping_policy`]), which the library acknowledges without counting. A client that sends
+//! too many is disconnected, as in grpc-go: the library sees end of file, flushes and closes, and a GOAWAY with the
+//! reason is written just before the close.
 
 mod frames;
 mod hpack_authority;
@@ -51,13 +50,13 @@ const GOAWAY_BYTES: usize = GOAWAY_HEAD.len() + 8 + TOO_MANY_PINGS.len();
 #[derive(Debug)]
 pub struct CompatStream<S> {
     frames: Frames,
-    /// The payload of a header frame, as much as has come; empty nearly always.
+    /// The part of a header frame's payload received so far; nearly always empty.
     held: Vec<u8>,
-    /// How much of `held` went to the caller. Only once `held` is whole.
+    /// Bytes of `held` already returned to the caller. Nonzero only once `held` is complete.
     given: usize,
     held_is_whole: bool,
     pings: Pings,
-    /// What is left to be written of the last frame, once there were too many pings.
+    /// The final GOAWAY frame, set once the client has sent too many pings.
     goaway: Option<Goaway>,
     stream: S,
 }
@@ -88,7 +87,7 @@ impl<S> CompatStream<S> {
         Self { frames, held, given: 0, held_is_whole: false, pings, goaway: None, stream }
     }
 
-    /// Judges the pings of the bytes just scanned.
+    /// Applies the ping policy to the pings in the bytes just scanned.
     fn judge(&mut self) {
         let count = self.frames.take_pings();
         if count == 0 || self.goaway.is_some() {
@@ -106,14 +105,14 @@ impl<S> CompatStream<S> {
         buffer.put_slice(&self.held[self.given..self.given + count]);
         self.given += count;
         if self.given == self.held.len() {
-            // The memory goes too: of thousands of connections, few need it twice.
+            // Free the buffer too: few of the thousands of connections need it twice.
             (self.held, self.given, self.held_is_whole) = (Vec::new(), 0, false);
         }
     }
 }
 
 impl<S: AsyncRead + Unpin> CompatStream<S> {
-    /// Reads with nothing held. True when the caller has something to look at: bytes or the end.
+    /// Reads while no partial frame is held. Returns true if the caller got bytes or end of file.
     fn poll_through(
         &mut self,
         context: &mut Context<'_>,
@@ -130,7 +129,7 @@ impl<S: AsyncRead + Unpin> CompatStream<S> {
         }
         self.held.extend_from_slice(&fresh[through..]);
         buffer.set_filled(before + through);
-        // A read of no bytes would be taken for the end.
+        // The caller would mistake an empty read for end of file.
         Poll::Ready(Ok(through > 0))
     }
 
@@ -148,7 +147,7 @@ impl<S: AsyncRead + Unpin> CompatStream<S> {
             self.frames.scan(&mut self.held);
             self.held_is_whole = true;
         } else if part.filled().is_empty() {
-            // The client is gone; what it left is passed on as it is.
+            // The client closed the connection; pass the partial frame on unchanged.
             self.held_is_whole = true;
         }
         Poll::Ready(Ok(()))
@@ -165,13 +164,13 @@ impl<S: AsyncRead + Unpin> AsyncRead for CompatStream<S> {
             return Poll::Ready(Ok(()));
         }
         if self.goaway.is_some() && self.held.is_empty() {
-            // The end, for whoever reads.
+            // Report end of file to the HTTP/2 library.
             return Poll::Ready(Ok(()));
         }
         if self.held.is_empty() && ready!(self.poll_through(context, buffer))? {
             return Poll::Ready(Ok(()));
         }
-        // Every turn adds at least a byte to a frame of bounded size, or ends it.
+        // Terminates: each iteration adds at least one byte to a frame of bounded size, or completes it.
         while !self.held_is_whole {
             ready!(self.poll_held(context, buffer))?;
         }
@@ -193,7 +192,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for CompatStream<S> {
         Pin::new(&mut self.stream).poll_flush(context)
     }
 
-    /// What was written before is flushed by then, so the last frame stands where a frame can.
+    /// Writes any pending GOAWAY before shutting down. Earlier output is flushed by now, so it starts on a frame
+    /// boundary.
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let this = &mut *self;
         if let Some(goaway) = &mut this.goaway {

@@ -1,9 +1,8 @@
 //! Clients that ping too often (`--grpc-keepalive-min-time`).
 //!
-//! The rule is that of grpc-go's server, which etcd's clients are written against: a ping that comes
-//! sooner than allowed after the one before is a strike, unless the member has sent headers or data
-//! in between, which wipes all strikes out; the third strike ends the connection. While no call is
-//! open only one ping in two hours is fair.
+//! The rule is that of grpc-go's server, which etcd's clients are written against: a ping that comes sooner than
+//! allowed after the one before is a strike, unless the member has sent headers or data in between, which resets the
+//! strikes; the third strike ends the connection. While no call is open only one ping in two hours is allowed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +11,10 @@ use tokio::time::Instant;
 
 use crate::activity::Activity;
 
-/// How many strikes are let pass.
+/// Strikes tolerated before the connection is closed.
 const STRIKES_MAX: u32 = 2;
 
-/// Between two pings while no call is open.
+/// Minimum time between two pings while no call is open.
 const IDLE_MIN: Duration = Duration::from_secs(2 * 3600);
 
 /// The pings of one connection.
@@ -28,12 +27,12 @@ pub struct Pings {
 }
 
 impl Pings {
-    /// With `min` between two pings.
+    /// `min` is the minimum time between two pings while a call is open.
     pub fn new(min: Duration, activity: Arc<Activity>) -> Self {
         Self { min, activity, last: None, strikes: 0 }
     }
 
-    /// A ping has come in. True when it is one too many.
+    /// Records a ping. Returns true if the client has exceeded the limit.
     pub fn take(&mut self, now: Instant) -> bool {
         let last = self.last.replace(now);
         if self.activity.take_answered() {
@@ -61,7 +60,7 @@ mod tests {
         (Pings::new(5 * SECOND, activity.clone()), activity)
     }
 
-    /// How many pings of this pace are taken, of twenty.
+    /// How many of twenty pings at this interval are accepted.
     fn taken(pings: &mut Pings, pace: Duration) -> usize {
         let start = Instant::now();
         (0..20).take_while(|&count| !pings.take(start + pace * count)).count()

@@ -1,4 +1,4 @@
-//! Connections fed in every possible way: what comes out never depends on how the bytes came in.
+//! Checks that the output never depends on how the input is split into reads.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -125,7 +125,7 @@ fn mended(frames: &[Vec<u8>]) -> Vec<u8> {
     for at in 0..bytes.len() {
         let (head, tail) = bytes.split_at(at);
         assert_eq!(read(&[head, tail], 1 << 20), whole, "cut at {at}");
-        // Cut and gone: the same bytes up to a header block that is not whole.
+        // A connection closed in the middle of a header block still delivers all bytes received.
         assert_eq!(read(&[head], 7).len(), at);
     }
     let single: Vec<&[u8]> = bytes.chunks(1).collect();
@@ -293,7 +293,7 @@ proptest! {
     }
 }
 
-/// A client that pings every second and, once cut off, what it was told.
+/// A client that pings every second is disconnected with a GOAWAY that gives the reason.
 #[tokio::test(start_paused = true)]
 async fn one_who_pings_too_often_is_told_why_and_cut_off() {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
