@@ -1,4 +1,4 @@
-//! One HTTP/2 connection to one endpoint, made again when it breaks.
+//! One HTTP/2 connection to one endpoint, re-established when it breaks.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -18,18 +18,18 @@ use crate::reply::receive;
 use crate::status::{check_head, check_trailers};
 use crate::{CallError, Credentials, Keep, KeepAlive, Method, Reply, SetupError, Stream};
 
-/// A connection attempt that takes longer has failed, unless told otherwise.
+/// The default connect timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
 
 /// A connection, shared by the clients of one thread. Lives on a `LocalSet`.
 pub struct Channel {
     address: Address,
     credentials: Credentials,
-    /// The metadata of every call: its token, and what else was asked for.
+    /// Metadata sent with every call: the auth token and anything set by `add_metadata`.
     metadata: RefCell<HeaderMap>,
     connect_max: Duration,
     keepalive: Option<KeepAlive>,
-    /// Each open stream holds one more.
+    /// Each open stream holds a clone, so the reference count tracks open streams.
     streams: Arc<()>,
     /// Prepared once: the parts of every request's pseudo-headers.
     uris: Vec<Uri>,
@@ -79,14 +79,14 @@ impl Channel {
         self
     }
 
-    /// Has connections that are made from now on asked whether they are still there.
+    /// Enables keepalive pings on future connections.
     #[must_use]
     pub fn kept_alive(mut self, keepalive: KeepAlive) -> Self {
         self.keepalive = Some(keepalive);
         self
     }
 
-    /// Sends this with every call from now on, in the place of what had the same name.
+    /// Sends this metadata with every later call, replacing any value of the same name.
     pub fn add_metadata(&self, name: &'static str, value: HeaderValue) {
         self.metadata.borrow_mut().insert(name, value);
     }
@@ -109,7 +109,7 @@ impl Channel {
         Ok(reply)
     }
 
-    /// As [`call`](Self::call), for the calls whose replies have no revision too.
+    /// Like [`call`](Self::call), but also accepts responses without a revision.
     ///
     /// # Errors
     /// As [`CallError`] says; after a transport error the next call connects anew.

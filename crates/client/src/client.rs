@@ -1,4 +1,4 @@
-//! Several endpoints of one cluster, of which one that answers is asked.
+//! A client with failover between several endpoints of one cluster.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -14,42 +14,42 @@ use tokio::time::{sleep, timeout};
 
 use crate::{Answer, CallError, Channel, Keep, Method, Request, Stream, encode};
 
-/// How long an endpoint has to let us in before the next one is tried beside it.
+/// How long a connection attempt runs before the next endpoint is tried in parallel.
 const HEAD_START: Duration = Duration::from_millis(250);
 
-/// Between two attempts at a call.
+/// Pause between two attempts of a call.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 const UNAVAILABLE: u32 = 14;
 
 /// A client of a cluster. Lives on a `LocalSet`, as its channels do.
 ///
-/// Each call has a time limit. Within it, what cannot have been executed is tried again, at the next endpoint;
-/// so is a read that was lost. A write that was lost is not.
+/// Each call has a time limit. Within the limit, a call is retried at the next endpoint if it cannot have been executed
+/// or is a read. A write with an unknown outcome is not retried.
 pub struct Client {
     channels: Vec<Channel>,
-    /// Place of the channel that is asked first.
+    /// Index of the channel that is tried first.
     current: Cell<usize>,
-    /// Name and password, for the next token.
+    /// User name and password, for renewing the token.
     login: RefCell<Option<AuthenticateRequest>>,
-    /// The one that is in use, when it was fetched here.
+    /// The current token, if this client obtained it.
     token: RefCell<Option<String>>,
 }
 
 impl Client {
-    /// Of at least one endpoint.
+    /// Creates a client. Panics if `channels` is empty.
     pub fn new(channels: Vec<Channel>) -> Self {
         assert!(!channels.is_empty(), "a client needs an endpoint");
         let (login, token) = (RefCell::new(None), RefCell::new(None));
         Self { channels, current: Cell::new(0), login, token }
     }
 
-    /// Sends this with every call from now on.
+    /// Sends this metadata with every later call, on all endpoints.
     pub fn add_metadata(&self, name: &'static str, value: &HeaderValue) {
         self.channels.iter().for_each(|channel| channel.add_metadata(name, value.clone()));
     }
 
-    /// Fetches a token, and sends it with every call from now on; when it has run out, a new one.
+    /// Authenticates and sends the token with every later call. An expired token is renewed automatically.
     ///
     /// # Errors
     /// As [`ask`](Self::ask).
@@ -66,15 +66,15 @@ impl Client {
         Ok(())
     }
 
-    /// What [`login`](Self::login) fetched; every member takes it.
+    /// The token from [`login`](Self::login), which every member accepts.
     pub fn token(&self) -> Option<String> {
         self.token.borrow().clone()
     }
 
-    /// One request, one answer.
+    /// Makes a unary call with the time limit `within`.
     ///
     /// # Errors
-    /// What the server refuses with; [`CallError::Late`] when nobody answered in time.
+    /// The server's error, or [`CallError::Late`] if no endpoint responded in time.
     pub async fn ask<R: Request>(
         &self,
         request: &R,
@@ -88,7 +88,7 @@ impl Client {
         Ok(Answer { method: R::METHOD, bytes, message })
     }
 
-    /// Opens a stream at an endpoint that lets us in.
+    /// Opens a stream on the first endpoint that accepts a connection.
     ///
     /// # Errors
     /// As [`ask`](Self::ask).
@@ -108,7 +108,7 @@ impl Client {
         timeout(within, opening).await.unwrap_or_else(|_| Err(CallError::Late(last.take())))
     }
 
-    /// Goes on until there is an answer; the caller bounds the time. `last` holds what went wrong last.
+    /// Retries until there is a response or a final error; the caller bounds the time. `last` holds the latest error.
     async fn ask_until(
         &self,
         method: Method,
@@ -149,7 +149,7 @@ impl Client {
         }
     }
 
-    /// The place of a channel that is connected: the current one, or the first that lets us in.
+    /// The index of a connected channel: the current one, or else the first that connects.
     async fn connected(&self) -> Result<usize, CallError> {
         let count = self.channels.len();
         let mut places = (0..count).map(|step| (self.current.get() + step) % count);
@@ -171,7 +171,7 @@ impl Client {
         }
     }
 
-    /// A member that has no vote yet refuses what another one does.
+    /// Whether a learner rejected the call and another endpoint could serve it.
     fn is_for_others(&self, error: &CallError) -> bool {
         let learner = Error::NotSupportedForLearner.text();
         self.channels.len() > 1

@@ -1,4 +1,4 @@
-//! From an address to a connection that speaks HTTP/2.
+//! Establishes an HTTP/2 connection to an address.
 
 use std::pin::pin;
 use std::sync::Weak;
@@ -18,7 +18,7 @@ const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 /// Window of the connection: a few such lists at once.
 const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
-/// Whom to ask whether a connection is still there, and how many streams it has.
+/// The keepalive settings, and a reference whose count tracks the open streams.
 pub(crate) type Watched = Option<(KeepAlive, Weak<()>)>;
 
 /// Connects; the connection lives on the `LocalSet` until its last sender is dropped.
@@ -71,7 +71,7 @@ where
         .enable_push(false)
         .handshake(coalescer.clone())
         .await?;
-    // Its errors reach every call on it, and it ends when the last sender is dropped.
+    // Connection errors surface in every call. The task ends when the last sender is dropped.
     let pings = keepalive.zip(connection.ping_pong());
     tokio::task::spawn_local(async move {
         let connection = pin!(connection);

@@ -1,4 +1,4 @@
-//! How a client shows who it is: certificates and a token.
+//! Client credentials: TLS certificates and an auth token.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -10,17 +10,17 @@ use tls::{Alpn, Client, ClientFiles, Policy};
 
 use crate::{Channel, Keep, Method, SetupError, encode};
 
-/// What goes with every connection and every call.
+/// The TLS settings for every connection and the token for every call.
 #[derive(Clone, Debug, Default)]
 pub struct Credentials {
-    /// Speaks TLS, and shows a certificate when it has one.
+    /// The TLS configuration, with an optional client certificate; `None` for plaintext.
     pub tls: Option<Client>,
     /// The metadata `token` of every call.
     pub token: Option<HeaderValue>,
 }
 
 impl Credentials {
-    /// TLS with the authorities in `ca`, and this certificate and key.
+    /// TLS credentials with the CA certificates in `ca` and an optional client certificate and key.
     ///
     /// # Errors
     /// When a file cannot be used.
@@ -33,10 +33,10 @@ impl Credentials {
         Ok(Self { tls: Some(Client::open(files, policy)?), token: None })
     }
 
-    /// As these, and with a token for `user`, which is `name:password`.
+    /// Authenticates as `user` (`name:password`) and returns these credentials with the token added.
     ///
     /// # Errors
-    /// When the server does not give one.
+    /// When the server does not issue a token.
     pub async fn authenticated(mut self, endpoint: &str, user: &str) -> Result<Self, SetupError> {
         let (name, password) =
             user.split_once(':').ok_or_else(|| given("expected name:password"))?;
@@ -50,10 +50,10 @@ impl Credentials {
         Ok(self)
     }
 
-    /// Where an endpoint is, and its scheme, which must be one these can speak.
+    /// Parses an endpoint into its HTTP scheme and address.
     ///
     /// # Errors
-    /// When the scheme is another one.
+    /// When the scheme is unknown, or does not match whether these credentials use TLS.
     pub(crate) fn address(&self, endpoint: &str) -> Result<(&'static str, Address), SetupError> {
         let plain = if self.tls.is_some() { "https" } else { "http" };
         let (scheme, rest) = endpoint.split_once("://").unwrap_or((plain, endpoint));
@@ -89,7 +89,7 @@ impl Address {
         Self::Host(address.trim_end_matches('/').to_owned())
     }
 
-    /// What a request says of where it goes; sockets have no name of their own there.
+    /// The request's `:authority`; `localhost` for a Unix socket.
     pub(crate) fn authority(&self) -> &str {
         match self {
             Self::Host(address) => address,
@@ -97,7 +97,7 @@ impl Address {
         }
     }
 
-    /// The name that a certificate must carry: of a socket that of its file, as etcd has it.
+    /// The name that the server certificate must match. For a Unix socket this is the file name, as in etcd.
     pub(crate) fn server_name(&self) -> &str {
         match self {
             Self::Host(address) => address

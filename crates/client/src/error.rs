@@ -1,17 +1,17 @@
-//! Why a call did not count as a success.
+//! Errors of client setup and of calls.
 
 use thiserror::Error;
 
-/// What an endpoint or the means to speak with it lack.
+/// The endpoint or the credentials cannot be used.
 #[derive(Debug, Error)]
 pub enum SetupError {
-    /// What was given cannot be used.
+    /// An argument is invalid.
     #[error("{0}")]
     Given(String),
     /// Certificates or keys cannot be used.
     #[error(transparent)]
     Tls(#[from] tls::Error),
-    /// The server gave no token.
+    /// Connecting or authenticating failed.
     #[error(transparent)]
     Call(#[from] CallError),
 }
@@ -27,19 +27,19 @@ pub enum CallError {
         /// The server's text.
         message: String,
     },
-    /// Nobody answered in time; with what went wrong last, or nothing.
+    /// No endpoint responded in time. Holds the last error, or is empty.
     #[error("context deadline exceeded{}", because(.0))]
     Late(String),
-    /// No answer: connecting, sending or receiving failed.
+    /// No response: connecting, sending or receiving failed.
     #[error("transport: {0}")]
     Transport(String),
-    /// The server said 0 (OK) and the reply is not what the request asked for.
+    /// The response is malformed or not what the request asked for.
     #[error("bad reply: {0}")]
     Reply(&'static str),
 }
 
 impl CallError {
-    /// The class under which the error is counted: few, and without addresses in them.
+    /// A low-cardinality label for counting errors. Contains no addresses.
     pub fn class(&self) -> String {
         match self {
             Self::Status { code, .. } => format!("{}({code})", code_name(*code)),

@@ -30,7 +30,7 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// The first field with this tag that holds a number; None where it is absent (so 0).
+    /// The first varint field with this tag. `None` if absent, which in protobuf means 0.
     pub fn number(message: &'a [u8], tag: u64) -> Option<u64> {
         Self::new(message).find_map(|(found, value)| match value {
             Value::Number(number) if found == tag => Some(number),

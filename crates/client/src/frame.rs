@@ -33,7 +33,7 @@ pub fn message_bytes(frame: &[u8]) -> Result<Option<usize>, CallError> {
     }
 }
 
-/// Puts messages together again that arrive in pieces. A message that came whole is not copied.
+/// Reassembles gRPC messages that arrive in pieces. A message that arrived whole is not copied.
 #[derive(Debug, Default)]
 pub struct Frames {
     /// Received and not handed out; no copy was made.
@@ -43,8 +43,8 @@ pub struct Frames {
 }
 
 impl Frames {
-    /// Takes the next piece. Every complete message must have been taken out with
-    /// [`next`](Self::next) before, which also bounds what is held here to one message.
+    /// Appends the next piece. The caller must first remove all complete messages with [`take`](Self::take), which also
+    /// bounds the buffer to one message.
     pub fn push(&mut self, piece: Bytes) {
         if self.partial.is_empty() && self.whole.is_empty() {
             self.whole = piece;
@@ -60,7 +60,7 @@ impl Frames {
     /// The next complete message, without its prefix.
     ///
     /// # Errors
-    /// When the server sent what is no frame.
+    /// When the server sent an invalid frame.
     pub fn take(&mut self) -> Result<Option<Bytes>, CallError> {
         if !self.partial.is_empty() {
             match message_bytes(&self.partial)? {

@@ -1,4 +1,4 @@
-//! Notices that the other side of a connection is gone though nobody closed it.
+//! Keepalive pings, which detect a peer that vanished without closing the connection.
 
 use std::sync::Weak;
 use std::time::Duration;
@@ -6,25 +6,25 @@ use std::time::Duration;
 use h2::{Ping, PingPong};
 use tokio::time::{sleep, timeout};
 
-/// Servers close connections that are asked more often: etcd's own limit is 5 s, and its client's 10 s.
+/// Minimum ping interval. Servers close connections that ping too often: etcd's limit is 5 s, and its client's 10 s.
 const INTERVAL_MIN: Duration = Duration::from_secs(10);
 
-/// How a connection with open streams is asked whether it is still there.
+/// Keepalive settings for a connection with open streams.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeepAlive {
-    /// Time between two questions; at least 10 s is taken.
+    /// Time between pings; values below 10 s are raised to 10 s.
     pub every: Duration,
-    /// A connection that takes longer to answer is given up.
+    /// The connection is closed if a ping is not acknowledged within this time.
     pub answer_max: Duration,
 }
 
 impl KeepAlive {
-    /// Ends when the connection is to be given up. Without open streams it asks nothing, for which servers
-    /// would close the connection.
+    /// Completes when the connection is considered dead. Sends no pings while no stream is open, because servers close
+    /// the connection for that.
     pub(crate) async fn lost(self, mut pings: PingPong, streams: Weak<()>) {
         loop {
             sleep(self.every.max(INTERVAL_MIN)).await;
-            // The channel holds one.
+            // The channel itself holds one reference.
             if streams.strong_count() < 2 {
                 continue;
             }

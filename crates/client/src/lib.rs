@@ -1,12 +1,12 @@
-//! A client of etcd-compatible servers: prepared request frames straight onto HTTP/2 streams, replies
-//! looked at only as far as the caller needs.
+//! A client for etcd-compatible servers. Sends pre-encoded request frames directly on HTTP/2 streams, and decodes
+//! responses only as far as the caller needs.
 //!
-//! It knows nothing of what a member is made of. A member itself uses it only to ask another cluster who its
-//! founders are.
+//! The crate does not depend on a member's internals. A member uses it only to query another cluster for its initial
+//! members.
 //!
-//! - [`Client`]: a cluster, by several endpoints; typed requests with time limits. What quoratectl speaks through.
-//! - [`Channel`]: one connection to one endpoint; frames, as the load generator sends them.
-//! - [`Credentials`]: certificates and a token. [`dns`]: the endpoints that a domain names.
+//! - [`Client`]: typed requests with time limits and failover between endpoints; used by quoratectl.
+//! - [`Channel`]: one connection to one endpoint, with raw frames; used by the load generator.
+//! - [`Credentials`]: certificates and a token. [`dns`]: endpoint discovery through SRV records.
 //! - [`http1`]: plain HTTP requests to the same endpoints.
 
 mod channel;
@@ -37,7 +37,7 @@ pub use reply::{Keep, Reply, header_revision};
 pub use request::{Answer, Request};
 pub use stream::Stream;
 
-/// The role by which `quoratectl migrate` marks its target. While it exists no lease expires there: an expiry
-/// would take a revision that belongs to the source. A role, because it is replicated, takes no revision, and
-/// only root may make one.
+/// The role with which `quoratectl migrate` marks its target cluster. While it exists no lease expires there, because
+/// an expiry would consume a revision that belongs to the source. A role is used because it is replicated, consumes no
+/// revision, and only root can create one.
 pub const MIGRATION_ROLE: &str = "quorate-migration";

@@ -80,7 +80,7 @@ impl Method {
         PathAndQuery::from_static(self.name())
     }
 
-    /// The messages it takes and answers, as data.
+    /// The descriptors of the method's request and response messages.
     pub fn schema(self) -> &'static api::schema::Call {
         let (service, method) =
             self.name().trim_start_matches('/').split_once('/').expect("a service and a method");

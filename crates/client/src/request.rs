@@ -1,4 +1,4 @@
-//! Which call takes which message, and what it answers.
+//! Maps each request message to its method and response type.
 
 use api::etcdserverpb::*;
 use api::{v3electionpb, v3lockpb};
@@ -7,24 +7,24 @@ use prost::Message;
 
 use crate::Method;
 
-/// A message that asks for something.
+/// The request message of a unary call.
 pub trait Request: Message {
-    /// What is answered to it.
+    /// The response message.
     type Response: Message + Default;
-    /// The call that takes it.
+    /// The gRPC method that takes this request.
     const METHOD: Method;
-    /// Whether it changes nothing, so that it may be sent again when nobody knows what became of it.
+    /// Whether the request is read-only, so that it is safe to retry after an unknown outcome.
     const READS: bool;
 }
 
-/// An answer.
+/// The response of a unary call.
 #[derive(Clone, Debug)]
 pub struct Answer<T> {
-    /// The call that answered.
+    /// The method that was called.
     pub method: Method,
-    /// As it came.
+    /// The encoded response.
     pub bytes: Bytes,
-    /// As it is read.
+    /// The decoded response.
     pub message: T,
 }
 

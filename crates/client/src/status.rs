@@ -17,7 +17,7 @@ pub fn check_trailers(trailers: &HeaderMap) -> Result<(), CallError> {
     Err(CallError::Status { code, message: message.unwrap_or_default() })
 }
 
-/// Text without the percent-encoding that gRPC gives it; what is no such encoding stays.
+/// Decodes gRPC's percent-encoding. Invalid escapes are left unchanged.
 fn decoded(text: &[u8]) -> String {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text;
@@ -31,7 +31,7 @@ fn decoded(text: &[u8]) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Checks the head of a response; a call that failed at once has its status there already.
+/// Checks the response headers, which already contain the status if the call failed immediately.
 pub fn check_head<B>(response: &Response<B>) -> Result<(), CallError> {
     if response.status() != StatusCode::OK {
         return Err(CallError::Transport(format!("HTTP status {}", response.status())));

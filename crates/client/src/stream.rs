@@ -15,7 +15,7 @@ pub struct Stream {
     head: Option<ResponseFuture>,
     body: Option<RecvStream>,
     frames: Frames,
-    /// One of those that the channel counts.
+    /// Counts this stream as open for the channel's keepalive.
     _open: Arc<()>,
 }
 
@@ -29,13 +29,12 @@ impl Stream {
         Ok(self.send.send_data(frame, false)?)
     }
 
-    /// Says that nothing more will be sent.
+    /// Closes the sending side of the stream.
     pub fn finish(&mut self) -> Result<(), CallError> {
         Ok(self.send.send_data(Bytes::new(), true)?)
     }
 
-    /// Waits for the next message; None when the server ended the stream with status 0. Nothing is lost when
-    /// the waiting is given up.
+    /// Waits for the next message; `None` when the server ended the stream with status 0. Cancel-safe.
     pub async fn next(&mut self) -> Result<Option<Bytes>, CallError> {
         if let Some(head) = &mut self.head {
             let response = head.await;

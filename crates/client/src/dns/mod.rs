@@ -24,12 +24,12 @@ const PACKET_BYTES_MAX: usize = 4096;
 const RESPONSE_BIT: u8 = 0x80;
 const TRUNCATED_BIT: u8 = 0x02;
 
-/// One record.
+/// One SRV record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Service {
-    /// A name, without the point at its end.
+    /// The target host name, without the trailing dot.
     pub host: String,
-    /// Its port.
+    /// The target port.
     pub port: u16,
     /// Lower ones come first.
     priority: u16,
@@ -44,8 +44,8 @@ pub async fn services(service: &str, domain: &str) -> Result<Vec<Service>, Strin
     search(&ResolverConfig::of_system(), &name).await
 }
 
-/// The URLs for clients that a domain names: `_etcd-client-ssl._tcp`, and where members without TLS are accepted
-/// `_etcd-client._tcp` too. `name` is what the service's name ends with; may be empty.
+/// Discovers client URLs from the SRV records `_etcd-client-ssl._tcp` and, if `accepts_plain`, `_etcd-client._tcp`.
+/// `name` is a suffix for the service name and may be empty.
 ///
 /// # Errors
 /// One line that says why there are none.
@@ -137,7 +137,7 @@ async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, Strin
         match read(id, &packet[..length])? {
             Some(Reading::Whole(answer)) => return Ok(answer),
             Some(Reading::Cut) => break,
-            // Of another question, which somebody has given up.
+            // A stray packet, such as the response to an abandoned query.
             None => {}
         }
     }
@@ -148,7 +148,7 @@ async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, Strin
     }
 }
 
-/// Over TCP each packet follows its length.
+/// Sends the query over TCP, where each packet is prefixed with its length.
 async fn ask_at_length(server: SocketAddr, question: &[u8]) -> std::io::Result<Vec<u8>> {
     let mut stream = TcpStream::connect(server).await?;
     let length = u16::try_from(question.len()).map_err(std::io::Error::other)?;
@@ -169,7 +169,7 @@ fn question(id: u16, name: &str, kind: TYPE) -> simple_dns::Result<Vec<u8>> {
 #[derive(Debug, PartialEq, Eq)]
 enum Reading {
     Whole(Answer),
-    /// There is more than fits.
+    /// The response is truncated.
     Cut,
 }
 
@@ -290,7 +290,7 @@ mod tests {
             let mut packet = vec![0; PACKET_BYTES_MAX];
             let (length, from) = socket.recv_from(&mut packet).await.expect("a question");
             let answer = answer(&packet[..length], &[("b.example.com", 2), ("a.example.com", 1)]);
-            // What is not for this question is passed over.
+            // A response to a different query is ignored.
             let mut stray = answer.clone();
             stray[0] ^= 1;
             socket.send_to(&stray, from).await.expect("it goes");
@@ -300,7 +300,7 @@ mod tests {
         assert_eq!(hosts(found), ["a.example.com", "b.example.com"]);
     }
 
-    /// The number of a free TCP port may be taken for UDP.
+    /// Binds TCP and UDP to the same port. A free TCP port may already be in use for UDP.
     async fn on_one_port() -> (TcpListener, UdpSocket) {
         for _ in 0..100 {
             let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
