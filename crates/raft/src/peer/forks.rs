@@ -16,7 +16,7 @@ use bytes::{Bytes, BytesMut};
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use storage::{DataDirError, Log, LogPosition, Note};
+use storage::{BootRecord, DataDirError, Log, LogPosition, Note};
 use store::MemberId;
 use tokio::sync::watch;
 
@@ -292,7 +292,15 @@ pub(crate) async fn track_forks(shared: Arc<Shared>) {
         if saved.as_ref().map_or(due != Default::default(), |saved| *saved != due) {
             let state = SavedState { history: due.0.clone(), fenced_at: due.1 };
             let line = serde_json::to_string(&state).expect("numbers are JSON") + "\n";
-            match blocking(|| local.data_dir.write_note(Note::History, &line)) {
+            let (directory, fence) = (&local.data_dir, due.1.map(|index| index.to_string()));
+            let save = || {
+                directory.write_note(Note::History, &line)?;
+                match directory.boot_record(BootRecord::Forked).is_ok_and(|known| known == fence) {
+                    true => Ok(()),
+                    false => directory.set_boot_record(BootRecord::Forked, fence.as_deref()),
+                }
+            };
+            match blocking(save) {
                 Ok(()) => saved = Some(due),
                 // A full or failing disk is reported by the log and the database.
                 Err(error) => tracing::debug!(%error, "cannot save the log history"),

@@ -70,10 +70,11 @@ impl DataDir {
 }
 
 /// Whether a quorum of `cluster` has every acknowledged write of this member. A member of a cluster before a
-/// recovery may hold writes that nobody else has, and so may one whose disk was rolled back.
+/// recovery may hold writes that nobody else has, and so may one whose disk was rolled back or whose history forked.
 fn is_redundant(member: &Path, cluster: u64) -> bool {
     let is_ours = matches!(identity_in(member), Ok(Some(it)) if it.cluster_id == cluster);
-    is_ours && matches!(member.join(BootRecord::RolledBack.file()).try_exists(), Ok(false))
+    let lacks = |record: BootRecord| matches!(member.join(record.file()).try_exists(), Ok(false));
+    is_ours && lacks(BootRecord::RolledBack) && lacks(BootRecord::Forked)
 }
 
 /// The size of the database and the log; a log on another disk does not count.
@@ -94,21 +95,26 @@ mod tests {
     fn only_archives_whose_data_the_cluster_has_are_emptied_and_only_when_space_is_short() {
         let place = tempfile::tempdir().unwrap();
         let open = || DataDir::open(place.path()).unwrap();
-        let archives =
-            [(1, 6, false), (2, 7, true), (3, 7, false)].map(|(id, cluster, is_older)| {
-                let directory = open();
-                directory.create_identity(cluster, MemberId(id)).unwrap();
-                fs::create_dir(directory.database_directory()).unwrap();
-                fs::write(directory.database_directory().join("1.db"), [0; 100]).unwrap();
-                if is_older {
-                    directory.set_boot_record(BootRecord::RolledBack, Some("1 1")).unwrap();
-                }
-                directory.archive(id).unwrap()
-            });
+        let archives = [
+            (1, 6, None),
+            (2, 7, Some(BootRecord::RolledBack)),
+            (3, 7, Some(BootRecord::Forked)),
+            (4, 7, None),
+        ]
+        .map(|(id, cluster, record)| {
+            let directory = open();
+            directory.create_identity(cluster, MemberId(id)).unwrap();
+            fs::create_dir(directory.database_directory()).unwrap();
+            fs::write(directory.database_directory().join("1.db"), [0; 100]).unwrap();
+            if let Some(record) = record {
+                directory.set_boot_record(record, Some("1 1")).unwrap();
+            }
+            directory.archive(id).unwrap()
+        });
         assert_eq!(open().disk_space(7).unwrap().redundant_bytes, 100);
         assert_eq!(DataDir::empty_archives(place.path(), 7, 0).unwrap(), 0);
         assert_eq!(DataDir::empty_archives(place.path(), 7, u64::MAX).unwrap(), 100);
-        assert_eq!(archives.map(|it| it.join(DATABASE).exists()), [true, true, false]);
+        assert_eq!(archives.map(|it| it.join(DATABASE).exists()), [true, true, true, false]);
         assert_eq!(open().past().unwrap().and_then(|past| past.cluster), Some(7));
     }
 }

@@ -26,6 +26,8 @@ pub enum BootRecord {
     Copy,
     /// No member of the cluster that superseded this one has answered for a while.
     HeirSilent,
+    /// The member is fenced after a fork, so its data must never be deleted for disk space.
+    Forked,
 }
 
 impl BootRecord {
@@ -45,6 +47,7 @@ impl BootRecord {
             Self::RolledBack => "rolled-back",
             Self::Copy => "copy",
             Self::HeirSilent => "heir-silent",
+            Self::Forked => "forked",
         }
     }
 }
