@@ -122,12 +122,18 @@ impl Lessor {
         // Read under our lock: a change applied meanwhile is noted after this, not lost.
         let (leases, checkpoints) =
             store.read(|store| (store.leases(), store.lease_checkpoints().clone()));
+        // A leader takes over again when its quorum returns. Renewals that still wait for their checkpoints to be
+        // cleared will be acknowledged, so those checkpoints must not shorten their leases.
+        let renewed = state.lessor.stale_checkpoints().clone();
         state.count = leases.len();
         state.lessor.promote(now_ms, leases, extend_ms);
         state.clock = ClockReading { lease_ms: 0, local_ms: now_ms };
         if let Some(settings) = settings {
             let applied = *self.applied_clock.lock();
             state.restore(&checkpoints, applied, settings, now_ms, extend_ms);
+        }
+        for id in renewed {
+            state.lessor.renew(id, now_ms);
         }
         state.leads_in = Some(term);
         state.look_ahead(now_ms);
@@ -370,6 +376,25 @@ mod tests {
         lessor.applied(&[&Change::LeaseRemoved(A), &Change::LeaseRemoved(B)]);
         assert_eq!(lessor.take_expired(10), None);
         assert_eq!(lessor.state.lock().wake_ms, None);
+    }
+
+    #[test]
+    fn a_second_takeover_in_one_term_keeps_a_renewal_that_waits_for_its_checkpoint() {
+        let mut loader = store::Store::loader(Default::default());
+        loader.lease(A, 3600);
+        loader.lease_checkpoints(store::LeaseCheckpoints {
+            clock: Some(store::LeaseClock { now_ms: 0, is_confirmed: true }),
+            deadlines_ms: [(A, 600_000)].into(),
+        });
+        let store = SharedStore::new(loader.finish(), NoHistory::shared());
+        let settings = CheckpointSettings { interval: Duration::from_secs(300), persists: true };
+        let lessor = Lessor::default();
+        lessor.promote(7, &store, 1000, Some(settings));
+        assert!(lessor.remaining_ms(A).unwrap() <= Some(600_000));
+        assert_eq!(lessor.renew([A].into_iter()).unwrap().uncleared_in, Some(7));
+        lessor.promote(7, &store, 1000, Some(settings));
+        assert!(lessor.remaining_ms(A).unwrap() > Some(3_000_000));
+        assert!(lessor.state.lock().lessor.stale_checkpoints().contains(&A));
     }
 
     #[test]
