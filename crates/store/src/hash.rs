@@ -243,7 +243,7 @@ impl Hasher<'_> {
 
     fn finish(mut self) -> Result<u32, Stop> {
         self.check()?;
-        self.view.with(|_| self.view.check())?;
+        self.view.check_scans()?;
         Ok(self.crc)
     }
 }

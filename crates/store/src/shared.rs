@@ -9,7 +9,7 @@ use api::etcdserverpb::{
     RangeRequest, RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
 };
 use bytes::Bytes;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
 use crate::apply::{Outcome, Reply};
 use crate::change::Change;
@@ -17,7 +17,7 @@ use crate::command::{Command, Op};
 use crate::hash::HashKv;
 use crate::history::{History, HistoryError};
 use crate::ids::MemberId;
-use crate::pins::Pins;
+use crate::pins::{Pin, Pins};
 use crate::range::{self, Direct, Quick, RangeChunks, RangePieces, Shared, Stop, View};
 use crate::read_error::ReadError;
 use crate::response::{Collector, Delivery};
@@ -34,6 +34,10 @@ pub struct SharedStore {
     compacted: AtomicI64,
     auth_enabled: AtomicBool,
     auth_revision: AtomicU64,
+    /// The history may already be that of a snapshot, while `store` is still the old one.
+    is_replacing: AtomicBool,
+    /// Held from [`Self::begin_replacement`] until the replacement has succeeded or failed.
+    replacement: Mutex<()>,
 }
 
 impl SharedStore {
@@ -47,6 +51,8 @@ impl SharedStore {
             store: RwLock::new(store),
             history,
             pins: Arc::default(),
+            is_replacing: AtomicBool::new(false),
+            replacement: Mutex::default(),
         }
     }
 
@@ -219,7 +225,9 @@ impl SharedStore {
             .with(|store| {
                 store.alarms.check_read()?;
                 let mut path = Path::new();
-                store.choose(request, &*self.history, &mut path)?;
+                store
+                    .choose(request, &*self.history, &mut path)
+                    .map_err(|error| Stop::Failed(self.read_error(error, None)))?;
                 let mut lowest = store.current;
                 for range in ranges(branch(request, path[0])) {
                     store.check_range_in_txn(range)?;
@@ -288,12 +296,54 @@ impl SharedStore {
         crate::hash::hash_compaction(self, before, revision, row_taken)
     }
 
+    /// Call before a snapshot replaces the history, and hold the result until [`Self::replace`] has returned.
+    /// In between, the history lacks the rows that the snapshot has compacted, although the store still lists them.
+    #[must_use]
+    pub fn begin_replacement(&self) -> impl Sized + use<'_> {
+        let guard = self.replacement.lock();
+        self.is_replacing.store(true, Ordering::Release);
+        guard
+    }
+
+    /// Blocks while a snapshot is being installed. Afterwards [`Self::compact_revision`] accounts for every row
+    /// that an earlier read of the history did not find. Must not be called under the store's lock.
+    ///
+    /// # Errors
+    /// When the installation has failed, which stops the member.
+    pub fn wait_for_replacement(&self) -> Result<(), HistoryError> {
+        let _guard = self.replacement.lock();
+        if self.is_replacing() {
+            return Err(HistoryError::Io("a snapshot could not be installed".to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Ask this before asking whether a pin holds: a replacement voids the pins before it ends.
+    pub(crate) fn is_replacing(&self) -> bool {
+        self.is_replacing.load(Ordering::Acquire)
+    }
+
+    /// Classifies a failed load. A row that a snapshot or a compaction removed during the read is not corruption.
+    pub(crate) fn read_error(&self, error: HistoryError, pin: Option<&Pin>) -> ReadError {
+        match error {
+            HistoryError::Missing(_) if self.is_replacing() => {
+                let text = "this member is installing a snapshot; retry the request";
+                api::Error::Unavailable(text.to_owned()).into()
+            }
+            HistoryError::Missing(_) if pin.is_some_and(|pin| !pin.holds()) => {
+                api::Error::Compacted.into()
+            }
+            error => error.into(),
+        }
+    }
+
     /// Replaces the state with that of an installed snapshot. Ranges in progress fail with `Compacted`.
     pub fn replace(&self, store: Store) {
         let mut current = self.store.write();
         *current = store;
         self.pins.void_all();
         self.publish(&current);
+        self.is_replacing.store(false, Ordering::Release);
     }
 
     pub(crate) fn pins(&self) -> &Arc<Pins> {

@@ -55,7 +55,9 @@ impl Past for StorePast {
     }
 
     fn load(&self, revision: Revision) -> Result<Option<Record>, HistoryError> {
-        match self.history.load(revision) {
+        let loaded = self.history.load(revision);
+        self.store.wait_for_replacement()?;
+        match loaded {
             Ok(record) => Ok(Some(record)),
             // Compaction may run between the event and this; what it removed nobody can expect.
             Err(HistoryError::Missing(_)) if revision.main <= self.compact_revision() => Ok(None),
@@ -80,7 +82,10 @@ impl Past for StorePast {
         to: i64,
         visit: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
-        self.history.scan(from, to, visit)
+        let scanned = self.history.scan(from, to, visit);
+        // The rows may have come from a snapshot that is compacted further than the store says so far.
+        self.store.wait_for_replacement()?;
+        scanned
     }
 }
 
@@ -98,4 +103,66 @@ fn first_record(encoded: Bytes) -> Result<Option<Record>, HistoryError> {
             lease: LeaseId(kv.lease),
         })
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+
+    use store::Store;
+
+    use super::*;
+
+    /// The database of a snapshot that has compacted every row. Reports each read.
+    struct Compacted(mpsc::Sender<()>);
+
+    impl History for Compacted {
+        fn load(&self, revision: Revision) -> Result<Record, HistoryError> {
+            self.0.send(()).unwrap();
+            Err(HistoryError::Missing(revision))
+        }
+
+        fn scan(
+            &self,
+            _: i64,
+            _: i64,
+            _: &mut dyn FnMut(Revision, RowKind, Record) -> ControlFlow<()>,
+        ) -> Result<(), HistoryError> {
+            self.0.send(()).unwrap();
+            Ok(())
+        }
+    }
+
+    /// Runs `read` after a snapshot has replaced the database. Then the store follows, if the snapshot `loads`.
+    fn during_installation<T: Send>(loads: bool, read: impl FnOnce(&StorePast) -> T + Send) -> T {
+        let (sender, has_read) = mpsc::channel();
+        let history = Arc::new(Compacted(sender));
+        let store = Arc::new(SharedStore::new(Store::new(Default::default()), history.clone()));
+        let past = StorePast::new(store.clone(), history);
+        std::thread::scope(|scope| {
+            let replacement = store.begin_replacement();
+            let reader = scope.spawn(|| read(&past));
+            has_read.recv().unwrap();
+            if loads {
+                let mut loader = Store::loader(Default::default());
+                loader.compacted(9);
+                loader.current_revision(9);
+                store.replace(loader.finish());
+            }
+            drop(replacement);
+            reader.join().unwrap()
+        })
+    }
+
+    #[test]
+    fn rows_that_an_incoming_snapshot_lacks_count_as_compacted() {
+        let scan = |past: &StorePast| {
+            past.scan(2, 5, &mut |_, _, _| ControlFlow::Continue(()))
+                .map(|()| past.compact_revision())
+        };
+        assert_eq!(during_installation(true, scan).unwrap(), 9);
+        assert!(during_installation(false, scan).is_err());
+        let loaded = during_installation(true, |past| past.load(Revision::new(2, 0)));
+        assert!(matches!(loaded, Ok(None)));
+    }
 }

@@ -90,6 +90,7 @@ impl MachineState {
     ) -> io::Result<()> {
         let mut removals = blocking(|| self.changing.lock());
         *removals = Removals::default();
+        let replacement = blocking(|| self.store.begin_replacement());
         let loaded = blocking(|| {
             let writer = match snapshot {
                 SnapshotData::Incoming(writer) => *writer,
@@ -101,6 +102,7 @@ impl MachineState {
         *self.membership.write() = stored_membership(self.backend.membership())?;
         self.waiters.may_be_in_snapshot();
         self.store.replace(loaded);
+        drop(replacement);
         self.hooks.replaced();
         if let Some(last) = meta.last_log_id {
             self.advance(last);

@@ -5,10 +5,9 @@ use std::cell::RefCell;
 use api::Error;
 
 use super::Stop;
-use crate::history::{History, HistoryError};
+use crate::history::History;
 use crate::ids::Revision;
 use crate::pins::Pin;
-use crate::read_error::ReadError;
 use crate::record::Record;
 use crate::shared::SharedStore;
 use crate::store::Store;
@@ -92,6 +91,14 @@ impl<'a> Shared<'a> {
         Self { shared, pin: RefCell::new(pin) }
     }
 
+    /// Fails unless the scans of the history so far have seen all pinned rows. A scan cannot tell by itself.
+    pub fn check_scans(&self) -> Result<(), Stop> {
+        if self.shared.is_replacing() {
+            return Err(Error::Compacted.into());
+        }
+        self.with(|_| self.check())
+    }
+
     /// Takes the pin out, for a range that goes on later.
     pub fn into_pin(self) -> Option<Pin> {
         self.pin.into_inner()
@@ -119,13 +126,10 @@ impl View for Shared<'_> {
     }
 
     fn load(&self, revision: Revision) -> Result<Record, Stop> {
-        match self.shared.history().load(revision) {
-            Ok(record) => Ok(record),
-            // If the pin was invalidated, compaction may have removed the row. That means a slow reader, not a corrupt
-            // database.
-            Err(HistoryError::Missing(_)) if self.check().is_err() => Err(Error::Compacted.into()),
-            Err(error) => Err(Stop::Failed(ReadError::History(error))),
-        }
+        let loaded = self.shared.history().load(revision);
+        loaded.map_err(|error| {
+            Stop::Failed(self.shared.read_error(error, self.pin.borrow().as_ref()))
+        })
     }
 
     fn bounds(&self) -> Quick {

@@ -67,7 +67,9 @@ impl DeferredRows {
             return Ok(record);
         }
         match shared.history().load(revision) {
-            Err(HistoryError::Missing(_)) if !self.pin.holds() => Err(Error::Compacted.into()),
+            Err(HistoryError::Missing(_)) if shared.is_replacing() || !self.pin.holds() => {
+                Err(Error::Compacted.into())
+            }
             loaded => Ok(loaded?),
         }
     }

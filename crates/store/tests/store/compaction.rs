@@ -183,6 +183,21 @@ fn a_snapshot_installed_under_a_stream_ends_it() {
 }
 
 #[test]
+fn a_half_installed_snapshot_yields_neither_a_wrong_hash_nor_a_database_error() {
+    let mut member = Member::new(u64::MAX);
+    let first = member.put("k", "old");
+    (0..3).for_each(|_| _ = member.put("k", "new"));
+    let replacement = member.store.begin_replacement();
+    member.history.take(&[Change::RowsRemoved(vec![Revision::new(first, 0)])]);
+    assert!(matches!(member.store.hash_kv(0), Err(ReadError::Etcd(Error::Compacted))));
+    assert!(matches!(member.range(&at(first)), Err(Error::Unavailable(_))));
+    assert_eq!(member.range(&get("k")).unwrap().count, 1);
+    member.store.replace(Store::new(Default::default()));
+    drop(replacement);
+    member.store.hash_kv(0).unwrap();
+}
+
+#[test]
 fn a_step_removes_no_more_than_asked() {
     let mut member = Member::new(u64::MAX);
     (0..100).for_each(|n| _ = member.put("k", &n.to_string()));
