@@ -24,6 +24,8 @@ pub(crate) struct Context {
     /// Why the model killed it.
     pub killed: Option<String>,
     pub must_reboot: bool,
+    /// Whether the unit was dying when the hook began.
+    pub is_dying: bool,
 }
 
 /// Writes that wait for the hook's success.
@@ -73,6 +75,7 @@ impl Context {
             pid: None,
             killed: None,
             must_reboot: false,
+            is_dying: false,
         }
     }
 }
@@ -89,7 +92,11 @@ pub(crate) fn flush(state: &mut State, context: Context) -> Result<(), String> {
         storage::add(state, &unit, &directive).map_err(|error| error.to_string())?;
     }
     for change in context.pending.secrets {
-        crate::tools::secret::apply(state, change);
+        if matches!(change, SecretChange::Remove(..)) && state.juju.removes_secrets_later() {
+            state.secret_removals.push(change);
+        } else {
+            crate::tools::secret::apply(state, change);
+        }
     }
     if let Some(unit) = state.units.get_mut(&unit) {
         unit.ports.extend(context.pending.opened);
@@ -112,6 +119,15 @@ fn check(state: &State, context: &Context) -> Result<(), String> {
             "committing requested changes failed: \"{}\" is not leader of \"{app}\"",
             context.unit
         ));
+    }
+    for change in &context.pending.secrets {
+        if let SecretChange::Add(_, Secret { owner, .. }) = change
+            && state.juju.refuses_secrets_of_dying_owners()
+            && context.is_dying
+            && (*owner == context.unit || state.apps.get(owner).is_some_and(|app| app.is_dying))
+        {
+            return Err(format!("cannot create secret for owner \"{owner}\" which is not alive"));
+        }
     }
     let mut storage = context.pending.storage.iter();
     storage

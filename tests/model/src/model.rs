@@ -145,6 +145,7 @@ impl Model {
             storages: BTreeMap::new(),
             disks: dir.join("disks"),
             secrets: BTreeMap::new(),
+            secret_removals: Vec::new(),
             contexts: BTreeMap::new(),
             journal: Vec::new(),
             log: Vec::new(),

@@ -133,7 +133,10 @@ impl Runner {
             self.environment(&state, unit, call, action.as_ref(), &id, &mut command);
             command
         });
-        state.contexts.insert(id.clone(), Context::new(unit, call.clone(), action));
+        let is_dying =
+            state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Life::Dying);
+        let context = Context { is_dying, ..Context::new(unit, call.clone(), action) };
+        state.contexts.insert(id.clone(), context);
         (id, seen, command.map(Ok))
     }
 

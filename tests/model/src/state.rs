@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::charm::{Charm, Role};
 use crate::clock::Clock;
-use crate::context::Context;
+use crate::context::{Context, SecretChange};
 use crate::error::{Error, Result};
 use crate::journal::{Entry, Fault};
 use crate::machine::Machine;
@@ -49,6 +49,8 @@ pub(crate) struct State {
     /// Where the disks are that no machine has.
     pub disks: PathBuf,
     pub secrets: BTreeMap<String, Secret>,
+    /// Committed removals of secrets that take effect when time next passes.
+    pub secret_removals: Vec<SecretChange>,
     pub contexts: BTreeMap<String, Context>,
     pub journal: Vec<Entry>,
     pub log: Vec<String>,
@@ -163,6 +165,8 @@ pub(crate) struct Relation {
     /// Bags of units and applications; those of departed units stay.
     pub bags: BTreeMap<String, Versioned>,
     pub in_scope: BTreeSet<String>,
+    /// The controller has dropped it by force; unit agents still list it.
+    pub is_gone: bool,
     pub is_dying: bool,
 }
 

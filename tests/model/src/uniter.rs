@@ -232,6 +232,10 @@ fn dying(state: &State, random: &mut Random, name: &str, unit: &Unit) -> Option<
     for (id, scope) in &unit.scopes {
         due.extend(leaving(state, *id, scope));
     }
+    let is_peer = |kind: &Kind| kind.relation().is_some_and(|id| state.relations[&id].is_peer());
+    if state.juju.departs_peers_last() && due.iter().any(|(_, kind)| !is_peer(kind)) {
+        due.retain(|(_, kind)| !is_peer(kind));
+    }
     if let Some((suffix, kind)) = random.pick(&due).cloned() {
         return relation_call(state, unit, suffix, kind);
     }

@@ -136,6 +136,27 @@ impl Version {
         self < Self::new(3, 6, 9)
     }
 
+    /// Whether a dying unit runs its peer-relation hooks after those of all other relations
+    /// (juju/juju#18073).
+    pub(crate) fn departs_peers_last(self) -> bool {
+        self >= Self::new(3, 6, 0)
+    }
+
+    /// Whether a commit fails when it creates a secret for a dying owner (state/secrets.go).
+    pub(crate) fn refuses_secrets_of_dying_owners(self) -> bool {
+        self.major == 3
+    }
+
+    /// Whether `secret-remove` only schedules a removal job (domain/unitstate/state/commithook.go).
+    pub(crate) fn removes_secrets_later(self) -> bool {
+        self.major >= 4
+    }
+
+    /// What relation tools report for a relation that was removed by force (canonical/operator#2748).
+    pub(crate) fn gone_relation_error(self) -> &'static str {
+        if self.major < 4 { "permission denied" } else { "relation not found" }
+    }
+
     /// Whether there is a leader at all.
     pub(crate) fn has_leaders(self) -> bool {
         self >= LEADERSHIP_SINCE

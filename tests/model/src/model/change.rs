@@ -65,6 +65,15 @@ impl Model {
         Ok(())
     }
 
+    /// `juju remove-saas --force`: no hook runs and `relation-ids` still lists the relation, but its
+    /// data cannot be read or written. [`Model::remove_relation`] then lets the unit agents notice.
+    pub fn force_remove_relation(&self, relation: u32) -> Result<()> {
+        let mut state = lock(&self.state);
+        let found = state.relations.get_mut(&relation).filter(|relation| !relation.is_peer());
+        found.ok_or_else(|| Error::new(format!("relation {relation} not found")))?.is_gone = true;
+        Ok(())
+    }
+
     /// `juju config app option=value`: config-changed follows, in Juju 4 mostly twice. Changes
     /// nothing when one of them is refused.
     pub fn set_config(&self, app: &str, config: &[(&str, &str)]) -> Result<()> {

@@ -243,6 +243,7 @@ pub(super) fn add_relation(state: &mut State, ends: Vec<End>) -> u32 {
         ends,
         bags: BTreeMap::new(),
         in_scope: std::collections::BTreeSet::new(),
+        is_gone: false,
         is_dying: false,
     };
     state.relations.insert(id, relation);

@@ -24,6 +24,7 @@ impl Model {
     pub fn pass(&self, time: Duration) {
         let mut state = lock(&self.state);
         state.clock.pass(time);
+        crate::tools::secret::run_removals(&mut state);
         let State { clock, units, .. } = &mut *state;
         let now = clock.now();
         for unit in units.values_mut().filter(|unit| unit.update_status_at <= now) {
@@ -34,10 +35,10 @@ impl Model {
 
     /// The interval of update-status is over for all: every started unit runs it once it is idle.
     pub fn update_status(&self) {
-        for unit in lock(&self.state)
-            .units
-            .values_mut()
-            .filter(|unit| unit.is_started && unit.life == Life::Alive)
+        let mut state = lock(&self.state);
+        crate::tools::secret::run_removals(&mut state);
+        for unit in
+            state.units.values_mut().filter(|unit| unit.is_started && unit.life == Life::Alive)
         {
             unit.must_update_status = true;
         }

@@ -34,6 +34,9 @@ fn relation_of(job: &Job<'_>, flag: Option<&str>) -> Result<u32, Stop> {
     let is_entered =
         job.state.units.get(&job.context.unit).is_some_and(|unit| unit.scopes.contains_key(&id));
     if is_own && is_entered {
+        if job.state.relations[&id].is_gone {
+            return failed(job.state.juju.gone_relation_error());
+        }
         Ok(id)
     } else {
         usage(format!("invalid value \"{text}\" for option -r: relation not found"))

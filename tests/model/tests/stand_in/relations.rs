@@ -81,3 +81,17 @@ fn a_consumer_is_heard_and_shows_what_it_was_given() {
     assert_eq!(model.hooks("tiny/0").last().unwrap(), "db-relation-broken");
     assert!(model.related_units("user:any").is_empty());
 }
+
+#[test]
+fn a_relation_removed_by_force_is_listed_and_cannot_be_read() {
+    let script = "relation-get -r $(relation-ids db) - $JUJU_UNIT_NAME || true";
+    let model = deployed(&[("update-status", script)], 1);
+    model.deploy_consumer("user", 1).unwrap();
+    let relation = model.relate("tiny:db", "user:any").unwrap();
+    model.drain().unwrap();
+    model.force_remove_relation(relation).unwrap();
+    model.update_status();
+    model.drain().unwrap();
+    let output = model.journal().pop().unwrap().output;
+    assert!(output.contains("ERROR relation not found"), "{output}");
+}

@@ -111,3 +111,20 @@ fn a_removed_application_goes_with_all_its_units() {
         assert_eq!(entry.departing, entry.unit, "each sees itself depart");
     }
 }
+
+#[test]
+fn a_dying_unit_departs_its_peers_last() {
+    for seed in 0..3 {
+        let charm = charm(&[]);
+        let model = model(seed, Version::V3_6);
+        model.deploy(charm.path(), "tiny", 3, &[], &[]).unwrap();
+        model.deploy_consumer("user", 1).unwrap();
+        model.relate("tiny:db", "user:db").unwrap();
+        model.drain().unwrap();
+        let seen = model.hooks("tiny/0").len();
+        model.remove_unit("tiny/0").unwrap();
+        model.drain().unwrap();
+        let hooks = model.hooks("tiny/0").split_off(seen);
+        assert_eq!(hooks[..2], ["db-relation-departed user/0", "db-relation-broken"], "{hooks:?}");
+    }
+}

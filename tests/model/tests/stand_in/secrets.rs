@@ -121,3 +121,36 @@ fn a_secret_holds_little_before_juju_3_6_9() {
         }
     }
 }
+
+#[test]
+fn juju_3_creates_no_secret_for_a_dying_unit() {
+    for (juju, is_refused) in [(Version::V3_6, true), (Version::V4_0, false)] {
+        let charm = charm(&[("stop", "secret-add --owner unit password=one")]);
+        let model = model(1, juju);
+        model.deploy(charm.path(), "tiny", 1, &[], &[]).unwrap();
+        model.drain().unwrap();
+        model.remove_unit("tiny/0").unwrap();
+        model.drain().unwrap();
+        let refused = |entry: &model::Entry| matches!(&entry.end, model::End::Refused(why) if why.contains("not alive"));
+        assert_eq!(model.journal().iter().any(refused), is_refused, "{juju}");
+    }
+}
+
+#[test]
+fn juju_4_removes_a_secret_after_the_commit() {
+    let scripts = [
+        ("install", "secret-add --owner unit --label mine password=one"),
+        ("start", "secret-remove $(secret-ids)"),
+        ("action:greet", "action-set v=$(secret-get --label mine password || echo gone)"),
+    ];
+    for (juju, at_first) in [(Version::V3_6, "gone"), (Version::V4_0, "one")] {
+        let charm = charm(&scripts);
+        let model = model(1, juju);
+        model.deploy(charm.path(), "tiny", 1, &[], &[]).unwrap();
+        model.drain().unwrap();
+        let read = || model.run_action("tiny/0", "greet", &json!({})).unwrap().results["v"].clone();
+        assert_eq!(read(), at_first, "{juju}");
+        model.update_status();
+        assert_eq!(read(), "gone", "{juju}");
+    }
+}

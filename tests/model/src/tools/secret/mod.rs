@@ -76,6 +76,13 @@ pub(crate) fn apply(state: &mut State, change: SecretChange) {
     }
 }
 
+/// Runs the removal jobs that earlier commits scheduled.
+pub(crate) fn run_removals(state: &mut State) {
+    for removal in std::mem::take(&mut state.secret_removals) {
+        apply(state, removal);
+    }
+}
+
 /// Who owns what a change is about.
 pub(crate) fn owner(state: &State, change: &SecretChange) -> String {
     let id = match change {
