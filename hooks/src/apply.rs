@@ -495,7 +495,7 @@ impl Charm<'_> {
 
     /// True when a hook that comes later could not make up for what is not done in this one.
     fn is_last_chance(&self) -> bool {
-        !matches!(self.facts.hook, Hook::Relation { .. })
+        matches!(self.facts.hook, Hook::Stop | Hook::Storage { .. })
     }
 
     /// Tries to leave, and tells whether that fails because nobody else has a vote.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use juju::{Hook, RelationEvent, StorageEvent, UnitName};
 
 use crate::agent::{AgentStatus, State};
+use crate::certificates::provider;
 use crate::data_location::{Claim, DataLocation, data_location};
 use crate::facts::{Facts, PeerRelation, Service};
 use crate::settings::{Reach, Role, Settings};
@@ -131,7 +132,7 @@ fn member_plan(facts: &Facts) -> MemberPlan {
 /// Why this unit leaves or has left, if it does. Storage that comes back makes it a unit again; one
 /// that is removed never is.
 fn leaving(facts: &Facts) -> Option<Leaving> {
-    if facts.hook == Hook::Stop || facts.is_departing() {
+    if facts.hook == Hook::Stop || facts.is_dying() {
         return Some(Leaving::Removed);
     }
     match (&facts.hook, facts.stored.leaving) {
@@ -298,6 +299,17 @@ pub fn can_roll_back(facts: &Facts, wanted: &Generation) -> bool {
 /// True for a unit that is leaving or has left.
 pub fn is_leaving(facts: &Facts) -> bool {
     leaving(facts).is_some()
+}
+
+/// True when a hook must change nothing, on a unit that is not known to be leaving.
+///
+/// `certificates-relation-departed` exists only to tell a dying unit so. A `-relation-broken` hook
+/// without `goal-state` cannot distinguish the end of the relation from the end of this unit; if the
+/// unit stays, its next hook finds the relation gone.
+pub fn is_skipped(facts: &Facts) -> bool {
+    let is_ambiguous = is_broken(&facts.hook) && facts.goal.is_none();
+    let is_notice = facts.hook == Hook::relation(provider::ENDPOINT, RelationEvent::Departed);
+    (is_ambiguous || is_notice) && !is_leaving(facts)
 }
 
 /// True for the last hook of a relation: its databag takes nothing any more.

@@ -161,8 +161,10 @@ impl Facts {
         self.goal.as_ref().is_none_or(|goal| goal.get(unit) == Some(&false))
     }
 
-    /// True when this unit is the one that goes.
-    pub fn is_departing(&self) -> bool {
+    /// True when Juju is removing this unit. A departed hook names it, and `goal-state` reports it
+    /// in every hook, including the `-relation-broken` hooks that precede the peer relation's.
+    pub fn is_dying(&self) -> bool {
         self.departing.as_ref() == Some(&self.unit)
+            || self.goal.as_ref().is_some_and(|goal| goal.get(&self.unit) == Some(&true))
     }
 }

@@ -10,7 +10,7 @@ use crate::backup;
 use crate::certificates::{Certificates, TlsOutcome};
 use crate::clock::wait_for;
 use crate::data_location;
-use crate::decide::{MemberPlan, decide};
+use crate::decide::{MemberPlan, decide, is_skipped};
 use crate::error::Error;
 use crate::facts::Facts;
 use crate::gather::gather;
@@ -118,6 +118,9 @@ fn reconcile_once(unit: &Unit, certificates: &mut Certificates) -> Result<Round,
     let state_file = StateFile::new(&paths.charm_state());
     let mut stored = state_file.read()?;
     let mut facts = gather(environment, tools, paths, &unit.service, &mut stored)?;
+    if is_skipped(&facts) {
+        return Ok(Round { tls: TlsOutcome::default(), can_continue: false });
+    }
     let mut tls = certificates.reconcile(unit, &facts)?;
     facts.security = tls.security.clone();
     let mut plan = decide(&facts);

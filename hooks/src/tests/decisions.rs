@@ -4,7 +4,7 @@ use juju::{Hook, RelationEvent, StorageEvent};
 
 use super::fixture::{CLUSTER, agent, config, disk, entries, member, set_app, set_bag, unit};
 use crate::agent::State;
-use crate::decide::{MemberPlan, Run, Step, can_roll_back, decide, formed, step};
+use crate::decide::{MemberPlan, Run, Step, can_roll_back, decide, formed, is_skipped, step};
 use crate::facts::{Facts, Service};
 use crate::options::Options;
 use crate::storage::Storage;
@@ -324,4 +324,30 @@ fn a_new_address_changes_what_the_member_announces() {
     assert_ne!(settings.member_env(), before);
     assert_eq!(settings.peer_url, "http://10.7.7.7:2380");
     assert_eq!(settings.bootstrap_env(), run(&member(0, &[1])).settings.bootstrap_env());
+}
+
+#[test]
+fn a_dying_leader_leaves_and_decides_nothing_whichever_hook_comes_first() {
+    for hook in [Hook::relation("certificates", RelationEvent::Broken), Hook::ConfigChanged] {
+        let mut facts = unit(0, &[1, 2]);
+        facts.goal.as_mut().unwrap().insert(facts.unit.clone(), true);
+        facts.hook = hook;
+        let plan = decide(&facts);
+        assert_eq!(plan.member_plan, MemberPlan::Leave(Leaving::Removed));
+        assert_eq!(plan.genesis, None);
+    }
+}
+
+#[test]
+fn a_broken_relation_changes_nothing_while_the_unit_may_be_dying() {
+    let mut facts = member(0, &[1, 2]);
+    facts.hook = Hook::relation("certificates", RelationEvent::Broken);
+    assert!(!is_skipped(&facts));
+    facts.goal = None;
+    assert!(is_skipped(&facts));
+    facts.hook = Hook::relation("certificates", RelationEvent::Departed);
+    facts.departing = Some("ca/0".parse().unwrap());
+    assert!(is_skipped(&facts));
+    facts.departing = Some(facts.unit.clone());
+    assert!(!is_skipped(&facts), "the unit leaves");
 }

@@ -28,6 +28,12 @@ fn main() -> ExitCode {
     suite.case("provider_that_makes_keys_serves_from_the_first_day", provided::version_0);
     suite.case("provider_takes_over_from_the_own_authority_and_gives_back", provided::takes_over);
     suite.case("provider_that_never_answers_is_waited_for_and_let_go", provided::silent);
+    for juju in [model::Version::V3_6, model::Version::V4_0] {
+        for tls in ["false", "true"] {
+            let name = format!("provider_stays_when_the_leader_goes_juju_{}_tls_{tls}", juju.major);
+            suite.case(name, move || provided::leader_removed(juju, tls));
+        }
+    }
     suite.case("credentials_of_each_relation_and_of_the_operator_work", credentials::work);
     suite.case("credentials_are_demanded_when_told_so", credentials::demanded);
     suite.case("credentials_without_tls_are_refused_with_what_to_do", credentials::without_tls);

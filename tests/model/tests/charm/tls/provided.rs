@@ -175,3 +175,31 @@ pub fn silent() {
     assert_eq!(client(&etcd).get("key"), "value");
     etcd.hooks_never_failed();
 }
+
+/// The Juju leader is removed. Its own `certificates-relation-broken` hook neither turns TLS off nor,
+/// with option `tls`, switches to the application's CA.
+pub fn leader_removed(juju: Version, tls: &str) {
+    let options = Options { seed: 77, is_parallel: true, juju, ..Options::default() };
+    let config = [("tls", tls), ("client-cert-auth", "true"), ("tls-grace", "0")];
+    let etcd = Etcd::deployed_as(options, 2, &config, &[]);
+    let provider = Provider::related(&etcd, Generation::One);
+    // No client is related: the hooks of its relation could tell the unit first that it is dying.
+    etcd.settle("TLS with the provider's certificates", |etcd| {
+        provider.answer(etcd);
+        let trust = etcd.peer_bag(APP).get("tls-trust").cloned().unwrap_or_default();
+        super::phases(etcd).iter().all(|phase| phase == "tls")
+            && trusted(etcd) == 1
+            && trust.contains(provider.authority_pem().lines().nth(1).unwrap())
+            && etcd.what_is_wrong().is_none()
+    });
+    etcd.model.remove_unit(&etcd.juju_leader()).unwrap();
+    etcd.only_time_tells();
+    while etcd.model.step() {
+        assert_eq!(etcd.peer_bag(APP)["tls-phase"], "tls");
+        assert_eq!(trusted(&etcd), 1);
+    }
+    etcd.hooks_never_failed();
+    etcd.becomes_healthy();
+    assert_eq!(etcd.units().len(), 1);
+    assert!(!super::answers_plain(&etcd, &etcd.units()[0], 2379));
+}
