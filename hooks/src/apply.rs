@@ -453,10 +453,11 @@ impl Charm<'_> {
         Ok(restart::wait_ready(&self.agent, &self.service, time_max, self.limits.poll)?)
     }
 
-    /// Leaves the cluster. Never keeps a unit from going: what cannot be done is left to
-    /// the Juju leader.
+    /// Leaves the cluster and stops the member. If it cannot leave, the Juju leader removes it later;
+    /// if that would need this member's vote, it keeps serving and the hook fails, so Juju retries.
     fn leave(&mut self, why: Leaving) -> Result<Outcome, Error> {
         self.tools.status_set(Scope::Unit, Status::Maintenance, "leaving the cluster")?;
+        self.remove_dead_members(self.facts.agent.as_ref());
         // The only one with the data goes last: others that are still joining get them first. They
         // do that while hooks of this unit come and go, so only its last hook waits for them.
         let others_stay = self.facts.others_stay();
@@ -485,12 +486,28 @@ impl Charm<'_> {
             }
             Err(error) => {
                 self.log(Level::Warning, &format!("leaving: {error}"));
+                self.remove_dead_members(self.agent.status().ok().flatten().as_ref());
                 None
             }
         });
+        if gone.is_none()
+            && let Some(agent) = self.agent.status()?
+            && let Some(line) = decide::obstacle_to_stop(self.facts, &agent)
+        {
+            self.tools.status_set(Scope::Unit, Status::Blocked, &line)?;
+            return Err(Error::CannotLeave(line));
+        }
         let line = gone.unwrap_or_else(|| "gave up leaving, the member stays behind".to_owned());
         self.log(Level::Info, &line);
         self.stay_away(why)
+    }
+
+    /// Removes the unreachable members of other removed units, while this member's vote still helps.
+    fn remove_dead_members(&self, agent: Option<&AgentStatus>) {
+        let members = agent.filter(|agent| agent.is_ready).into_iter().flat_map(|one| &one.members);
+        for member in members.filter(|member| decide::is_dead_and_removed(self.facts, member)) {
+            self.remove_orphan(&member.name);
+        }
     }
 
     /// True when a hook that comes later could not make up for what is not done in this one.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use juju::{Hook, RelationEvent, StorageEvent, UnitName};
 
-use crate::agent::{AgentStatus, State};
+use crate::agent::{AgentStatus, Member, State};
 use crate::certificates::provider;
 use crate::data_location::{Claim, DataLocation, data_location};
 use crate::facts::{Facts, PeerRelation, Service};
@@ -229,14 +229,15 @@ fn orphans(facts: &Facts) -> OrphanedMembers {
     let (Some(agent), Some(expected)) = (ready, facts.expected_units()) else {
         return OrphanedMembers { remove: None, since_s: facts.stored.gone_since_s.clone() };
     };
-    let is_orphan = |member: &&crate::agent::Member| {
+    let is_orphan = |member: &&Member| {
         let unit = UnitName::from_member_name(&member.name);
-        unit.is_some_and(|unit| unit.app() == facts.unit.app() && !expected.contains(&unit))
+        let is_gone = |unit: UnitName| unit.app() == facts.unit.app() && !expected.contains(&unit);
+        (unit.is_some_and(is_gone) || is_dead_and_removed(facts, member))
             && Some(&member.id) != agent.member_id.as_ref()
     };
     let orphans: Vec<_> = agent.members.iter().filter(is_orphan).collect();
     let since = |name: &String| *facts.stored.gone_since_s.get(name).unwrap_or(&facts.now_s);
-    let is_due = |member: &&&crate::agent::Member| {
+    let is_due = |member: &&&Member| {
         member.is_alive == Some(false)
             || facts.now_s.saturating_sub(since(&member.name)) >= GONE_GRACE_S
     };
@@ -244,6 +245,35 @@ fn orphans(facts: &Facts) -> OrphanedMembers {
         remove: orphans.iter().find(is_due).map(|member| member.name.clone()),
         since_s: orphans.iter().map(|member| (member.name.clone(), since(&member.name))).collect(),
     }
+}
+
+/// True for an unreachable member of this application whose unit is dying or gone. Its own hooks
+/// cannot remove it, and its vote makes the removal of a live member unsafe.
+pub fn is_dead_and_removed(facts: &Facts, member: &Member) -> bool {
+    let is_removed = |unit: UnitName| {
+        unit.app() == facts.unit.app() && unit != facts.unit && !facts.stays(&unit)
+    };
+    member.is_alive == Some(false)
+        && UnitName::from_member_name(&member.name).is_some_and(is_removed)
+}
+
+/// Why a member that could not leave must keep running: it still counts as a voter, and the units
+/// that stay have no quorum without it. `None` when it may stop.
+pub fn obstacle_to_stop(facts: &Facts, agent: &AgentStatus) -> Option<String> {
+    if !facts.others_stay() || agent.member_id.is_none() || agent.is_learner {
+        return None;
+    }
+    let voters = || agent.members.iter().filter(|member| !member.is_learner);
+    let others = voters().filter(|member| Some(&member.id) != agent.member_id.as_ref());
+    let alive = others.filter(|member| member.is_alive == Some(true)).count();
+    let is_voter = matches!(agent.state, State::Member | State::Leaving);
+    (is_voter && alive <= voters().count() / 2).then(|| {
+        format!(
+            "cannot leave without losing quorum: {alive} of {} voters would remain; start the other \
+             units, or remove dead ones with juju remove-unit --force",
+            voters().count()
+        )
+    })
 }
 
 /// What the service needs.

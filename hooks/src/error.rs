@@ -1,4 +1,4 @@
-//! Why a hook fails: surprises only, never something a person typed or a member that is down.
+//! Why a hook fails: an unexpected error or an unsafe removal, never a bad option.
 
 /// A surprise; Juju shows the unit in error and runs the hook again.
 #[derive(Debug, thiserror::Error)]
@@ -24,6 +24,9 @@ pub enum Error {
     /// A release could not be put in place.
     #[error(transparent)]
     Release(#[from] release::ReleaseError),
+    /// Stopping the member would cost the quorum. Only a failed hook can delay a unit's removal.
+    #[error("{0}")]
+    CannotLeave(String),
     /// Juju is too old.
     #[error(
         "this charm needs leader election: Juju 2.9 or later (the tool is-leader is missing here)"

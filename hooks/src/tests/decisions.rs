@@ -351,3 +351,12 @@ fn a_broken_relation_changes_nothing_while_the_unit_may_be_dying() {
     facts.departing = Some(facts.unit.clone());
     assert!(!is_skipped(&facts), "the unit leaves");
 }
+
+#[test]
+fn the_leader_removes_the_dead_member_of_a_dying_unit_that_is_still_related() {
+    let mut facts = member(0, &[1, 2]);
+    facts.goal.as_mut().unwrap().insert("etcd/1".parse().unwrap(), true);
+    assert_eq!(decide(&facts).orphans.remove, None, "a live member leaves by itself");
+    facts.agent.as_mut().unwrap().members[1].is_alive = Some(false);
+    assert_eq!(decide(&facts).orphans.remove.as_deref(), Some("etcd-1"));
+}

@@ -221,12 +221,12 @@ fn the_last_member_waits_for_those_that_are_joining_before_it_goes() {
         }
         let mut last = machine.unit("stop");
         last.limits.leave_max = leave_max;
-        reconcile(&last).unwrap();
+        assert_eq!(reconcile(&last).is_ok(), do_join);
         if do_join {
             assert_eq!(machine.count("agent leave"), 4, "the last hook does not wait");
         }
-        let service = machine.read("service");
-        assert_eq!(service.trim(), "inactive", "a removal is never held up for good");
+        let expected = if do_join { "inactive" } else { "active" };
+        assert_eq!(machine.read("service").trim(), expected, "the only copy keeps serving");
     }
 }
 
@@ -308,4 +308,38 @@ fn a_unit_that_becomes_a_member_while_it_is_removed_leaves() {
     last.limits.no_member_max = Duration::from_secs(60);
     reconcile(&last).unwrap();
     assert_eq!(machine.count("agent leave"), 4);
+}
+
+/// This unit is dying, `etcd/1` is alive, and `etcd/2` is unreachable with this goal status.
+fn dying_beside_a_dead_member(goal_status: &str) -> Machine {
+    let machine = Machine::running();
+    let others = r#""members":[{"id":"02","name":"etcd-1","is_alive":true},
+        {"id":"03","name":"etcd-2","is_alive":false},"#;
+    machine.write("agent", &MEMBER.replace(r#""members":["#, others));
+    let goal = r#"{"units":{"etcd/0":{"status":"dying"},"etcd/1":{"status":"active"},
+        "etcd/2":{"status":"@"}}}"#;
+    machine.write("goal", &goal.replace('@', goal_status));
+    machine
+}
+
+#[test]
+fn a_unit_removes_the_dead_members_of_dying_units_before_it_leaves() {
+    let machine = dying_beside_a_dead_member("dying");
+    machine.hook("cluster-relation-departed");
+    let calls = machine.read("calls");
+    assert!(calls.find("agent remove etcd-2").unwrap() < calls.find("agent leave").unwrap());
+    assert_eq!(machine.count("agent remove"), 1);
+}
+
+#[test]
+fn a_member_that_the_quorum_needs_keeps_serving_and_fails_the_hook() {
+    let machine = dying_beside_a_dead_member("active");
+    machine.write("leave", r#"{"error":"only 1 of 2 are alive","code":"failed"}"#);
+    machine.write("leave-code", "1");
+    let error = reconcile(&machine.unit("stop")).unwrap_err().to_string();
+    assert!(error.contains("1 of 3 voters") && error.contains("remove-unit --force"), "{error}");
+    assert_eq!((machine.count("systemctl stop"), machine.count("agent remove")), (0, 0));
+    machine.write("agent", &machine.read("agent").replace("false", "true"));
+    machine.hook("stop");
+    assert_eq!(machine.read("service").trim(), "inactive", "the other two are a quorum");
 }

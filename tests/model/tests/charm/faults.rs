@@ -1,6 +1,6 @@
 //! Machines that lose power and hooks that are killed.
 
-use model::{End, Fault, FaultKind};
+use model::{End, Fault, FaultKind, Options, Version};
 
 use crate::common::{Etcd, is_extended};
 
@@ -125,4 +125,32 @@ fn only_killed(etcd: &Etcd, place: u32) {
     }
     assert!(place > PLACES[0] || killed > 10, "only {killed} hooks were killed");
     assert!(is_extended() || killed > 0, "no hook was killed at call {place}");
+}
+
+fn three_units(juju: Version) -> Etcd {
+    let options = Options { seed: 36, is_parallel: true, juju, ..Options::default() };
+    let etcd = Etcd::deployed_as(options, 3, &[], &[]);
+    etcd.becomes_healthy();
+    etcd.only_time_tells();
+    etcd
+}
+
+/// One `juju remove-unit` names a unit whose machine is dead and the Juju leader. The third unit
+/// ends up as a cluster of one.
+pub fn dead_unit_and_leader_removed(juju: Version) {
+    let etcd = three_units(juju);
+    etcd.store().put("before", "kept");
+    let leader = etcd.juju_leader();
+    let [dead, survivor] = <[String; 2]>::try_from(etcd.others(&leader)).unwrap();
+    etcd.model.kill_machine(&dead).unwrap();
+    etcd.eventually("the dead member is missed", || {
+        (etcd.agent(&leader)?["health"] == "degraded").then_some(())
+    });
+    etcd.model.remove_unit(&dead).unwrap();
+    etcd.model.remove_unit(&leader).unwrap();
+    etcd.settle("the leader is gone", |etcd| !etcd.units().contains(&leader));
+    etcd.model.force_remove_unit(&dead).unwrap();
+    etcd.becomes_healthy();
+    assert_eq!(etcd.units(), [survivor]);
+    assert_eq!(etcd.store().get("before").as_deref(), Some("kept"));
 }
