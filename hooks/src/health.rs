@@ -32,7 +32,9 @@ impl fmt::Display for Health {
 /// Why it is not healthy. The worst comes first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
-    /// No majority answers; these do not.
+    /// These units were removed, and the remaining voters are too few for a quorum.
+    QuorumLost(Vec<String>),
+    /// There is no quorum now; these units are unreachable and can still come back.
     NoMajority(Vec<String>),
     /// The data of these differ from the others'.
     Corrupt(Vec<String>),
@@ -59,6 +61,11 @@ impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let remedy = "delete keys and run compact, or raise quota-backend-bytes";
         match self {
+            Self::QuorumLost(removed) => write!(
+                f,
+                "quorum lost, {} removed: run quorate recover (docs/recovery.md) or action restore",
+                removed.join(", ")
+            ),
             Self::NoMajority(silent) if silent.is_empty() => {
                 f.write_str("no majority answers: wait for an election, or bring units back")
             }
@@ -98,8 +105,13 @@ pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) 
     };
     let (corrupt, is_alarm) = (raised("CORRUPT"), !raised("NOSPACE").is_empty());
     let is_used_up = agent.quota_bytes > 0 && agent.in_use_bytes >= agent.quota_bytes;
+    let voters = agent.members.iter().filter(|one| !one.is_learner).count();
+    let is_lost = !removed.is_empty() && voters - removed.len() <= voters / 2;
     let reasons = [
-        (!agent.is_ready).then(|| Reason::NoMajority(units(&missed))),
+        (!agent.is_ready).then(|| match is_lost {
+            true => Reason::QuorumLost(units(&removed)),
+            false => Reason::NoMajority(units(&silent)),
+        }),
         (!corrupt.is_empty()).then_some(Reason::Corrupt(corrupt)),
         (is_alarm || is_used_up).then_some(Reason::NoSpace { is_alarm }),
         (agent.is_ready && !silent.is_empty()).then(|| Reason::Silent(units(&silent))),

@@ -153,6 +153,7 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
     }
     let Some(reason) = worst else { return (Status::Active, format!("Healthy with {peers}")) };
     let (word, status) = match (health, reason) {
+        (_, Reason::QuorumLost(_)) => ("Down", Status::Blocked),
         (Health::Down, _) => ("Down", Status::Waiting),
         // It serves, and so do the others.
         (_, Reason::Silent(_) | Reason::Removed(_)) => ("Degraded", Status::Active),

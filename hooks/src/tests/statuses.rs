@@ -180,3 +180,26 @@ fn the_application_is_as_well_as_its_worst_unit() {
     assert_eq!(with("blocked", Some(Status::Blocked)).0, Status::Blocked);
     assert_eq!(with("error", Some(Status::Active)).0, Status::Blocked);
 }
+
+/// `etcd/0` without a quorum: the other two members are unreachable.
+fn without_quorum() -> Facts {
+    let mut facts = member(0, &[1, 2]);
+    let agent = facts.agent.as_mut().unwrap();
+    agent.is_ready = false;
+    agent.members[1..].iter_mut().for_each(|member| member.is_alive = Some(false));
+    facts
+}
+
+#[test]
+fn removed_units_are_never_asked_back_and_a_lost_quorum_blocks() {
+    let mut facts = without_quorum();
+    facts.goal.as_mut().unwrap().remove(&"etcd/1".parse().unwrap());
+    let (status, message) = shown(&facts);
+    assert_eq!(status, Status::Waiting);
+    assert!(message.ends_with("no majority, etcd/2 does not answer: bring it back"), "{message}");
+    facts.goal.as_mut().unwrap().remove(&"etcd/2".parse().unwrap());
+    let (status, message) = shown(&facts);
+    assert_eq!(status, Status::Blocked);
+    assert!(message.contains("quorum lost") && message.contains("action restore"), "{message}");
+    assert!(message.len() <= 120, "juju status cuts it: {message}");
+}

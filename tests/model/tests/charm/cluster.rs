@@ -34,6 +34,8 @@ fn main() -> ExitCode {
     for juju in [model::Version::V3_6, model::Version::V4_0] {
         let name = format!("a_dead_unit_and_the_leader_are_removed_juju_{}", juju.major);
         suite.case(name, move || faults::dead_unit_and_leader_removed(juju));
+        let name = format!("a_lost_quorum_blocks_juju_{}", juju.major);
+        suite.case(name, move || faults::quorum_lost(juju));
     }
     for place in faults::places() {
         let name = format!("hooks_killed_after_{place:02}_tool_calls_are_repeated");

@@ -154,3 +154,16 @@ pub fn dead_unit_and_leader_removed(juju: Version) {
     assert_eq!(etcd.units(), [survivor]);
     assert_eq!(etcd.store().get("before").as_deref(), Some("kept"));
 }
+
+/// Two of three units are removed by force: the survivor is blocked and names the way out.
+pub fn quorum_lost(juju: Version) {
+    let etcd = three_units(juju);
+    for unit in etcd.others("etcd/0") {
+        etcd.model.force_remove_unit(&unit).unwrap();
+    }
+    etcd.settle("the survivor is blocked", |etcd| {
+        let shown = &etcd.model.status().units["etcd/0"].status;
+        shown.status == "blocked" && shown.message.contains("action restore")
+    });
+    etcd.hooks_never_failed();
+}
