@@ -41,8 +41,20 @@ pub struct Outcome {
     pub backups: Option<StatusMessage>,
 }
 
-/// The unit's status.
+/// The unit's status. An outage comes first in the message, whatever else needs attention.
 pub fn unit_status(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> StatusMessage {
+    let (status, line) = most_urgent(facts, member_plan, outcome);
+    let is_down =
+        |agent: &&AgentStatus| agent.state == State::Member && !agent.is_ready && !agent.is_learner;
+    match outcome.agent.as_ref().filter(is_down).map(|agent| member_status(facts, agent).1) {
+        Some(down) if status == Status::Blocked && down != line => {
+            (status, format!("{down}; {line}"))
+        }
+        _ => (status, line),
+    }
+}
+
+fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> StatusMessage {
     if let (MemberPlan::Leave(_), Some(pending)) = (member_plan, &outcome.pending) {
         return (Status::Maintenance, pending.clone());
     }

@@ -203,3 +203,13 @@ fn removed_units_are_never_asked_back_and_a_lost_quorum_blocks() {
     assert!(message.contains("quorum lost") && message.contains("action restore"), "{message}");
     assert!(message.len() <= 120, "juju status cuts it: {message}");
 }
+
+#[test]
+fn a_bad_option_does_not_hide_an_outage() {
+    let facts = without_quorum();
+    let problem = Some("option port is 0".to_owned());
+    let outcome = Outcome { agent: facts.agent.clone(), problem, ..Outcome::default() };
+    let (status, message) = unit_status(&facts, &decide(&facts).member_plan, &outcome);
+    assert_eq!(status, Status::Blocked);
+    assert!(message.starts_with("Down with 3") && message.ends_with("port is 0"), "{message}");
+}
