@@ -10,6 +10,7 @@ use crate::decide::MemberPlan;
 use crate::facts::{Facts, Service};
 use crate::health::{Health, Reason, judge};
 use crate::settings::Settings;
+use crate::storage::Storage;
 use crate::stored_state::Leaving;
 
 /// What Juju sets when a hook has failed.
@@ -100,13 +101,27 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
             (Status::Blocked, format!("service {service} is down: see journalctl -u {service}"))
         }
     };
-    match (shown, &outcome.backups, &outcome.hint) {
+    let hint = outcome.hint.clone().or_else(|| unused_storage(facts, member_plan));
+    match (shown, &outcome.backups, hint) {
         ((Status::Active, line), Some((status, backups)), _) => {
             (*status, format!("{line}; {backups}"))
         }
         ((Status::Active, line), None, Some(hint)) => (Status::Active, format!("{line}; {hint}")),
         (shown, ..) => shown,
     }
+}
+
+/// Storage that was added after the member put its data on the root disk. Data is never moved.
+fn unused_storage(facts: &Facts, member_plan: &MemberPlan) -> Option<String> {
+    let (Storage::Attached(disk), MemberPlan::Run(run)) = (&facts.storage, member_plan) else {
+        return None;
+    };
+    (run.claim.data.path != disk.data.path).then(|| {
+        format!(
+            "storage {0} is unused: detach it, then juju add-unit --attach-storage {0}",
+            disk.id
+        )
+    })
 }
 
 fn problem(facts: &Facts, outcome: &Outcome) -> Option<String> {

@@ -213,3 +213,14 @@ fn a_bad_option_does_not_hide_an_outage() {
     assert_eq!(status, Status::Blocked);
     assert!(message.starts_with("Down with 3") && message.ends_with("port is 0"), "{message}");
 }
+
+#[test]
+fn storage_added_to_a_running_unit_is_reported_as_unused() {
+    let mut facts = member(0, &[]);
+    facts.storage = crate::storage::Storage::Attached(super::fixture::disk(3));
+    assert_eq!(shown(&facts).1, "Healthy with 1 known peer");
+    facts.stored.data_dir = Some(facts.local.path.clone());
+    facts.local.has_member = true;
+    let (status, message) = shown(&facts);
+    assert!(status == Status::Active && message.contains("storage data/3 is unused"), "{message}");
+}

@@ -105,6 +105,10 @@ pub fn storage_on_its_way() {
     etcd.store().put("before", "kept");
     etcd.model.add_storage("etcd/0", "data").unwrap();
     etcd.model.set_config(APP, &[("heartbeat-interval", "150")]).unwrap();
-    etcd.becomes_healthy();
+    etcd.settle("the unit reports the unused storage", |etcd| {
+        let shown = &etcd.model.status().units["etcd/0"].status;
+        shown.status == "active" && shown.message.contains("storage data/0 is unused")
+    });
+    etcd.hooks_never_failed();
     assert_eq!(etcd.store().get("before").as_deref(), Some("kept"));
 }
