@@ -40,6 +40,7 @@ pub mod paths;
 mod peer_hooks;
 mod ports;
 pub mod publish;
+mod relations;
 mod removal;
 pub mod report;
 mod resource;

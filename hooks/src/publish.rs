@@ -14,6 +14,7 @@ use crate::decide::{self, MemberPlan, Plan};
 use crate::error::Error;
 use crate::facts::{Facts, PeerRelation};
 use crate::peer_hooks;
+use crate::relations::{listed, unless_gone};
 use crate::report::{self, OtherUnit, Outcome, StatusMessage};
 use crate::restore::{self, Restore};
 use crate::settings::Settings;
@@ -138,27 +139,18 @@ fn publish_endpoints(
     tls: &TlsOutcome,
 ) -> Result<(), Error> {
     let Some(agent) = agent.filter(|agent| agent.is_ready) else { return Ok(()) };
-    let ending = ending(environment);
     for endpoint in Endpoint::ALL {
         let scheme = tls.security.scheme;
         let entries = endpoint.entries(agent, &facts.addresses, settings.options.port, scheme);
-        for id in tools.relation_ids(endpoint.name())? {
-            if Some(&id) == ending {
-                continue;
-            }
-            let bag = tools.relation_get(&id, &Bag::Unit(facts.unit.clone()))?;
+        for id in listed(tools, environment, endpoint.name())? {
+            let own = tools.relation_get(&id, &Bag::Unit(facts.unit.clone()));
+            let Some(bag) = unless_gone(own)? else { continue };
             let mut entries = entries.clone();
             entries.extend(tls.client_entries.get(&id).cloned().unwrap_or_default());
             write(tools, &id, Scope::Unit, &bag, &entries)?;
         }
     }
     Ok(())
-}
-
-/// The relation that is about to end, in its last hook.
-pub(crate) fn ending(environment: &Environment) -> Option<&RelationId> {
-    let relation = environment.relation.as_ref()?;
-    decide::is_broken(&environment.hook).then_some(&relation.id)
 }
 
 /// Where the collector on this machine finds metrics: also of a member that is down, so that it is missed.
@@ -169,10 +161,7 @@ fn publish_metrics(
     settings: &Settings,
     tls: &TlsOutcome,
 ) -> Result<(), Error> {
-    for id in tools.relation_ids(cos_agent::ENDPOINT)? {
-        if Some(&id) == ending(environment) {
-            continue;
-        }
+    for id in listed(tools, environment, cos_agent::ENDPOINT)? {
         // The collector's unit is made for this one; until that has begun Juju knows no databag.
         let Ok(bag) = tools.relation_get(&id, &Bag::Unit(facts.unit.clone())) else { continue };
         let client = tls.client_entries.get(&id).cloned().unwrap_or_default();

@@ -90,6 +90,15 @@ impl Error {
         }
     }
 
+    /// True when a relation tool was used on a relation that the controller has dropped, as after
+    /// `juju remove-saas --force`, and that `relation-ids` still lists. Juju 3 reports that as
+    /// "permission denied", which it also tells a non-leader that reads its application's databag.
+    pub fn is_relation_gone(&self) -> bool {
+        let texts = ["permission denied", "relation not found"];
+        matches!(self, Self::Failed { tool, stderr, .. }
+            if tool.starts_with("relation-") && texts.iter().any(|text| stderr.contains(text)))
+    }
+
     /// True when this Juju does not offer the tool: there is no such executable, or the agent
     /// behind the executable does not know the command.
     pub fn is_not_supported(&self) -> bool {

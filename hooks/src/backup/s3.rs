@@ -8,11 +8,13 @@ use base64::engine::general_purpose::STANDARD;
 use juju::{Bag, Changes, RelationId, Scope};
 
 use super::BackupError;
-use crate::publish::ending;
+use crate::relations::{listed, unless_gone};
 use crate::run::Unit;
 use crate::settings::Variables;
 
 const ENDPOINT: &str = "s3-credentials";
+
+type Databag = BTreeMap<String, String>;
 
 /// A place in a bucket, and how to get there.
 pub(super) struct Bucket {
@@ -27,10 +29,12 @@ pub(super) struct Bucket {
 /// For the Juju leader. A bucket in the provider's own configuration takes precedence.
 pub(super) fn request_bucket(unit: &Unit) -> Result<(), juju::Error> {
     let (tools, app) = (&unit.tools, unit.environment.unit.app());
-    let Some(id) = relation(unit)? else { return Ok(()) };
-    if !tools.is_leader()?
-        || tools.relation_get(&id, &Bag::App(app.to_owned()))?.contains_key("bucket")
-    {
+    let Some((id, _)) = relation(unit)? else { return Ok(()) };
+    if !tools.is_leader()? {
+        return Ok(());
+    }
+    let own = unless_gone(tools.relation_get(&id, &Bag::App(app.to_owned())))?;
+    if own.is_none_or(|own| own.contains_key("bucket")) {
         return Ok(());
     }
     let request = Changes::from([("bucket".to_owned(), Some(format!("{app}-backups")))]);
@@ -39,19 +43,27 @@ pub(super) fn request_bucket(unit: &Unit) -> Result<(), juju::Error> {
 
 /// What the provider tells; `None` without the relation.
 pub(super) fn read(unit: &Unit) -> Result<Option<Bucket>, BackupError> {
-    let Some(id) = relation(unit)? else { return Ok(None) };
-    // Juju refuses both for an application that is being removed.
-    let provider = unit.tools.relation_app(&id).ok().flatten();
-    let bag = provider.and_then(|app| unit.tools.relation_get(&id, &Bag::App(app)).ok());
-    parse(&bag.unwrap_or_default()).map(Some)
+    let Some((_, bag)) = relation(unit)? else { return Ok(None) };
+    parse(&bag).map(Some)
 }
 
-fn relation(unit: &Unit) -> Result<Option<RelationId>, juju::Error> {
-    let mut ids = unit.tools.relation_ids(ENDPOINT)?.into_iter();
-    Ok(ids.find(|id| Some(id) != ending(&unit.environment)))
+/// The relation and the provider's databag. A relation that was removed by force does not count.
+fn relation(unit: &Unit) -> Result<Option<(RelationId, Databag)>, juju::Error> {
+    let tools = &unit.tools;
+    for id in listed(tools, &unit.environment, ENDPOINT)? {
+        let bag = tools.relation_app(&id).and_then(|provider| match provider {
+            Some(app) => tools.relation_get(&id, &Bag::App(app)),
+            None => Ok(Databag::new()),
+        });
+        // Juju also refuses both calls, with other errors, while the provider is being removed.
+        if !bag.as_ref().is_err_and(juju::Error::is_relation_gone) {
+            return Ok(Some((id, bag.unwrap_or_default())));
+        }
+    }
+    Ok(None)
 }
 
-fn parse(bag: &BTreeMap<String, String>) -> Result<Bucket, BackupError> {
+fn parse(bag: &Databag) -> Result<Bucket, BackupError> {
     let get = |key: &str| bag.get(key).map(|text| text.trim()).filter(|text| !text.is_empty());
     let need = |key| get(key).map(str::to_owned).ok_or(BackupError::Incomplete(key));
     let refused = |what| format!("relation {ENDPOINT}: {what}: correct the related application");

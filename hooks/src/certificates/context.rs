@@ -17,10 +17,10 @@ use super::unit;
 use super::unit_databag::UnitDatabag;
 use crate::cos_agent;
 use crate::databag::Endpoint;
-use crate::decide;
 use crate::error::Error;
 use crate::facts::{Facts, PeerRelation};
 use crate::options::Options;
+use crate::relations::{listed, unless_gone};
 use crate::run::Unit;
 
 /// What a hook knows of certificates.
@@ -44,12 +44,19 @@ impl<'a> Context<'a> {
         peer: &'a PeerRelation,
         store: &CredentialStore,
     ) -> Result<Self, Error> {
-        let provider = provider_of(unit)?;
+        let ids = listed(&unit.tools, &unit.environment, provider::ENDPOINT)?;
+        let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
+        let provider = ids.iter().find_map(read).transpose()?;
         // With options that make no sense, the last good ones count here as well.
         let options = facts.options.as_ref().ok().or(facts.stored.options.as_ref());
+        let is_own_wanted = options.is_some_and(|options| options.is_tls);
         let provider_state = match &provider {
             Some(_) if store.is_provided() => ProviderState::Answering,
             Some(provider) => provider.provider_state(),
+            // A failed read never turns TLS off: that waits until Juju stops listing the relation.
+            None if !ids.is_empty() && store.is_provided() && !is_own_wanted => {
+                ProviderState::Answering
+            }
             None => ProviderState::None,
         };
         Ok(Self {
@@ -60,7 +67,7 @@ impl<'a> Context<'a> {
             relations: BTreeMap::new(),
             provider,
             provider_state,
-            issuer: provider_state.issuer(options.is_some_and(|options| options.is_tls)),
+            issuer: provider_state.issuer(is_own_wanted),
             has_secrets: has_secrets(unit),
             now_s: i64::try_from(facts.now_s).unwrap_or(i64::MAX),
         })
@@ -203,18 +210,8 @@ impl<'a> Context<'a> {
     }
 }
 
-/// The relation that is about to end, in its last hook.
-fn ending(unit: &Unit) -> Option<&RelationId> {
-    let relation = unit.environment.relation.as_ref()?;
-    decide::is_broken(&unit.environment.hook).then_some(&relation.id)
-}
-
-fn provider_of(unit: &Unit) -> Result<Option<Provider>, Error> {
+fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Error> {
     let tools = &unit.tools;
-    let ids = tools.relation_ids(provider::ENDPOINT)?;
-    let Some(relation) = ids.into_iter().find(|id| Some(id) != ending(unit)) else {
-        return Ok(None);
-    };
     let app = tools.relation_app(&relation)?.unwrap_or_default();
     let bag = |bag: &Bag| tools.relation_get(&relation, bag);
     let app_bag = if app.is_empty() { BTreeMap::new() } else { bag(&Bag::App(app.clone()))? };
@@ -223,7 +220,7 @@ fn provider_of(unit: &Unit) -> Result<Option<Provider>, Error> {
         unit_bags.push(bag(&Bag::Unit(remote))?);
     }
     let own = bag(&Bag::Unit(unit.environment.unit.clone()))?;
-    Ok(Some(Provider { relation, app, app_bag, unit_bags, own }))
+    Ok(Provider { relation, app, app_bag, unit_bags, own })
 }
 
 /// Relations of clients and the applications at their other ends. A collector of metrics is one of them
@@ -234,15 +231,13 @@ pub(super) fn relations_of(
 ) -> Result<BTreeMap<RelationId, String>, Error> {
     let mut relations = BTreeMap::new();
     if is_everybody_asked {
-        let ids = unit.tools.relation_ids(cos_agent::ENDPOINT)?;
-        let ids = ids.into_iter().filter(|id| Some(id) != ending(unit));
-        relations.extend(ids.map(|id| (id, cos_agent::ENDPOINT.to_owned())));
+        let ids = listed(&unit.tools, &unit.environment, cos_agent::ENDPOINT)?;
+        relations.extend(ids.into_iter().map(|id| (id, cos_agent::ENDPOINT.to_owned())));
     }
     for endpoint in Endpoint::ALL {
-        for id in unit.tools.relation_ids(endpoint.name())? {
-            if Some(&id) != ending(unit) {
-                let app = unit.tools.relation_app(&id)?.unwrap_or_else(|| "client".to_owned());
-                relations.insert(id, app);
+        for id in listed(&unit.tools, &unit.environment, endpoint.name())? {
+            if let Some(app) = unless_gone(unit.tools.relation_app(&id))? {
+                relations.insert(id, app.unwrap_or_else(|| "client".to_owned()));
             }
         }
     }

@@ -28,6 +28,7 @@ fn main() -> ExitCode {
     suite.case("provider_that_makes_keys_serves_from_the_first_day", provided::version_0);
     suite.case("provider_takes_over_from_the_own_authority_and_gives_back", provided::takes_over);
     suite.case("provider_that_never_answers_is_waited_for_and_let_go", provided::silent);
+    suite.case("relations_removed_by_force_fail_no_hook", provided::removed_by_force);
     for juju in [model::Version::V3_6, model::Version::V4_0] {
         for tls in ["false", "true"] {
             let name = format!("provider_stays_when_the_leader_goes_juju_{}_tls_{tls}", juju.major);

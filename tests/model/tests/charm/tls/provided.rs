@@ -203,3 +203,21 @@ pub fn leader_removed(juju: Version, tls: &str) {
     assert_eq!(etcd.units().len(), 1);
     assert!(!super::answers_plain(&etcd, &etcd.units()[0], 2379));
 }
+
+/// Relations that were removed by force fail no hook, and TLS stays on until Juju breaks them.
+pub fn removed_by_force() {
+    let etcd = plain(78, 1, Version::V3_6);
+    let provider = Provider::related(&etcd, Generation::One);
+    becomes_tls_by(&etcd, &provider);
+    etcd.model.deploy_consumer("integrator", 1).unwrap();
+    etcd.model.relate("integrator:s3", "etcd:s3-credentials").unwrap();
+    etcd.model.drain().unwrap();
+    for other in ["app", "ca", "integrator"] {
+        etcd.model.force_remove_relation(etcd.model.relation(APP, other).unwrap()).unwrap();
+    }
+    etcd.model.update_status();
+    etcd.model.drain().unwrap();
+    etcd.hooks_never_failed();
+    etcd.becomes_healthy();
+    assert_eq!(etcd.peer_bag(APP)["tls-phase"], "tls");
+}
