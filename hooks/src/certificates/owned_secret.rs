@@ -1,51 +1,66 @@
-//! A secret of Juju's that this charm owns and that never has an old revision.
+//! A secret of Juju's that this charm owns, replaced so that old keys do not stay behind.
 //!
 //! A revision that stays behind keeps the keys that were replaced. Juju removes one when it is told to,
 //! but Juju 3.1 does so before the hook's new revision is there, which can be the end of the secret, and
 //! every 3.x takes along revisions whose numbers begin with the same digits. So each change makes a
 //! secret of its own, and the one before goes. Two labels take turns: one is free when its secret is gone.
+//!
+//! Juju 4 removes a secret some time after the hook, so both labels can exist. A generation number in
+//! the content identifies the newer secret, which is updated in place until the other label is free.
+
+use std::collections::BTreeMap;
 
 use juju::{Scope, SecretContent, SecretId, SecretOptions, SecretRef, SecretView, Tools};
 
 use crate::error::Error;
 
+/// Key of the generation number. Secrets of earlier revisions of the charm lack it and count as 0.
+const GENERATION: &str = "generation";
+
 /// The secret during one hook.
 #[derive(Debug)]
 pub struct OwnedSecret {
-    /// The first one is read first.
     labels: [&'static str; 2],
     owner: Scope,
     is_read: bool,
+    /// For each label, whether a secret had it when the hook began.
+    is_taken: [bool; 2],
     current: Option<Current>,
 }
 
-/// What the secret is now.
+/// The newest secret.
 #[derive(Debug)]
 struct Current {
     /// Index of its label.
     label: usize,
+    generation: u64,
+    /// Without the generation number.
     content: SecretContent,
-    /// Its id when this hook has made it: Juju has it when the hook has succeeded.
-    created: Option<SecretId>,
+    /// Its ID once this hook has written it. Juju commits the write when the hook succeeds.
+    written: Option<SecretId>,
 }
 
 impl OwnedSecret {
     /// The secret of this unit or, for its Juju leader, of the application.
     pub fn new(labels: [&'static str; 2], owner: Scope) -> Self {
-        Self { labels, owner, is_read: false, current: None }
+        Self { labels, owner, is_read: false, is_taken: [false; 2], current: None }
     }
 
     /// Its content.
     ///
     /// # Errors
     ///
-    /// When Juju does not say.
+    /// When a hook tool fails.
     pub fn read(&mut self, tools: &Tools) -> Result<Option<&SecretContent>, Error> {
         if !self.is_read {
             for (label, name) in self.labels.into_iter().enumerate() {
-                if let Some(content) = labelled(tools, name)? {
-                    self.current = Some(Current { label, content, created: None });
-                    break;
+                let Some(stored) = labelled(tools, name)? else { continue };
+                self.is_taken[label] = true;
+                let generation = stored.get(GENERATION).and_then(|text| text.parse().ok());
+                let generation = generation.unwrap_or(0);
+                if self.current.as_ref().is_none_or(|other| other.generation < generation) {
+                    let content = with_generation(&stored, None)?;
+                    self.current = Some(Current { label, generation, content, written: None });
                 }
             }
             self.is_read = true;
@@ -57,60 +72,83 @@ impl OwnedSecret {
     ///
     /// # Errors
     ///
-    /// When Juju does not take it.
+    /// When a hook tool fails.
     pub fn write(&mut self, tools: &Tools, content: SecretContent) -> Result<(), Error> {
         if self.read(tools)? == Some(&content) {
             return Ok(());
         }
-        if let Some(Current { created: Some(id), content: before, .. }) = &mut self.current {
-            tools.secret_set(id, &content, &SecretOptions::owned_by(self.owner))?;
-            *before = content;
-            return Ok(());
-        }
-        let label = self.current.as_ref().map_or(0, |current| 1 - current.label);
-        self.empty(tools)?;
-        let created = Some(self.put(tools, label, &content)?);
-        self.current = Some(Current { label, content, created });
+        let generation = self.current.as_ref().map_or(0, |one| one.generation).saturating_add(1);
+        let stored = with_generation(&content, Some(generation))?;
+        let (label, id) = match self.current.take() {
+            Some(Current { label, written: Some(id), .. }) => (label, Some(id)),
+            current => {
+                let label = match current {
+                    Some(Current { label, .. }) if self.is_taken[1 - label] => label,
+                    Some(Current { label, .. }) => 1 - label,
+                    None => 0,
+                };
+                self.remove(tools, 1 - label)?;
+                (label, self.id(tools, label)?)
+            }
+        };
+        let mut options = SecretOptions::owned_by(self.owner);
+        let id = match id {
+            Some(id) => tools.secret_set(&id, &stored, &options).map(|()| id)?,
+            None => {
+                options.label = Some(self.labels[label].to_owned());
+                tools.secret_add(&stored, &options)?
+            }
+        };
+        self.current = Some(Current { label, generation, content, written: Some(id) });
         Ok(())
     }
 
-    /// Removes the one that was there before this hook.
+    /// Removes the secrets that existed before this hook, unless the hook has written one.
     ///
     /// # Errors
     ///
-    /// When Juju does not let go of it.
+    /// When a hook tool fails.
     pub fn empty(&mut self, tools: &Tools) -> Result<(), Error> {
         self.read(tools)?;
-        let Some(current) = self.current.take_if(|current| current.created.is_none()) else {
-            return Ok(());
-        };
-        Ok(tools.secret_remove(&self.id(tools, current.label)?, None)?)
-    }
-
-    /// Not every Juju takes all changes of a hook or none: there may be one of this label after all.
-    fn put(&self, tools: &Tools, label: usize, content: &SecretContent) -> Result<SecretId, Error> {
-        let mut options = SecretOptions::owned_by(self.owner);
-        options.label = Some(self.labels[label].to_owned());
-        if labelled(tools, self.labels[label])?.is_none() {
-            return Ok(tools.secret_add(content, &options)?);
+        if self.current.take_if(|current| current.written.is_none()).is_some() {
+            self.remove(tools, 0)?;
+            self.remove(tools, 1)?;
         }
-        let id = self.id(tools, label)?;
-        tools.secret_set(&id, content, &options)?;
-        Ok(id)
+        Ok(())
     }
 
-    fn id(&self, tools: &Tools, label: usize) -> Result<SecretId, Error> {
-        let label = SecretRef::Label(self.labels[label].to_owned());
-        Ok(tools.secret_info_get(&label)?.id)
+    fn remove(&self, tools: &Tools, label: usize) -> Result<(), Error> {
+        let Some(id) = self.id(tools, label)? else { return Ok(()) };
+        found(tools.secret_remove(&id, None)).map(drop)
     }
+
+    fn id(&self, tools: &Tools, label: usize) -> Result<Option<SecretId>, Error> {
+        if !self.is_taken[label] {
+            return Ok(None);
+        }
+        let label = SecretRef::Label(self.labels[label].to_owned());
+        Ok(found(tools.secret_info_get(&label))?.map(|info| info.id))
+    }
+}
+
+fn with_generation(content: &SecretContent, number: Option<u64>) -> Result<SecretContent, Error> {
+    let values = content.iter().filter(|(key, _)| *key != GENERATION);
+    let mut values: BTreeMap<_, _> =
+        values.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+    values.extend(number.map(|number| (GENERATION.to_owned(), number.to_string())));
+    Ok(SecretContent::new(values)?)
 }
 
 /// The newest content: without `--peek` Juju gives an owner the revision that it read first.
 fn labelled(tools: &Tools, label: &str) -> Result<Option<SecretContent>, Error> {
-    match tools.secret_get(&SecretRef::Label(label.to_owned()), SecretView::Peek) {
-        Ok(content) => Ok(Some(content)),
+    found(tools.secret_get(&SecretRef::Label(label.to_owned()), SecretView::Peek))
+}
+
+/// `None` when the secret does not exist; a scheduled removal can run between any two calls.
+fn found<T>(result: Result<T, juju::Error>) -> Result<Option<T>, Error> {
+    match result {
         Err(juju::Error::Failed { stderr, .. }) if stderr.contains("not found") => Ok(None),
-        Err(error) => Err(error.into()),
+        result => Ok(Some(result?)),
     }
 }
 
@@ -122,23 +160,29 @@ mod tests {
 
     const LABELS: [&str; 2] = ["one", "two"];
 
-    /// Juju with one file for each secret, named as its label: id and content.
+    /// Juju with one file for each secret, named as its label: id and content. If file `doomed`
+    /// exists, a removal is only noted there.
     const JUJU: &str = r#"#!/bin/sh
 cd "${0%/*}/secrets" || exit 1
-label= last= file=
+label= last= values= id=
 for word in "$@"; do
   [ "$last" = --label ] && label=$word
-  case $word in text#file=*) file=${word#*=} ;; esac
+  case $word in
+    *#file=*) values="$values,\"${word%%#*}\":\"$(cat "${word#*=}")\"" ;;
+    [0-9]*) id=$word; label=$(grep -l "^$id " *) ;;
+  esac
   last=$word
 done
 case ${0##*/} in
-  secret-add) id=$(printf '%020d' "$(date +%s%N | tail -c 12)")
-    echo "$id $(cat "$file")" > "$label"; echo "secret:$id" ;;
-  secret-remove) grep -l "^${last#secret:} " * | xargs rm ;;
+  secret-add) [ -e "$label" ] && exit 1
+    id=$(printf '%020d' "1$(date +%s%N | tail -c 12)")
+    echo "$id {${values#,}}" > "$label"; echo "secret:$id" ;;
+  secret-set) echo "$id {${values#,}}" > "$label" ;;
+  secret-remove) if [ -e ../doomed ]; then echo "$label" >> ../doomed; else rm "$label"; fi ;;
   *) [ -e "$label" ] || { echo "ERROR secret \"$label\" not found" >&2; exit 1; }
-    read -r id text < "$label"
+    read -r id json < "$label"
     case ${0##*/} in
-      secret-get) echo "{\"text\":\"$text\"}" ;;
+      secret-get) echo "$json" ;;
       *) echo "{\"$id\":{\"revision\":1}}" ;;
     esac ;;
 esac
@@ -147,7 +191,7 @@ esac
     fn juju() -> (tempfile::TempDir, Tools) {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("secrets")).unwrap();
-        for tool in ["secret-add", "secret-remove", "secret-get", "secret-info-get"] {
+        for tool in ["secret-add", "secret-set", "secret-remove", "secret-get", "secret-info-get"] {
             let path = folder.path().join(tool);
             fs::write(&path, JUJU).unwrap();
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
@@ -181,5 +225,20 @@ esac
         OwnedSecret::new(LABELS, Scope::Unit).empty(&tools).unwrap();
         assert!(labels(&folder).is_empty());
         assert_eq!(OwnedSecret::new(LABELS, Scope::Unit).read(&tools).unwrap(), None);
+    }
+
+    #[test]
+    fn a_secret_that_awaits_its_removal_is_neither_read_nor_reused() {
+        let (folder, tools) = juju();
+        let doomed = folder.path().join("doomed");
+        fs::write(&doomed, "").unwrap();
+        let read = || OwnedSecret::new(LABELS, Scope::App).read(&tools).unwrap().cloned();
+        for key in ["first", "second", "third"] {
+            OwnedSecret::new(LABELS, Scope::App).write(&tools, text(key)).unwrap();
+            assert_eq!(read(), Some(text(key)));
+        }
+        assert!(fs::read_to_string(doomed).unwrap().lines().all(|label| label == "one"));
+        fs::remove_file(folder.path().join("secrets/one")).unwrap();
+        assert_eq!(read(), Some(text("third")));
     }
 }
