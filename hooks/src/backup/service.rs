@@ -75,7 +75,11 @@ fn unit_file(paths: &Paths, store: &str, schedule: &Schedule) -> String {
         format!("--full-every {full_s}s --incremental-every {incremental_s}s --keep {keep}");
     let spool = paths.backup_spool().display().to_string();
     let writable = if store.starts_with('/') { format!("{spool} {store}") } else { spool.clone() };
+    // Like the action, the service must write to a directory that another user owns. The file system
+    // is read-only for it outside of the writable paths.
+    let capabilities = if store.starts_with('/') { "CAP_DAC_OVERRIDE" } else { "" };
     UNIT_TEMPLATE
+        .replace("@CAPABILITIES@", capabilities)
         .replace("@UNIT@", paths.unit())
         .replace("@MEMBER@", &paths.service())
         .replace("@ENV@", &env_file(paths).to_string_lossy())
@@ -83,4 +87,17 @@ fn unit_file(paths: &Paths, store: &str, schedule: &Schedule) -> String {
         .replace("@SPOOL@", &spool)
         .replace("@SCHEDULE@", &flags)
         .replace("@WRITABLE@", &writable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_service_that_writes_to_a_directory_overrides_its_permissions() {
+        let schedule = Schedule { full_s: 60, incremental_s: 10, keep: 1 };
+        let unit = |store| unit_file(&Paths::new("/", "/charm", "etcd-0"), store, &schedule);
+        assert!(unit("/mnt/backups").contains("\nCapabilityBoundingSet=CAP_DAC_OVERRIDE\n"));
+        assert!(unit("s3://bucket").contains("\nCapabilityBoundingSet=\n"));
+    }
 }
