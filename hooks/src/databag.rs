@@ -6,7 +6,10 @@ use juju::{Changes, UnitName};
 
 use crate::agent::{AgentStatus, Member};
 use crate::facts::{Addresses, Facts};
-use crate::settings::Settings;
+use crate::settings::{Settings, url};
+
+/// Key in a unit's peer databag: its address in the space of endpoint `db`, if `client` has another.
+pub const DB_ADDRESS: &str = "db-address";
 
 /// A databag's contents, or the part of it that is ours.
 pub type Entries = BTreeMap<&'static str, String>;
@@ -58,6 +61,26 @@ fn with_scheme(scheme: &str, members: &[Member]) -> Vec<Member> {
         ..member.clone()
     };
     members.iter().map(member).collect()
+}
+
+/// The cluster as clients of endpoint `db` reach it. `own` is this unit's [`DB_ADDRESS`]; members
+/// whose unit publishes none keep their client URLs.
+pub fn in_db_space(facts: &Facts, agent: &AgentStatus, own: Option<&String>) -> AgentStatus {
+    let address = |unit: UnitName| match unit == facts.unit {
+        true => own,
+        false => facts.peer.as_ref()?.units.get(&unit)?.get(DB_ADDRESS),
+    };
+    let mut agent = agent.clone();
+    for member in &mut agent.members {
+        let Some(host) = UnitName::from_member_name(&member.name).and_then(address) else {
+            continue;
+        };
+        let moved = |old: &String| {
+            Some(url(old.split_once("://")?.0, host, old.rsplit_once(':')?.1.parse().ok()?))
+        };
+        member.client_urls = member.client_urls.iter().filter_map(moved).collect();
+    }
+    agent
 }
 
 /// By unit: etcd-2 before etcd-10. The order must not depend on who answered.

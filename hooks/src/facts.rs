@@ -73,6 +73,10 @@ pub struct Addresses {
     pub client_bind: Option<String>,
     /// Where clients reach this unit.
     pub client: Option<String>,
+    /// To listen on for clients of endpoint `db`, if it is bound to another space than `client`.
+    pub db_bind: Option<String>,
+    /// Where clients of endpoint `db` reach this unit, if that differs from `client`.
+    pub db: Option<String>,
     /// Where the world reaches this unit.
     pub public: Option<String>,
 }

@@ -12,6 +12,7 @@ use juju::{
 use crate::agent::Agent;
 use crate::certificates::Security;
 use crate::data_dir::DataDir;
+use crate::databag::Endpoint;
 use crate::error::Error;
 use crate::facts::{Addresses, Facts, Goal, PeerRelation};
 use crate::files::FileError;
@@ -95,11 +96,15 @@ fn addresses(tools: &Tools) -> Addresses {
     let bind = |network: &Network| network.bind_address().map(str::to_owned);
     let tell = |network: &Network| network.ingress_address().map(str::to_owned);
     let (peer, client) = (network(CLUSTER), network("client"));
+    let db = network(Endpoint::Db.name());
+    let reached = |network: &Network| tell(network).or_else(|| bind(network));
     Addresses {
+        db_bind: bind(&db).filter(|db| Some(db) != bind(&client).as_ref()),
+        db: reached(&db).filter(|db| Some(db) != reached(&client).as_ref()),
         peer_bind: bind(&peer),
-        peer: tell(&peer).or_else(|| bind(&peer)).or_else(private),
+        peer: reached(&peer).or_else(private),
         client_bind: bind(&client),
-        client: tell(&client).or_else(|| bind(&client)),
+        client: reached(&client),
         public: unit(AddressKind::Public),
     }
 }

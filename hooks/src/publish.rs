@@ -8,6 +8,7 @@ use juju::{
 
 use crate::agent::AgentStatus;
 use crate::certificates::TlsOutcome;
+use crate::certificates::credentials::MEMBER;
 use crate::cos_agent;
 use crate::databag::{self, Endpoint, Entries};
 use crate::decide::{self, MemberPlan, Plan};
@@ -62,6 +63,10 @@ fn publish_once(
         let mut entries =
             settings.map(|settings| databag::peer_unit(facts, settings, agent)).unwrap_or_default();
         entries.extend(tls.unit_entries());
+        if settings.is_some() {
+            entries
+                .insert(databag::DB_ADDRESS, db_address(facts, tls).cloned().unwrap_or_default());
+        }
         if let Some(restore) = followed(plan, peer, &peer.own) {
             entries.insert(restore::KEY, restore.to_json());
         }
@@ -130,6 +135,17 @@ fn publish_requests(tools: &Tools, tls: &TlsOutcome) -> Result<(), Error> {
     write(tools, relation, Scope::Unit, own, entries)
 }
 
+/// This unit's separate address for endpoint `db`. Under TLS it is withheld until the member's
+/// certificate has it as a SAN.
+fn db_address<'a>(facts: &'a Facts, tls: &TlsOutcome) -> Option<&'a String> {
+    let certificate = tls.store.active(MEMBER);
+    facts
+        .addresses
+        .db
+        .as_ref()
+        .filter(|db| certificate.is_none_or(|one| one.names.sans.contains(db)))
+}
+
 fn publish_endpoints(
     environment: &Environment,
     tools: &Tools,
@@ -139,8 +155,10 @@ fn publish_endpoints(
     tls: &TlsOutcome,
 ) -> Result<(), Error> {
     let Some(agent) = agent.filter(|agent| agent.is_ready) else { return Ok(()) };
+    let in_db_space = databag::in_db_space(facts, agent, db_address(facts, tls));
     for endpoint in Endpoint::ALL {
         let scheme = tls.security.scheme;
+        let agent = if endpoint == Endpoint::Db { &in_db_space } else { agent };
         let entries = endpoint.entries(agent, &facts.addresses, settings.options.port, scheme);
         for id in listed(tools, environment, endpoint.name())? {
             let own = tools.relation_get(&id, &Bag::Unit(facts.unit.clone()));

@@ -94,6 +94,11 @@ impl Settings {
         };
         let peer_bind = addresses.peer_bind.as_deref();
         let client_bind = addresses.client_bind.as_deref().or(peer_bind);
+        let mut client_urls = listen(client_bind, options.port);
+        let db_bind = addresses.db_bind.as_deref().filter(|db| Some(*db) != client_bind);
+        if db_bind.is_some() && client_bind.is_some() && !options.is_bound_to_all {
+            client_urls = format!("{client_urls},{}", listen(db_bind, options.port));
+        }
         let member = [
             ("ETCD_NAME", paths.unit().to_owned()),
             ("ETCD_DATA_DIR", data_dir.display().to_string()),
@@ -102,7 +107,7 @@ impl Settings {
             ("ETCD_INITIAL_ADVERTISE_PEER_URLS", peer_url.clone()),
             ("ETCD_ADVERTISE_CLIENT_URLS", client_url.clone()),
             ("ETCD_LISTEN_PEER_URLS", listen(peer_bind, options.management_port)),
-            ("ETCD_LISTEN_CLIENT_URLS", listen(client_bind, options.port)),
+            ("ETCD_LISTEN_CLIENT_URLS", client_urls),
             ("ETCD_HEARTBEAT_INTERVAL", options.heartbeat_ms.to_string()),
             ("ETCD_ELECTION_TIMEOUT", options.election_ms.to_string()),
             ("ETCD_QUOTA_BACKEND_BYTES", options.quota_bytes.to_string()),
@@ -258,7 +263,7 @@ mod tests {
             peer: host.clone(),
             client_bind: host.clone(),
             client: host,
-            public: None,
+            ..Addresses::default()
         };
         let paths = Paths::new("/", "/charm", "etcd-0");
         let data = paths.data();

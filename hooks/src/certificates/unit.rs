@@ -51,6 +51,8 @@ pub fn needs(
         &addresses.peer_bind,
         &addresses.client,
         &addresses.client_bind,
+        &addresses.db,
+        &addresses.db_bind,
         &addresses.public,
     ];
     let known = known.into_iter().flatten().filter(|name| is_nameable(name)).cloned();

@@ -4,6 +4,7 @@ use juju::{Hook, RelationEvent, StorageEvent};
 
 use super::fixture::{CLUSTER, agent, config, disk, entries, member, set_app, set_bag, unit};
 use crate::agent::State;
+use crate::databag;
 use crate::decide::{MemberPlan, Run, Step, can_roll_back, decide, formed, is_skipped, step};
 use crate::facts::{Facts, Service};
 use crate::options::Options;
@@ -359,4 +360,19 @@ fn the_leader_removes_the_dead_member_of_a_dying_unit_that_is_still_related() {
     assert_eq!(decide(&facts).orphans.remove, None, "a live member leaves by itself");
     facts.agent.as_mut().unwrap().members[1].is_alive = Some(false);
     assert_eq!(decide(&facts).orphans.remove.as_deref(), Some("etcd-1"));
+}
+
+#[test]
+fn endpoint_db_is_served_and_published_in_its_own_space() {
+    let mut facts = member(0, &[1, 2]);
+    facts.options = Options::read(&config(r#"{"bind-to-all-interfaces":false}"#));
+    facts.addresses.db_bind = Some("10.9.0.0".to_owned());
+    set_bag(&mut facts, "etcd/1", &[(databag::DB_ADDRESS, "fd00::1")]);
+    let listened = &run(&facts).settings.member["ETCD_LISTEN_CLIENT_URLS"];
+    assert_eq!(listened, "http://10.0.0.0:2379,http://10.9.0.0:2379");
+    let seen = databag::in_db_space(&facts, &agent(0, &[1, 2]), facts.addresses.db_bind.as_ref());
+    assert_eq!(
+        databag::connection_string(&seen.members),
+        "http://10.9.0.0:2379,http://[fd00::1]:2379,http://10.0.0.2:2379"
+    );
 }

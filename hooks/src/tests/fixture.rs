@@ -49,7 +49,7 @@ pub(super) fn unit(number: u32, others: &[u32]) -> Facts {
             peer: host.clone(),
             client_bind: host.clone(),
             client: host,
-            public: None,
+            ..Addresses::default()
         },
         options: Options::read(&config("{}")),
         source: Ok(Source::Carried { sum: None }),
