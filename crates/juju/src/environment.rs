@@ -97,7 +97,7 @@ pub struct ActionContext {
     pub id: Option<String>,
 }
 
-/// Proxies that the model sets for charms, as their variables spell them.
+/// Proxies that the model sets for charms, or else its legacy proxies (`HTTP_PROXY` and so on).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Proxies {
     /// For http addresses, `JUJU_CHARM_HTTP_PROXY`.
@@ -178,13 +178,26 @@ impl Variables {
             storage: self.storage(matches!(hook, Hook::Storage { .. }))?,
             secret: self.secret(matches!(hook, Hook::Secret(_)))?,
             action: self.action(hook.is_action())?,
-            proxies: Proxies {
-                http: self.owned("JUJU_CHARM_HTTP_PROXY")?,
-                https: self.owned("JUJU_CHARM_HTTPS_PROXY")?,
-                no_proxy: self.owned("JUJU_CHARM_NO_PROXY")?,
-            },
+            proxies: self.proxies()?,
             hook,
         })
+    }
+
+    /// A model has either `juju-http-proxy` and its like, or the legacy `http-proxy` options, which
+    /// set the conventional variables. `JUJU_CHARM_NO_PROXY` has a default, so it decides nothing.
+    fn proxies(&self) -> Result<Proxies, EnvironmentError> {
+        let read = |http, https, no_proxy| -> Result<Proxies, EnvironmentError> {
+            Ok(Proxies {
+                http: self.owned(http)?,
+                https: self.owned(https)?,
+                no_proxy: self.owned(no_proxy)?,
+            })
+        };
+        let is_set = |proxies: &Proxies| proxies.http.is_some() || proxies.https.is_some();
+        let current =
+            read("JUJU_CHARM_HTTP_PROXY", "JUJU_CHARM_HTTPS_PROXY", "JUJU_CHARM_NO_PROXY")?;
+        let legacy = read("HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY")?;
+        Ok(if is_set(&legacy) && !is_set(&current) { legacy } else { current })
     }
 
     /// `JUJU_DISPATCH_PATH` alone tells hooks from actions; the name of the hook is the fall-back.
@@ -448,5 +461,19 @@ mod tests {
 
         let unrelated = vars.chain([(bytes.clone(), bytes.clone()), ("CHARM_DIR".into(), bytes)]);
         assert!(Environment::from_vars(unrelated).is_ok());
+    }
+
+    #[test]
+    fn legacy_proxies_count_when_the_model_has_no_others() {
+        let legacy = [
+            ("HTTPS_PROXY", "http://legacy:3128"),
+            ("NO_PROXY", "10.0.0.1"),
+            ("JUJU_CHARM_NO_PROXY", "localhost"),
+        ];
+        let proxies = with(&legacy).unwrap().proxies;
+        assert_eq!(proxies.https.as_deref(), Some("http://legacy:3128"));
+        assert_eq!(proxies.no_proxy.as_deref(), Some("10.0.0.1"));
+        let both = with(&[legacy[0], ("JUJU_CHARM_HTTPS_PROXY", "http://new:3128")]).unwrap();
+        assert_eq!(both.proxies.https.as_deref(), Some("http://new:3128"));
     }
 }
