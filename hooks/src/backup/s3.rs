@@ -71,11 +71,21 @@ fn parse(bag: &Databag) -> Result<Bucket, BackupError> {
         true => endpoint.to_owned(),
         false => format!("https://{endpoint}"),
     };
+    // Amazon's global endpoint accepts only requests that are signed for us-east-1.
+    let regional = |endpoint: String| match (endpoint.split_once("://"), get("region")) {
+        (Some((scheme, "s3.amazonaws.com")), Some(region)) if region != "us-east-1" => {
+            format!("{scheme}://s3.{region}.amazonaws.com")
+        }
+        _ => endpoint,
+    };
     let is_virtual = |style| ["host", "virtual"].contains(&style).to_string();
     let variables = [
         ("AWS_ACCESS_KEY_ID", Some(need("access-key")?)),
         ("AWS_SECRET_ACCESS_KEY", Some(need("secret-key")?)),
-        ("AWS_ENDPOINT_URL", get("endpoint").map(|url| with_scheme(url.trim_end_matches('/')))),
+        (
+            "AWS_ENDPOINT_URL",
+            get("endpoint").map(|url| with_scheme(url.trim_end_matches('/'))).map(regional),
+        ),
         ("AWS_REGION", get("region").map(str::to_owned)),
         ("AWS_VIRTUAL_HOSTED_STYLE_REQUEST", get("s3-uri-style").map(is_virtual)),
     ];
@@ -140,5 +150,15 @@ mod tests {
         ] {
             assert!(parsed(&[told]).err().unwrap().contains(expected), "{told:?}");
         }
+    }
+
+    #[test]
+    fn amazons_global_endpoint_becomes_that_of_the_region() {
+        let endpoint = |endpoint| {
+            let bucket = parsed(&[("endpoint", endpoint), ("region", "eu-west-1")]).unwrap();
+            bucket.variables["AWS_ENDPOINT_URL"].clone()
+        };
+        assert_eq!(endpoint("https://s3.amazonaws.com/"), "https://s3.eu-west-1.amazonaws.com");
+        assert_eq!(endpoint("https://s3.example"), "https://s3.example");
     }
 }
