@@ -1,18 +1,24 @@
-//! Relation `s3-credentials`: interface `s3` in version 0, as the charm s3-integrator provides it. Both
-//! sides use their application's bag, and the provider answers only once a bucket is asked for.
+//! Relation `s3-credentials`: interface `s3`, as the charm s3-integrator provides it. Both sides use
+//! their application's databag, and the provider answers only once a bucket is requested. Track 1
+//! (version 0) puts the keys into the databag, track 2 (version 1) into a secret.
 
 use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use juju::{Bag, Changes, RelationId, Scope};
+use juju::{Bag, Changes, RelationId, Scope, SecretRef, SecretView, Tools};
 
 use super::BackupError;
+use crate::certificates::has_secrets;
 use crate::relations::{listed, unless_gone};
 use crate::run::Unit;
 use crate::settings::Variables;
 
 const ENDPOINT: &str = "s3-credentials";
+
+/// What requests the keys in a secret. A provider of version 0 ignores it.
+const VERSION_1: [(&str, &str); 2] =
+    [("version", "1"), ("requested-secrets", r#"["access-key","secret-key"]"#)];
 
 type Databag = BTreeMap<String, String>;
 
@@ -37,14 +43,28 @@ pub(super) fn request_bucket(unit: &Unit) -> Result<(), juju::Error> {
     if own.is_none_or(|own| own.contains_key("bucket")) {
         return Ok(());
     }
-    let request = Changes::from([("bucket".to_owned(), Some(format!("{app}-backups")))]);
+    let mut request = Changes::from([("bucket".to_owned(), Some(format!("{app}-backups")))]);
+    if has_secrets(unit) {
+        request.extend(VERSION_1.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))));
+    }
     tools.relation_set(&id, Scope::App, &request)
 }
 
 /// What the provider tells; `None` without the relation.
 pub(super) fn read(unit: &Unit) -> Result<Option<Bucket>, BackupError> {
     let Some((_, bag)) = relation(unit)? else { return Ok(None) };
-    parse(&bag).map(Some)
+    parse(&with_secret(&unit.tools, bag)?).map(Some)
+}
+
+/// The databag with the newest content of the secret that it names, if any.
+fn with_secret(tools: &Tools, mut bag: Databag) -> Result<Databag, String> {
+    let Some(uri) = bag.get("secret-extra") else { return Ok(bag) };
+    let read = |id| tools.secret_get(&SecretRef::Id(id), SecretView::Peek).ok();
+    let secret = uri.parse().ok().and_then(read).ok_or_else(|| {
+        format!("relation {ENDPOINT}: cannot read the secret with the keys: check the related application")
+    })?;
+    bag.extend(secret.iter().map(|(key, value)| (key.to_owned(), value.to_owned())));
+    Ok(bag)
 }
 
 /// The relation and the provider's databag. A relation that was removed by force does not count.
@@ -160,5 +180,21 @@ mod tests {
         };
         assert_eq!(endpoint("https://s3.amazonaws.com/"), "https://s3.eu-west-1.amazonaws.com");
         assert_eq!(endpoint("https://s3.example"), "https://s3.example");
+    }
+
+    #[test]
+    fn the_keys_of_version_1_come_from_a_secret() {
+        use std::os::unix::fs::PermissionsExt;
+
+        let dir = tempfile::tempdir().unwrap();
+        let bag = [("bucket", "b"), ("secret-extra", "secret:cs0f2ovmp25c77tq1nk0")];
+        let bag: Databag = bag.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+        let read = || with_secret(&Tools::in_directory(dir.path()), bag.clone());
+        assert!(read().unwrap_err().contains("cannot read the secret"));
+        let tool = dir.path().join("secret-get");
+        let script = r#"echo '{"access-key":"a","secret-key":"s"}'"#;
+        std::fs::write(&tool, format!("#!/bin/sh\n{script}\n")).unwrap();
+        std::fs::set_permissions(&tool, std::fs::Permissions::from_mode(0o755)).unwrap();
+        assert_eq!(parse(&read().unwrap()).unwrap().variables["AWS_SECRET_ACCESS_KEY"], "s");
     }
 }

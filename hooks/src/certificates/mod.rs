@@ -37,5 +37,6 @@ pub mod unit;
 pub mod unit_databag;
 
 pub use phase::Phase;
+pub(crate) use reconcile::has_secrets;
 pub use reconcile::{Certificates, TlsOutcome};
 pub use security::Security;

@@ -288,6 +288,6 @@ fn unchanged(store: CredentialStore, app_databag: AppDatabag) -> TlsOutcome {
 }
 
 /// True when Juju's secrets can be relied on.
-pub(super) fn has_secrets(unit: &Unit) -> bool {
+pub(crate) fn has_secrets(unit: &Unit) -> bool {
     unit.environment.juju_version >= SECRETS_SINCE
 }
