@@ -1,21 +1,21 @@
 //! The member: everything the binary `quorate` is made of.
 //!
-//! It serves clients, decides when leases end and when history goes, and starts and stops the
-//! parts; what is stored and how members agree is the business of the crates below. Nothing here
-//! may change replicated state but by proposing a command.
+//! This crate serves clients, expires leases, schedules compaction, and starts and stops the components.
+//! Storage and consensus are in the crates below it. Nothing here may change replicated state except by
+//! proposing a command.
 //!
 //! A layer uses only those above it; `cargo xtask lint` refuses an import that points the other way.
 //!
 //! | layer | |
 //! |---|---|
-//! | [`config`], [`logging`] | what the operator chose; log lines to their sinks, without ever waiting for one |
+//! | [`config`], [`logging`] | configuration; non-blocking logging |
 //! | [`metrics`] | counters |
-//! | [`member`] | what all services share: node, store, quota, deadlines of leases, who may do what |
-//! | [`services`], [`background`] | what clients can call; what a member does without being asked |
+//! | [`member`] | state shared by all services: node, store, quota, lease deadlines, auth |
+//! | [`services`], [`background`] | client APIs; background tasks |
 //! | [`routes`] | which request goes to which service |
 //! | [`process`], [`admin`] | signals and systemd; the operator's socket |
-//! | [`roles`] | what a process can be |
-//! | [`cli`] | which role is meant, and with what |
+//! | [`roles`] | the roles of a process, such as member or proxy |
+//! | [`cli`] | command-line parsing |
 
 // Calls are async functions in async functions: layouts nest deeper than the default allows.
 #![recursion_limit = "256"]

@@ -1,17 +1,17 @@
-//! The binary `quorate`: one member of a cluster, or a proxy before the members.
+//! The `quorate` binary: a cluster member, or a proxy in front of the members.
 
 use std::io::{self, Write};
 use std::process::ExitCode;
 
 use agent::cli::Request;
 
-/// Quick, and the same with every C library. Without huge pages: they cost 25 MB in an idle member,
-/// half as much again in a loaded one, and gave no speed that could be measured.
+/// Fast, and independent of the C library. Huge pages are off: they cost 25 MB in an idle member and 50%
+/// more in a loaded one, with no measurable speedup.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// A panic anywhere ends the process, as in release builds: what a thread leaves half done must not be
-/// served on. Builds for development unwind, so that they share their dependencies with the tests.
+/// Aborts on any panic, as release builds do: state that a thread left inconsistent must not be served.
+/// Development builds unwind, so that they can share compiled dependencies with the tests.
 fn end_with_any_panic() {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -29,7 +29,7 @@ fn main() -> ExitCode {
     }
     match request {
         Ok(Request::Print(text)) => {
-            // A reader who has seen enough closes the pipe; that is no failure.
+            // Ignore a closed pipe, as when the output goes to `head`.
             let _ = io::stdout().write_all(text.as_bytes());
             ExitCode::SUCCESS
         }

@@ -1,4 +1,4 @@
-//! `quorate admin`: one question over the socket, one answer on stdout.
+//! The `quorate admin` client: sends one request over the socket and prints the response.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -15,13 +15,13 @@ use tokio::net::UnixStream;
 
 use super::command::Command;
 
-/// Bytes of an answer: many times the status of the largest cluster.
+/// Maximum response size: many times the status of the largest cluster.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 
-/// Ends a command to which the member has said no, or no answer came.
+/// Exit code for a rejected or unanswered request.
 const REFUSED: u8 = 1;
 
-/// Ends a command for which no member was there.
+/// Exit code when no member listens on the socket.
 const UNREACHABLE: u8 = 3;
 
 /// Why there is no answer.
@@ -46,12 +46,12 @@ impl AskError {
     }
 }
 
-/// Asks, prints, and says with which code to end.
+/// Sends the request, prints the response and returns the exit code.
 pub fn run(command: &Command) -> ExitCode {
     match ask_in_time(command) {
         Ok((status, text)) => {
             let mut stdout = io::stdout();
-            // A reader who has seen enough closes the pipe; that is no failure.
+            // Ignore a closed pipe, as when the output goes to `head`.
             let _ = stdout.write_all(text.as_bytes()).and_then(|()| stdout.write_all(b"\n"));
             if status.is_success() {
                 return ExitCode::SUCCESS;
@@ -66,7 +66,7 @@ pub fn run(command: &Command) -> ExitCode {
     }
 }
 
-/// What a refusal says to people.
+/// The human-readable message of an error response.
 fn line(status: StatusCode, text: &str) -> String {
     let answer: Value = serde_json::from_str(text).unwrap_or_default();
     match answer["error"].as_str() {
@@ -107,7 +107,7 @@ async fn exchange(command: &Command, stream: UnixStream) -> Result<(StatusCode, 
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
         .await
         .map_err(|error| error.to_string())?;
-    // It ends with the sender; what is wrong with it is told to the request.
+    // The task ends when `sender` is dropped; connection errors surface through the request.
     let connection = tokio::spawn(connection);
     let body = command.body.as_ref().map(Value::to_string).unwrap_or_default();
     let request = Request::builder()

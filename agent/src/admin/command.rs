@@ -1,4 +1,4 @@
-//! `quorate admin` as it is typed.
+//! Command-line parsing for `quorate admin`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,27 +10,27 @@ use serde_json::{Value, json};
 
 use crate::config::{ConfigError, usage_error};
 
-/// One question to a running member.
+/// One request to a running member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// Where the member is asked.
+    /// The path of the admin socket.
     pub socket: PathBuf,
     /// How long the whole exchange may take.
     pub timeout: Duration,
-    /// How.
+    /// The HTTP method.
     pub method: Method,
-    /// What.
+    /// The request path, including any query.
     pub path: String,
-    /// With which words; none for what only reads or takes back.
+    /// The JSON body; `None` for GET and DELETE.
     pub body: Option<Value>,
 }
 
-/// What an admin line comes to.
+/// The result of parsing the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Parsed {
     /// Print this and stop.
     Help(String),
-    /// Ask this.
+    /// Send this request.
     Command(Command),
 }
 
@@ -144,7 +144,7 @@ impl Reason {
     }
 }
 
-/// What there is to type, for the pages that are made from it.
+/// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(crate) fn definition() -> clap::Command {
     <Line as clap::CommandFactory>::command()
@@ -159,10 +159,10 @@ stderr when the member says no (the JSON then says why); with 3 when no member l
   quorate admin lock take restart --ttl-s 60 && systemctl restart quorate
   quorate admin remove 8e9e05c52164694d";
 
-/// Reads the words after `admin`. `socket` is the default for `--socket`.
+/// Parses the arguments after `admin`. `socket` is the default for `--socket`.
 ///
 /// # Errors
-/// A line that says what is wrong with the words.
+/// One line that describes the invalid arguments.
 pub fn parse(args: &[String], socket: Option<&str>) -> Result<Parsed, ConfigError> {
     let words = std::iter::once("quorate admin").chain(args.iter().map(String::as_str));
     let line = match Line::try_parse_from(words) {
@@ -204,7 +204,7 @@ fn request(verb: Verb) -> (Method, String, Option<Value>) {
         Verb::Recover { confirm, bump_revision } => {
             post("/v1/recovery", json!({ "confirm": confirm, "bump_revision": bump_revision }))
         }
-        // The path has the first name of locks: a member of any release knows it.
+        // The path keeps the old name for locks, which every release understands.
         Verb::Lock(Lock::Take { name, ttl_s }) => {
             post("/v1/turn", json!({ "name": name, "ttl_s": ttl_s }))
         }
@@ -286,7 +286,7 @@ mod tests {
                 Some(json!({ "confirm": "1f", "bump_revision": 0 })),
             ),
             ("lock release restart", "DELETE", "/v1/turn?name=restart", None),
-            // What it was called first, and still is by charms.
+            // The old name, which charms still use.
             ("turn release restart", "DELETE", "/v1/turn?name=restart", None),
         ] {
             assert_eq!(asked(line), (method.to_owned(), path.to_owned(), body), "{line}");

@@ -1,4 +1,4 @@
-//! Why a request is not answered: a status, a word for programs, a line for people.
+//! Admin API errors: an HTTP status, a machine-readable code and a message.
 
 use api::Error;
 use http::StatusCode;
@@ -9,7 +9,7 @@ use tonic::Code;
 use crate::services::operator_lock::LockError;
 use transport::rpc::status::Failure;
 
-/// An answer that is not what was asked for.
+/// An error response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AdminError {
     #[serde(skip)]
@@ -18,7 +18,7 @@ pub struct AdminError {
     pub error: String,
     /// In kebab case; programs match on it.
     pub code: &'static str,
-    /// Who has the lock that was asked for.
+    /// The holder of the requested lock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub holder: Option<String>,
 }
@@ -33,7 +33,7 @@ impl AdminError {
         Self::new(StatusCode::BAD_REQUEST, "bad-request", error)
     }
 
-    /// There is nobody who could do it now.
+    /// The request needs a quorum, and there is none.
     pub fn no_quorum(error: impl Into<String>) -> Self {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "no-quorum", error)
     }
@@ -89,7 +89,7 @@ impl From<Error> for AdminError {
     }
 }
 
-/// What a client of the services would have been told.
+/// Maps a gRPC service error to an admin error.
 impl From<Failure> for AdminError {
     fn from(failure: Failure) -> Self {
         let (status, code) = match failure.code {

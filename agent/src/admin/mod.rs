@@ -1,8 +1,8 @@
-//! The admin socket: HTTP and JSON over a unix socket, for whoever operates this one member.
+//! The admin socket: HTTP and JSON over a unix socket, for operating this member.
 //!
-//! It answers from the first moment of the process to the last, whether there is a member or not.
-//! Only root and this process's own user may ask. It never touches the store but by what the
-//! services do too; docs/admin.md describes every path.
+//! The socket is served for the whole life of the process, even when no member is running. Only root and
+//! the process's own user may connect. Handlers reach the store only through the same code as the client
+//! services. docs/admin.md describes every path.
 //!
 //! - [`Server`]: the socket, and the connections it takes
 //! - [`Command`]: the other end, `quorate admin`

@@ -1,4 +1,4 @@
-//! What came with a request.
+//! Parses request bodies and query strings.
 
 use std::time::Duration;
 

@@ -10,10 +10,10 @@ use super::error::AdminError;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
-/// A whole answer.
+/// A complete HTTP response.
 pub type Reply = Response<Full<Bytes>>;
 
-/// What was asked for, or why not.
+/// Encodes a result or an error as a JSON response.
 pub fn of<T: Serialize>(outcome: Result<T, AdminError>) -> Reply {
     match outcome {
         Ok(value) => with(StatusCode::OK, &value),

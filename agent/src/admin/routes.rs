@@ -1,4 +1,4 @@
-//! Which path does what.
+//! Routes admin requests to their handlers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::member::lifecycle::Lifecycle;
 /// Longest work on one request; a compaction that waits for its rows may take minutes.
 const CALL_TIME_MAX: Duration = Duration::from_secs(600);
 
-/// What can be asked.
+/// The admin operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Call {
     Status,

@@ -1,4 +1,4 @@
-//! Takes connections on the admin socket and serves them, for as long as the process lives.
+//! Accepts and serves connections on the admin socket for the life of the process.
 
 use std::convert::Infallible;
 use std::path::Path;
@@ -16,7 +16,7 @@ use super::{routes, socket};
 use crate::member::lifecycle::Lifecycle;
 use transport::unix_socket::SocketFile;
 
-/// Connections at once: a few hooks and people. The next ones wait in the kernel's queue.
+/// Maximum concurrent connections, enough for a few hooks and operators. Others wait in the listen backlog.
 const CONNECTIONS_MAX: usize = 16;
 
 /// How long a client may take to send its headers; also how long an idle connection is kept.
@@ -28,10 +28,10 @@ const HEAD_BYTES_MAX: usize = 16 << 10;
 /// A pause after a failed accept, so that running out of descriptors does not become a busy loop.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
-/// How long answers in progress may take at the end of the process.
+/// How long requests in progress may take to finish at shutdown.
 const DRAIN_MAX: Duration = Duration::from_secs(1);
 
-/// The open socket; its file goes with it.
+/// The admin server. Dropping it removes the socket file.
 pub struct Server {
     stop: watch::Sender<bool>,
     serving: JoinHandle<()>,
@@ -39,7 +39,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// Opens the socket at `path` and serves what `life` can tell and do.
+    /// Opens the socket at `path` and serves the admin API for `lifecycle`.
     ///
     /// # Errors
     /// One line that names the path, what is wrong, and what to do.
@@ -51,7 +51,7 @@ impl Server {
         Ok(Self { stop, serving, file })
     }
 
-    /// Takes no more connections, removes the file, and lets answers in progress finish.
+    /// Stops accepting connections, removes the socket file, and lets requests in progress finish.
     pub async fn close(mut self) {
         drop(self.file);
         self.stop.send_replace(true);
@@ -99,8 +99,7 @@ async fn serve(
     while connections.join_next().await.is_some() {}
 }
 
-/// Root and this process's user. The mode of the file says the same; this holds also when somebody
-/// has changed it.
+/// Allows only root and this process's user. The file mode does the same, but could have been changed.
 fn may_ask(stream: &UnixStream) -> bool {
     let own = rustix::process::geteuid().as_raw();
     match stream.peer_cred() {
@@ -132,7 +131,7 @@ async fn connection(
         .max_buf_size(HEAD_BYTES_MAX);
     let connection = builder.serve_connection(TokioIo::new(stream), service);
     let mut connection = std::pin::pin!(connection);
-    // What a client did to its own connection is nothing to report.
+    // Connection errors are the client's problem and are not logged.
     tokio::select! {
         _ = connection.as_mut() => return,
         _ = stopping.wait_for(|stop| *stop) => connection.as_mut().graceful_shutdown(),

@@ -69,7 +69,7 @@ struct WaitStatus {
     message: String,
 }
 
-/// A certificate, or a bundle of authorities, in use.
+/// A certificate or CA bundle in use.
 #[derive(Debug, Serialize)]
 struct CertificateStatus {
     used_by: &'static str,
@@ -96,7 +96,7 @@ struct TombstoneStatus {
     reason: &'static str,
 }
 
-/// An alarm that stands.
+/// An active alarm.
 #[derive(Debug, Serialize)]
 pub struct Alarm {
     pub(super) member: String,
@@ -109,7 +109,7 @@ impl From<&AlarmMember> for Alarm {
     }
 }
 
-/// Looks at everything once.
+/// Collects the current status.
 pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
     let stage = lifecycle.stage();
     let waits = lifecycle.waits().list().into_iter();
@@ -122,7 +122,7 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
         reason: stage.reason,
         waits: waits.map(|wait| WaitStatus { kind: wait.kind, message: wait.message }).collect(),
         certificates: lifecycle.certificates().map(|all| certificates(all)).unwrap_or_default(),
-        // Before what it came to: a look that ends in between must not lend its time to older problems.
+        // Read before the problems, so that a reload in between cannot attach its time to older problems.
         certificates_read_ms: lifecycle.certificates().and_then(|all| all.read_ms()),
         certificate_problems: lifecycle
             .certificates()

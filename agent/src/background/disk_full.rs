@@ -1,8 +1,8 @@
-//! A leader without room on its disk gives leadership to a member that has some.
+//! A leader with a full disk transfers leadership to a member that has free space.
 //!
-//! A member whose disk is full refuses what takes space (`quota`) and goes on with what it has; as
-//! the leader it would refuse for everybody. It asks the others first: when the disks of all are
-//! full, leadership stays where it is.
+//! A member with a full disk rejects writes that need space (`quota`) and keeps serving its data. As the
+//! leader it would block writes for the whole cluster. It asks the other members first, and keeps
+//! leadership if all disks are full.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,29 +13,29 @@ use store::MemberId;
 use crate::member::Member;
 use crate::member::peer_request::PeerRequest;
 
-/// How often the disk is looked at.
+/// Interval between disk space checks.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// The same while there is nobody to hand over to: only what others ask depends on it.
+/// The interval in a single-member cluster, where no leadership transfer is possible.
 const LOOK_EVERY_ALONE: Duration = Duration::from_secs(30);
 
-/// How long a member may take to say whether it has room.
+/// Timeout for a member's disk space response.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 
-/// Pause after leadership was given away, or nobody had room either.
+/// Delay after a leadership transfer, or after finding that no member has free space.
 const PAUSE_AFTER: Duration = Duration::from_secs(10);
 
-/// The answer to [`Question::HasRoom`]: 1 yes, 0 no.
+/// The response to [`PeerRequest::HasRoom`]: 1 for yes, 0 for no.
 pub fn answer(has_room: bool) -> Bytes {
     Bytes::from_static(if has_room { &[1] } else { &[0] })
 }
 
-/// Looks at the disk until the node stops.
+/// Monitors disk space until the node stops.
 pub async fn run(member: Arc<Member>) {
     loop {
         let has_room = member.disk_has_room();
         member.applied.note_room_on_disk(has_room);
-        // One that has only just started knows of no members yet.
+        // Exactly one: a member that has just started has an empty member list.
         let pause = if member.node.members().len() == 1 {
             LOOK_EVERY_ALONE
         } else if !has_room && member.node.status().is_leader {

@@ -10,9 +10,9 @@ use crate::metrics::SAMPLE_EVERY;
 /// Takes samples until the node stops.
 pub async fn run(member: Arc<Member>) {
     let mut ticks = interval(SAMPLE_EVERY);
-    // After a machine slept there is one late sample, and none that are empty.
+    // After a suspend, take one late sample instead of a burst of empty ones.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    // The first tick is now, when there is nothing to tell.
+    // The first tick fires immediately, before there is any data.
     ticks.tick().await;
     loop {
         ticks.tick().await;

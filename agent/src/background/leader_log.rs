@@ -1,4 +1,4 @@
-//! What follows from a change of leadership: a log line and a count.
+//! Logs and counts leader changes.
 
 use std::sync::Arc;
 

@@ -64,7 +64,7 @@ async fn write_checkpoints(member: &Member, term: u64, settings: CheckpointSetti
 
 fn take_over(member: &Member, term: u64, checkpoints: Option<CheckpointSettings>) {
     member.lessor.promote(term, &member.store, member.limits.election_ms, checkpoints);
-    // The leadership may have gone while the lessor was filled.
+    // Leadership may have been lost while the lessor was loading the leases.
     if !leads_in(member, term) {
         member.lessor.demote_from(term);
     }

@@ -1,4 +1,4 @@
-//! What a member does without being asked: each duty runs until the node stops.
+//! A member's background tasks. Each runs until the node stops.
 
 pub mod cluster_version;
 pub mod compaction;

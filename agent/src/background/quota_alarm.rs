@@ -1,4 +1,4 @@
-//! The alarm NOSPACE goes when there is room again.
+//! Clears the NOSPACE alarm once usage is back below the quota threshold.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,15 +8,15 @@ use api::etcdserverpb::{AlarmMember, AlarmType};
 
 use crate::member::{Member, quota};
 
-/// Pause after the alarm could not be taken back.
+/// Delay after a failed attempt to clear the alarm.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Takes this member's alarm back once there is room again, until the node stops.
+/// Clears this member's NOSPACE alarm whenever there is enough space again, until the node stops.
 pub async fn run(member: Arc<Member>) {
     let own = AlarmMember { member_id: member.id(), alarm: AlarmType::Nospace.into() };
     let raised = || member.store.read(|store| store.alarms().contains(&own));
     warn_of_no_room(&member);
-    // An alarm that an earlier process of this member left behind is this one's to take back.
+    // Also clear an alarm that this member raised before a restart.
     member.quota.set_full(raised());
     loop {
         member.applied.room.notified().await;
@@ -38,7 +38,7 @@ pub async fn run(member: Arc<Member>) {
     }
 }
 
-/// A quota that was set too low is said at once, not to the first client that writes.
+/// Warns at startup if the quota is already exhausted, rather than at the first write.
 fn warn_of_no_room(member: &Member) {
     let (quota_bytes, in_use_bytes) = (member.quota.bytes(), member.applied.bytes_in_use());
     if member.quota.would_overflow(in_use_bytes, 1) {

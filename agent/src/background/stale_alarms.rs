@@ -1,9 +1,8 @@
-//! Alarms of members that are no more.
+//! Clears the alarms of removed members.
 //!
-//! A member takes its own alarm back, or an operator does once it is healed. One that was removed
-//! with its alarm standing can do neither, and the cluster would refuse writes for its sake. The
-//! leader takes such alarms back. An alarm that somebody raised for an id that never was a member's
-//! stands until somebody clears it, as in etcd.
+//! Normally a member clears its own alarm, or an operator does after repairing it. Neither happens for a
+//! removed member, so its alarm would keep blocking writes; the leader clears it instead. As in etcd, an
+//! alarm for an ID that never was a member stays until it is cleared manually.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +16,7 @@ use crate::member::Member;
 /// How often the members are compared with the alarms, while there are any.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
-/// Takes alarms back while this member leads, until the node stops. Without alarms it sleeps.
+/// Clears stale alarms while this member leads, until the node stops. Sleeps while there are no alarms.
 pub async fn run(member: Arc<Member>) {
     let mut alarms = member.applied.alarms.subscribe();
     while alarms.wait_for(|count| *count > 0).await.is_ok() {

@@ -1,4 +1,4 @@
-//! The leader says which v2 keys have come to their end.
+//! The leader deletes expired v2 keys.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,20 +10,19 @@ use store::v2::{Moment, Request, Write};
 use crate::member::Member;
 use crate::member::v2::now;
 
-/// Keys that go with one entry of the log; a directory counts as one.
+/// Maximum keys expired by one log entry; a directory counts as one.
 const BATCH_MAX: u32 = 1000;
 
-/// Pause after an entry, so that keys which end close together do not take one each. etcd looks every 500 ms.
+/// Delay after each entry, to batch keys that expire close together. etcd checks every 500 ms.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Pause after an entry that could not be proposed.
 const RETRY: Duration = Duration::from_millis(500);
 
-/// Ends are times of day: somebody may set the clock while one is waited for.
+/// Maximum sleep: expiry uses wall-clock time, and the clock may be changed meanwhile.
 const CLOCK_TRUSTED: Duration = Duration::from_secs(60);
 
-/// Removes what has come to its end while this member leads, until the node stops. Without such keys nothing
-/// ever wakes it.
+/// Deletes expired keys while this member leads, until the node stops. Sleeps while no key has a TTL.
 pub async fn run(member: Arc<Member>) {
     let mut leadership = member.node.leadership();
     let mut is_failing = false;
@@ -64,8 +63,7 @@ async fn until(end: Option<Moment>) {
     }
 }
 
-/// A member that was paused may lead in its own eyes only, and others have put ends off since: so a majority
-/// is asked first.
+/// Confirms leadership with a quorum first: a paused member may have been deposed, and TTLs extended since.
 async fn expire(member: &Member) -> Result<(), Error> {
     member.node.read_index().await?;
     if !member.node.leadership().borrow().is_self {

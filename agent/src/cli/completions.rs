@@ -1,8 +1,7 @@
-//! What shells complete, `deploy/completions`, from the tables of flags and the definition of
-//! `quorate admin`.
+//! Generates the shell completions in `deploy/completions` from the flag tables and the clap definitions.
 //!
-//! Flags that do something now are offered; earlier names and those without effect are taken as well, and
-//! would only hide them.
+//! Only flags that have an effect are offered. Aliases and ignored flags are accepted, but would clutter
+//! the list.
 
 use std::path::Path;
 
@@ -18,8 +17,8 @@ use crate::roles::recover;
 
 const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/completions");
 
-/// The names the shells' own generators give their files, but for bash: there it is the program's, which
-/// only the program has in a release archive.
+/// The file names that the shells' generators use. For bash, `quorate.bash`: in a release archive the plain
+/// name belongs to the executable.
 const FILES: [(Shell, &str); 3] =
     [(Shell::Bash, "quorate.bash"), (Shell::Zsh, "_quorate"), (Shell::Fish, "quorate.fish")];
 
@@ -51,7 +50,7 @@ fn offered() -> impl Iterator<Item = Arg> {
     current.flat_map(|(_, flags)| flags).filter(works).map(argument).chain(general)
 }
 
-/// As the help has it, with the value in a word of its own: shells complete it there.
+/// The flag as in the help, but with its value as a separate argument, where shells can complete it.
 fn argument(flag: &'static Flag) -> Arg {
     let arg = command_line::argument(flag).require_equals(false).help(flag.help);
     let hint = match flag.name {

@@ -87,7 +87,7 @@ fn backups() -> String {
 
 /// A section for another role: what it is for, its flags, and what its help says behind them.
 fn section(word: &str, definition: &Command) -> String {
-    // A proxy is started; what is recovered has its flags at once.
+    // A proxy's flags belong to its `start` subcommand; `recover` has them directly.
     let start = definition.find_subcommand("start").unwrap_or(definition);
     let about = definition.get_about().map(ToString::to_string).unwrap_or_default();
     let flags: String = start.get_arguments().map(option).collect();

@@ -1,4 +1,4 @@
-//! The words after the name of the program: which of its roles is meant, and with what.
+//! Parses the command line into a role and its settings.
 
 #[cfg(test)]
 mod completions;
@@ -132,7 +132,7 @@ fn recover_request(
     })
 }
 
-/// A member that operates itself, or one that gives out tokens as well: the entry points of a container.
+/// Parses the container entry points, `boot` and `discovery`.
 fn entered(
     entry: Entry,
     flags: &[String],
@@ -172,7 +172,7 @@ fn admin_request(
     }
 }
 
-/// The words for the proxies and what there is to type after each, for the pages that are made from it.
+/// The proxy subcommands and their clap definitions, used to generate documentation.
 #[cfg(test)]
 fn proxies() -> [(&'static str, clap::Command); 2] {
     [("gateway", gateway::definition()), ("grpc-proxy", grpc::definition())]

@@ -1,4 +1,4 @@
-//! `quorate snapshot` as it is typed.
+//! Command-line parsing for `quorate snapshot`.
 
 use backup::command::Snapshot;
 use clap::Parser;
@@ -32,16 +32,16 @@ Backups are those of etcdctl snapshot save, from etcd or from Quorate. No member
   quorate snapshot restore backup.db --data-dir /var/lib/quorate --name m1 \\
     --initial-cluster m1=http://10.0.0.1:2380 --initial-advertise-peer-urls http://10.0.0.1:2380";
 
-/// What there is to type, for the pages that are made from it.
+/// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(super) fn definition() -> clap::Command {
     <Line as clap::CommandFactory>::command()
 }
 
-/// Reads the words after `snapshot`.
+/// Parses the arguments after `snapshot`.
 ///
 /// # Errors
-/// One line that says what is wrong with them.
+/// One line that describes the invalid arguments.
 pub(super) fn parse(args: &[String]) -> Result<Request, ConfigError> {
     let words = std::iter::once(PROGRAM).chain(args.iter().map(String::as_str));
     match Line::try_parse_from(words) {

@@ -10,13 +10,13 @@ use super::build::Getter;
 use super::duration;
 use super::error::ConfigError;
 
-/// What `--auth-token-ttl` 0 stands for, and the life of a signed token when nobody says.
+/// The TTL for `--auth-token-ttl` 0, and the default TTL of a JWT.
 const TTL_DEFAULT: Duration = Duration::from_secs(300);
 
-/// How users prove who they are.
+/// Authentication settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthSettings {
-    /// What a login is answered with.
+    /// The type of token that a login returns.
     pub tokens: TokenSettings,
     /// Hashing a password takes 2 to the power of this rounds; from 4 to 31.
     pub bcrypt_cost: u32,
@@ -25,9 +25,9 @@ pub struct AuthSettings {
 /// `--auth-token`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TokenSettings {
-    /// Random words that the members remember.
+    /// Random strings that the members store.
     Simple {
-        /// They forget one that was not used for so long; never zero.
+        /// Idle time after which a token expires; never zero.
         ttl: Duration,
     },
     /// Signed tokens.
@@ -39,7 +39,7 @@ pub enum TokenSettings {
 pub struct JwtSettings {
     /// How tokens are signed; no other way is accepted.
     pub algorithm: Algorithm,
-    /// File of the keys that verify; without it, it is the one that belongs to `private_key`.
+    /// File of the verification keys; by default the public key of `private_key` is used.
     pub public_key: Option<PathBuf>,
     /// File of the key that signs, or of the secret of an HMAC; without it this member only
     /// verifies.

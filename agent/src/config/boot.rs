@@ -1,4 +1,4 @@
-//! The flags of a member that operates itself.
+//! The flags of self-healing mode.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -20,15 +20,15 @@ const OF_BOOT_ALONE: [&str; 6] = [
     "restore-from",
 ];
 
-/// A machine that restarts is not to be taken for dead.
+/// The lower bound, long enough that a rebooting machine is not considered dead.
 const DEAD_AFTER_MIN: Duration = Duration::from_secs(60);
 
-/// How a member operates itself.
+/// The settings of self-healing mode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Boot {
     /// The process runs in self-healing mode: as `quorate boot`, or with `--self-healing`.
     pub is_on: bool,
-    /// Client URLs of other members, which tell their peer URLs.
+    /// Client URLs of other members, used to look up their peer URLs.
     pub other_peers_client_urls: Vec<Url>,
     /// How many members there are to be.
     pub cluster_size: Option<usize>,
@@ -36,23 +36,23 @@ pub struct Boot {
     pub witness: Option<WitnessPlace>,
     /// The StatefulSet of this pod.
     pub kubernetes_statefulset: Option<String>,
-    /// Where the pod's token, authority and namespace are.
+    /// The directory with the pod's token, CA certificate and namespace.
     pub kubernetes_service_account_dir: PathBuf,
     /// `--initial-cluster` is given.
     pub has_initial_cluster: bool,
     /// `--initial-cluster-token`, when it is given.
     pub token: Option<String>,
-    /// After how long a lost majority is recovered from; `None` leaves that to a person.
+    /// The delay before automatic recovery from quorum loss; `None` leaves recovery to the operator.
     pub recovers_after: Option<Duration>,
     /// The store of the cluster's backups.
     pub restore_from: Option<String>,
-    /// Silence after which a member's place may go to another.
+    /// How long a member may be unreachable before it can be replaced.
     pub dead_after: Duration,
     /// The controller changes nothing.
     pub is_paused: bool,
     /// How long a second of the controller's timers lasts.
     pub scaled_second: Duration,
-    /// A refusal ends the process.
+    /// Exit when the member refuses to start, instead of waiting.
     pub exits_on_refusal: bool,
     /// The value of `--self-healing`.
     is_requested: bool,
@@ -80,10 +80,10 @@ impl Config {
         if self.boot.is_requested { self.for_boot() } else { self.without_boot() }
     }
 
-    /// Makes it that of `quorate boot`.
+    /// Completes the settings for `quorate boot`.
     ///
     /// # Errors
-    /// When a setting does not go with that.
+    /// If a setting conflicts with self-healing mode.
     pub fn for_boot(&mut self) -> Result<(), ConfigError> {
         self.boot.is_on = true;
         self.falls_back_to_proxy = false;
@@ -100,10 +100,10 @@ impl Config {
         Ok(())
     }
 
-    /// Makes it that of a member that is started without `boot`.
+    /// Completes the settings for a member that is started without `boot`.
     ///
     /// # Errors
-    /// When it relies on a witness, which would not be asked.
+    /// If the bootstrap policy needs a witness, which only `boot` consults.
     pub fn without_boot(&mut self) -> Result<(), ConfigError> {
         if self.needs_witness() {
             let line = "--bootstrap-policy witness and force are for quorate boot: start that";

@@ -34,13 +34,13 @@ impl FoundingMember {
 }
 
 impl Config {
-    /// Checks what only a member with an empty data directory needs: that it is one of the
-    /// founders, under its own addresses. A member that has data ignores `--initial-cluster`, as
-    /// etcd does, so a stale one does not keep it from starting.
+    /// The checks for a member with an empty data directory: it must be listed as an initial member, with
+    /// its own addresses. As in etcd, a member with data ignores `--initial-cluster`, so a stale value does
+    /// not block its start.
     ///
     /// # Errors
-    /// When this member is missing, has other addresses (checked when founding, not when
-    /// joining), or an address is there twice. One that joins by seeds need not be listed.
+    /// If this member is missing, is listed with other addresses (checked on bootstrap, not on join), or an
+    /// address appears twice. A member that joins through seeds need not be listed.
     pub fn check_bootstrap(&self) -> Result<(), ConfigError> {
         if self.join.is_some() && self.cluster_state == ClusterState::Existing {
             // The seeds say who the members are.

@@ -25,7 +25,7 @@ const QUOTA_DEFAULT_BYTES: u64 = 2 << 30;
 const BATCH_INTERVAL_DEFAULT: Duration = Duration::from_millis(100);
 /// What `--backend-batch-limit` 0 stands for.
 const BATCH_ROWS_DEFAULT: usize = 10_000;
-/// A proxy that looks more often would be a load on the members.
+/// The lower bound, which limits the load on the members.
 const PROXY_REFRESH_MIN: Duration = Duration::from_millis(100);
 const HOUR_NS: u64 = 3_600_000_000_000;
 
@@ -130,7 +130,7 @@ fn wal_dir(get: &Getter<'_>, data_dir: &Path) -> Result<Option<PathBuf>, ConfigE
 }
 
 fn urls(get: &Getter<'_>) -> Result<Urls, ConfigError> {
-    // etcd asks this of flags and variables only, and files in use rely on it.
+    // etcd requires this only for flags and variables, and existing configuration files rely on that.
     let listen_given = get.settings.is_given("listen-client-urls");
     if listen_given
         && !is_proxy(get)?
@@ -154,8 +154,8 @@ fn urls(get: &Getter<'_>) -> Result<Urls, ConfigError> {
         listen_client: get.listen("listen-client-urls", &ANY)?,
         listen_client_http: get.listen("listen-client-http-urls", &ANY)?,
         listen_metrics: get.listen("listen-metrics-urls", &TCP)?,
-        // They need not be spoken to as this member listens: while TLS is turned on it listens both
-        // ways and is published as before, and there may be a proxy.
+        // Advertised schemes need not match the listen URLs: while TLS is being enabled, a member listens
+        // on both and advertises the old one, and there may be a proxy.
         advertise_peer,
         advertise_client: get.advertise("advertise-client-urls", &ANY)?,
         reuse_port: get.bool("socket-reuse-port")?,
@@ -163,8 +163,8 @@ fn urls(get: &Getter<'_>) -> Result<Urls, ConfigError> {
     })
 }
 
-/// Who listens to other machines and tells them to come to localhost is not found. etcd looks for an
-/// address of the machine then, and takes the first one there is.
+/// Warns if a member listens on all addresses but advertises localhost by default. etcd advertises the
+/// machine's first address in that case.
 fn unreachable(get: &Getter<'_>, urls: &Urls) -> Vec<String> {
     let pairs = [
         ("listen-client-urls", &urls.listen_client, "advertise-client-urls", "clients"),
@@ -183,7 +183,7 @@ fn unreachable(get: &Getter<'_>, urls: &Urls) -> Vec<String> {
     pairs.into_iter().filter(is_unsaid).map(warning).collect()
 }
 
-/// Without `--initial-cluster` this member is alone, under its own name and addresses.
+/// Without `--initial-cluster`, the cluster consists of this member with its own name and URLs.
 fn founding_members(
     get: &Getter<'_>,
     name: &str,
@@ -295,8 +295,8 @@ fn lease_checkpoint_interval(get: &Getter<'_>) -> Result<Option<Duration>, Confi
     Ok(get.bool("experimental-enable-lease-checkpoint")?.then_some(interval))
 }
 
-/// A browser names the origin of a page as scheme, host and, if it is not the usual one, port:
-/// anything else would never be met.
+/// Reads the HTTP settings. A CORS origin must be scheme, host and optional port, as browsers send it;
+/// anything else would never match.
 fn web(get: &Getter<'_>) -> Result<Web, ConfigError> {
     let origins = get.list("cors")?;
     if let Some(word) = origins.iter().find(|word| *word != "*" && !is_origin(word)) {
@@ -309,7 +309,7 @@ fn web(get: &Getter<'_>) -> Result<Web, ConfigError> {
         hosts: get.list("host-whitelist")?,
         gateway: get.bool("enable-grpc-gateway")?,
         v2: get.bool("enable-v2")?,
-        // What the word on the command line says, not a flag.
+        // Set by the `discovery` subcommand, not by a flag.
         discovery: false,
     })
 }
@@ -336,7 +336,7 @@ fn auto_compaction(get: &Getter<'_>) -> Result<AutoCompaction, ConfigError> {
     let text = get.text(flag)?;
     let invalid = |expected: &str| get.settings.invalid(flag, expected.to_owned());
     let number = match text.parse::<u64>() {
-        // A zero in front means nothing here, as in etcd.
+        // As in etcd, a leading zero does not mean octal here.
         Ok(number) => Some(number),
         Err(_) => value::whole(&text).and_then(|number| u64::try_from(number).ok()),
     };
@@ -360,8 +360,8 @@ fn auto_compaction(get: &Getter<'_>) -> Result<AutoCompaction, ConfigError> {
     }
 }
 
-/// Typed access by flag name. Asking for a flag that is not in the tables, or as another kind, is
-/// a bug of this file that every test would meet.
+/// Typed access to settings by flag name. An unknown flag or a wrong type is a bug in this file, which any
+/// test would catch.
 pub(super) struct Getter<'a> {
     pub(super) settings: &'a Settings,
 }
@@ -470,7 +470,7 @@ impl Getter<'_> {
         Ok(urls)
     }
 
-    /// Addresses that somebody connects to; maybe none.
+    /// Reads URLs that others connect to, and so need a host. The list may be empty.
     pub(super) fn reachable(
         &self,
         name: &str,

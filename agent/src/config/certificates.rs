@@ -1,4 +1,4 @@
-//! Certificates: what the flags of the two ports say of them, and what does not fit together.
+//! The TLS flags of the client and peer ports, and their consistency checks.
 
 use std::path::{Path, PathBuf};
 
@@ -9,58 +9,58 @@ use super::error::ConfigError;
 use super::types::Urls;
 use super::url::{Scheme, Url};
 
-/// Where a certificate made at the start is kept, below the data directory: etcd's places.
+/// Where auto TLS keeps its certificates within the data directory, as in etcd.
 const MADE_FOR_CLIENTS: &str = "fixtures/client";
 const MADE_FOR_PEERS: &str = "fixtures/peer";
 
 /// The certificates of a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificates {
-    /// Of the addresses for clients and metrics; `None` when nothing was said of them.
+    /// TLS settings for client and metrics URLs; `None` if none are configured.
     pub client: Option<Side>,
-    /// Of the addresses for peers, and of connections to peers.
+    /// TLS settings for peer URLs and for connections to peers.
     pub peer: Option<Side>,
 }
 
 /// The certificates of one port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Side {
-    /// What is shown to those who connect; `None` when this port cannot be one of TLS.
+    /// The server certificate; `None` if this port cannot use TLS.
     pub shown: Option<Shown>,
-    /// What is shown where this member connects, when that is not the same.
+    /// The client certificate for outgoing connections, if it differs from the server certificate.
     pub outgoing: Option<KeyPair>,
-    /// Authorities that may vouch for the other side; `None` is those of the system.
+    /// The trusted CA file; `None` uses the system's CAs.
     pub trusted_ca: Option<PathBuf>,
-    /// What was revoked.
+    /// The CRL file.
     pub revoked: Option<PathBuf>,
-    /// `--client-cert-auth`: a certificate is demanded, and its common name says who it is.
+    /// `--client-cert-auth`: a client certificate is required, and its common name identifies the user.
     pub names_users: bool,
-    /// A certificate that names addresses counts only from there.
+    /// A certificate with address SANs is accepted only from those addresses.
     pub checks_origin: bool,
-    /// What is spoken, and with whom.
+    /// TLS versions, cipher suites and allowed certificate names.
     pub policy: Policy,
 }
 
-/// A certificate to be shown.
+/// The source of a server certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Shown {
-    /// Somebody has issued it.
+    /// Files provided by the operator.
     Files(KeyPair),
-    /// This member makes one for itself, which nobody can verify.
+    /// A self-signed certificate from auto TLS, which nobody can verify.
     Made {
         /// Where it is kept.
         directory: PathBuf,
-        /// What it is for.
+        /// The host names and addresses for its SANs.
         hosts: Vec<String>,
         /// How long it is valid.
         years: u32,
     },
 }
 
-/// Two files that belong together.
+/// A certificate file and its private key file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyPair {
-    /// The certificate, and those between it and its authority.
+    /// The certificate, followed by any intermediate CA certificates.
     pub cert: PathBuf,
     /// Its key.
     pub key: PathBuf,
@@ -74,7 +74,7 @@ struct Names {
     outgoing_cert: &'static str,
     outgoing_key: &'static str,
     trusted_ca: &'static str,
-    /// etcd 2's name of authority and demand together.
+    /// etcd 2's flag, which both sets the CA and requires client certificates.
     old_ca: &'static str,
     crl: &'static str,
     auto: &'static str,
@@ -193,7 +193,7 @@ impl Reading<'_, '_> {
         Ok(Some(Side { shown, outgoing, trusted_ca, revoked, names_users, checks_origin, policy }))
     }
 
-    /// Both or none.
+    /// The certificate and key flags must be given together.
     fn pair(&self, cert: &'static str, key: &'static str) -> Result<Option<KeyPair>, ConfigError> {
         let missing = |given: &str, missing: &str| {
             let given = self.get.settings.place(given);
@@ -260,8 +260,8 @@ impl Reading<'_, '_> {
         parsed.map_err(|error| self.get.settings.invalid(flag, error.to_string()))
     }
 
-    /// etcd's rules: TLS needs a certificate, and a certificate without TLS is worth a warning. An
-    /// address that is there with both schemes takes both, which is how TLS is turned on.
+    /// As in etcd, a TLS URL needs a certificate, and a certificate without a TLS URL is a warning. An
+    /// address listed with both schemes accepts both, which is how TLS is enabled on a running cluster.
     fn check_urls(
         &mut self,
         names: &Names,
@@ -306,8 +306,8 @@ impl Reading<'_, '_> {
         Ok(())
     }
 
-    /// What tells certificates apart lets everybody in where nobody is asked for one. etcd says
-    /// nothing then.
+    /// Warns about CRL and allowed-name flags, which have no effect unless client certificates are
+    /// required. etcd gives no such warning.
     fn warn_of_unasked(&mut self, names: &Names, has_revoked: bool) -> Result<(), ConfigError> {
         let mut without_effect = if has_revoked { vec![names.crl] } else { Vec::new() };
         for flag in names.allowed_cn.into_iter().chain([names.allowed_hostname]) {

@@ -1,4 +1,4 @@
-//! The command line: Go's notation, made fit for clap.
+//! Parses the command line, translating Go's flag syntax for clap.
 
 use clap::builder::{PossibleValuesParser, StringValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -18,8 +18,7 @@ const HELP: &str = "help";
 const VERSION: &str = "version";
 const REST: &str = "rest";
 
-/// Flags that etcd starts with when nothing stands behind them, as with an unset variable in a script:
-/// their defaults count.
+/// Flags for which etcd accepts an empty value, as from an unset shell variable, and uses the default.
 const MAY_BE_EMPTY: [&str; 7] = [
     "auth-token",
     "auto-compaction-mode",
@@ -30,7 +29,7 @@ const MAY_BE_EMPTY: [&str; 7] = [
     "metrics",
 ];
 
-/// What a command line comes to.
+/// The result of parsing the command line.
 pub(super) enum Line {
     Print(String),
     Settings(Settings),
@@ -71,13 +70,14 @@ pub(super) fn parse(args: &[String]) -> Result<Line, ConfigError> {
     Ok(Line::Settings(settings))
 }
 
-/// Whether this, in the place of a value, was meant to be a flag.
+/// Whether an argument in value position looks like a known flag.
 fn is_flag(text: &str) -> bool {
     let name = text.strip_prefix("--").and_then(|text| text.split('=').next());
     name.is_some_and(|name| flags::find(name).is_some())
 }
 
-/// The first word that belongs to no flag: often the value of one that was itself taken for a value.
+/// The error for the first positional argument. Often it is the value of a flag that was itself taken as a
+/// value.
 fn stray(word: &str, others: &[String], settings: &Settings) -> ConfigError {
     match settings.warnings.first() {
         Some(warning) => {
@@ -87,7 +87,7 @@ fn stray(word: &str, others: &[String], settings: &Settings) -> ConfigError {
     }
 }
 
-/// Every flag, for a person.
+/// The help text with all flags.
 pub fn help() -> String {
     command().render_long_help().to_string()
 }
@@ -128,7 +128,7 @@ fn needs_value(name: &str) -> bool {
     name == CONFIG_FILE || flags::find(name).is_some_and(takes_one)
 }
 
-/// All there is to type for a start.
+/// The clap definition of a member's command line.
 pub(crate) fn command() -> Command {
     let mut command = Command::new("quorate")
         .about("An etcd-compatible key-value store.")
@@ -168,7 +168,7 @@ pub(crate) fn argument(flag: &'static Flag) -> Arg {
     }
 }
 
-/// `--config-file`, `--version` and `--help` are not settings of a member.
+/// `--config-file`, `--version` and `--help`, which are not member settings.
 fn general() -> [Arg; 3] {
     let heading = Group::General.title();
     let file = Arg::new(CONFIG_FILE)
@@ -210,7 +210,7 @@ pub(super) fn sentence(flag: &Flag) -> String {
     format!("{}{choices}{note}{default}", flag.help)
 }
 
-/// clap's error as one line of ours.
+/// Converts a clap error to a one-line error.
 fn translate(error: &clap::Error) -> ConfigError {
     let text = |kind| match error.get(kind) {
         Some(ContextValue::String(text)) => text.clone(),
@@ -235,7 +235,7 @@ fn translate(error: &clap::Error) -> ConfigError {
     }
 }
 
-/// What the help says before the flags.
+/// The help text before the flags.
 pub(crate) const ABOUT: &str = "\
 An etcd-compatible key-value store: one member of a cluster.
 
@@ -257,7 +257,7 @@ Each flag --some-flag is also the variable ETCD_SOME_FLAG and the file key some-
 flag and its variable at once is an error. With a configuration file, flags and variables are
 ignored.";
 
-/// And behind them.
+/// The help text after the flags.
 pub(crate) const AFTER: &str = "\
 Durations have a unit (100ms, 5s, 1h30m); in a configuration file a number is nanoseconds.";
 

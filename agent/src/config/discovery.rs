@@ -1,4 +1,4 @@
-//! `--discovery` and its relatives: where the founders find one another when nobody lists them.
+//! `--discovery` and related flags, which find the initial members without `--initial-cluster`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,14 +7,14 @@ use super::build::Getter;
 use super::certificates::KeyPair;
 use super::error::ConfigError;
 
-/// Where the founding members are found.
+/// How the initial members are discovered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Discovery {
     /// `--discovery`: a token of a service with the v2 API.
     Registry {
-        /// The token with its place.
+        /// The token's URL.
         url: String,
-        /// An HTTP proxy on the way there.
+        /// An HTTP proxy for reaching the service.
         proxy: Option<String>,
     },
     /// `--discovery-endpoints`: a token in the keys of another cluster.
@@ -33,13 +33,13 @@ pub enum Discovery {
 pub struct DiscoveryKeys {
     /// The token.
     pub token: String,
-    /// Any of these will do; at least one.
+    /// The discovery cluster's endpoints; at least one.
     pub endpoints: Vec<String>,
-    /// Authorities that may vouch for them; `None` is those of the system.
+    /// The trusted CA file; `None` uses the system's CAs.
     pub trusted_ca: Option<PathBuf>,
-    /// What is shown to them.
+    /// The client certificate.
     pub pair: Option<KeyPair>,
-    /// Take any certificate.
+    /// Do not verify the server's certificate.
     pub skip_verify: bool,
     /// `name:password`.
     pub user: Option<String>,
@@ -49,7 +49,7 @@ pub struct DiscoveryKeys {
     pub answer_limit: Duration,
 }
 
-/// Reads the flags; those that name a way exclude one another, as in etcd.
+/// Reads the discovery flags. As in etcd, the methods are mutually exclusive.
 pub(super) fn discovery(get: &Getter<'_>) -> Result<Option<Discovery>, ConfigError> {
     let ways = ["initial-cluster", "discovery", "discovery-endpoints", "discovery-srv"];
     let is_given = |way: &&&str| get.settings.text(way).is_some_and(|text| !text.trim().is_empty());
@@ -73,7 +73,7 @@ pub(super) fn discovery(get: &Getter<'_>) -> Result<Option<Discovery>, ConfigErr
 }
 
 fn registry(get: &Getter<'_>) -> Result<Discovery, ConfigError> {
-    // The ids of members and cluster are derived from it.
+    // Normalize the URL, because the member and cluster IDs are derived from it.
     let url = get.text("discovery")?.trim().trim_end_matches('/').to_owned();
     let place = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
     if !place.is_some_and(|place| place.contains('/')) {

@@ -6,17 +6,16 @@ use super::settings::{Settings, Source};
 use super::similar::closest;
 use super::value;
 
-/// Known by etcd without a flag of the same name; nothing here depends on the architecture.
+/// Variables that etcd knows but that are not in the flag tables. Nothing here depends on the architecture.
 const WITHOUT_FLAG: [&str; 2] = ["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARCH"];
 
-/// What a variable says. Files of variables that were saved on Windows end every value with a carriage
-/// return.
+/// A variable's value without trailing line ends, which environment files saved on Windows add.
 pub(super) fn text(value: &str) -> &str {
     value.trim_end_matches(['\r', '\n'])
 }
 
-/// Adds the variables to what the command line gave. An empty variable counts as unset; an
-/// unknown one is a warning, because containers hand down all kinds.
+/// Merges `ETCD_*` variables into the command-line settings. An empty variable counts as unset. An unknown
+/// one is only a warning, because containers inherit many unrelated variables.
 ///
 /// # Errors
 /// When a setting has both a flag and a variable.

@@ -2,13 +2,13 @@
 
 use thiserror::Error;
 
-/// A mistake in what the member was told.
+/// An error in the member's flags, environment variables or configuration file.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum ConfigError {
     /// No such flag.
     #[error("flag provided but not defined: {flag}{hint}; quorate --help lists the flags")]
     UnknownFlag {
-        /// As it was given.
+        /// The flag as it was typed.
         flag: String,
         /// A similar flag, as `; did you mean --name?`, or nothing.
         hint: String,
@@ -19,27 +19,27 @@ pub enum ConfigError {
     /// Something that is neither a flag nor the value of one.
     #[error("{word:?} is not a flag{hint}; quorate --help lists the flags")]
     Positional {
-        /// As it was given.
+        /// The argument as it was typed.
         word: String,
         /// What to type instead, as `; join it ...`, or nothing.
         hint: String,
     },
-    /// The command line has bad shape in a way the other variants do not name.
+    /// Any other malformed command line.
     #[error("{0}")]
     Usage(String),
     /// The value is not what the setting takes.
     #[error("invalid value {value:?} for {place}: {expected}")]
     Value {
-        /// Flag, variable or key, in words.
+        /// Describes the flag, variable or key that has the value.
         place: String,
-        /// As it was given.
+        /// The rejected value.
         value: String,
         /// What it should be.
         expected: String,
-        /// Whether it stood on the command line.
+        /// Whether the value came from the command line.
         on_line: bool,
     },
-    /// The same setting twice.
+    /// A setting is given both as a flag and as a variable.
     #[error(
         "environment variable {variable} conflicts with flag --{flag}: unset one of them (a \
          variable never overrides a flag, and is not silently ignored)"
@@ -53,25 +53,25 @@ pub enum ConfigError {
     /// An old name and the new one, with different values.
     #[error("{old} and {new} are two names of one setting and have different values; keep {new}")]
     AliasConflict {
-        /// The earlier name's place.
+        /// Where the old name was given.
         old: String,
-        /// The current name's place.
+        /// Where the current name was given.
         new: String,
     },
     /// The configuration file cannot be used.
     #[error("config file {path}: {reason}")]
     File {
-        /// As it was named.
+        /// The path as it was given.
         path: String,
         /// What is wrong.
         reason: String,
     },
-    /// Not in this release, or never.
+    /// The setting has a value that is not supported there, such as a URL scheme.
     #[error("{place}: {reason}")]
     Unavailable {
-        /// Flag, variable or key, in words.
+        /// Describes the flag, variable or key.
         place: String,
-        /// The table's reason.
+        /// Why it is not supported.
         reason: String,
     },
     /// Several settings do not fit together.

@@ -1,7 +1,7 @@
-//! `--feature-gates`: newer names of what flags of their own switched before.
+//! `--feature-gates`: etcd's newer names for features that used to have their own flags.
 //!
-//! A gate is spread to its flag before anything is settled, so what the flag's row in the tables
-//! says (works, has no effect, is not available) holds for the gate too.
+//! A gate is converted to its flag before flag statuses are applied, so the flag's status in the tables
+//! (works, has no effect, is not available) also holds for the gate.
 
 use super::build::Getter;
 use super::error::ConfigError;
@@ -15,7 +15,7 @@ const FLAG: &str = "feature-gates";
 enum Switch {
     /// The same as this flag.
     Flag(&'static str),
-    /// Nothing; for this reason.
+    /// The gate has no effect, for this reason.
     Nothing(&'static str),
 }
 
@@ -107,7 +107,7 @@ fn parse(word: &str) -> Result<(&'static Gate, bool), String> {
     Ok((gate, is_on))
 }
 
-/// How every gate stands, whichever name it was given by.
+/// The effective state of every gate, whether it was set as a gate or through its flag.
 pub(super) fn states(given: &Given, get: &Getter<'_>) -> Result<Vec<FeatureGate>, ConfigError> {
     let state = |gate: &Gate| {
         let is_on = match gate.switch {

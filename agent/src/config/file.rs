@@ -1,8 +1,8 @@
 //! The configuration file: YAML, of which JSON is a part.
 //!
-//! Keys are the flags' names in any case, but for four sections in which etcd groups some of them.
-//! As in etcd a number for a duration is nanoseconds, the last one of equal keys counts, and an
-//! unknown key does not stop the start; here it is at least a warning.
+//! Keys are the flag names, case-insensitive, except in four sections where etcd groups some of them. As in
+//! etcd, a numeric duration is in nanoseconds, the last duplicate key wins, and an unknown key is not
+//! fatal. Unlike in etcd, an unknown key causes a warning.
 
 use std::collections::HashMap;
 use std::io;
@@ -16,7 +16,7 @@ use super::similar::closest;
 use super::value;
 use super::yaml::{self, Node};
 
-/// A section, and what stands before its keys to make a flag's name.
+/// Each section, with the prefix that turns its keys into flag names.
 const SECTIONS: [(&str, &str); 4] = [
     ("client-transport-security", ""),
     ("peer-transport-security", "peer-"),
@@ -35,10 +35,11 @@ const RENAMED: [(&str, &str); 3] = [
 const CATCH_UP: (&str, &str) =
     ("experimental-snapshot-catch-up-entries", "experimental-snapshot-catchup-entries");
 
-/// The one flag whose empty text is not its default: founders derive their ids from it.
+/// The only flag for which an empty value does not mean the default: initial members derive their IDs from
+/// it.
 const MEANT_WHEN_EMPTY: &str = "initial-cluster-token";
 
-/// Unknown keys for which a similar flag is suggested, and the longest such key: each is compared with every flag.
+/// Limits on the number and length of unknown keys that get a suggestion; each is compared with every flag.
 const HINTS_MAX: usize = 50;
 const HINTED_BYTES_MAX: usize = 100;
 
@@ -69,7 +70,7 @@ pub(super) fn parse(path: &str, read_file: ReadFile<'_>) -> Result<Settings, Con
                     reading.top(key, value)?;
                     continue;
                 }
-                // What replaces an entry of another mapping is meant to.
+                // Overriding a key from a merged mapping is intentional, so do not warn.
                 if !has_merge {
                     let warning =
                         format!("{key} stands more than once in {path}: the last one counts");
@@ -104,7 +105,7 @@ fn reason(error: &serde_yaml::Error, text: &str) -> String {
         let indent = &line[..line.len() - line.trim_start().len()];
         indent.contains('\t')
     });
-    // Copied from a web page, it looks like a space and is none.
+    // Text copied from a web page may contain no-break spaces, which look like ordinary ones.
     let unbroken = text.lines().position(|line| line.contains('\u{a0}'));
     let remedy = match unbroken {
         _ if is_indented_by_tabs => "; indent with spaces, not with tabs".to_owned(),
@@ -148,7 +149,7 @@ impl Reading<'_> {
         let text = text(flag, value).ok_or_else(|| {
             self.misshapen(key, value, "expected one plain value or a list of them")
         })?;
-        // Samples list every key with nothing behind it: that is the default, not an empty name.
+        // Sample files list every key with an empty value, which means the default.
         let is_meant = flag.name == MEANT_WHEN_EMPTY && *value != Node::Null;
         if !text.is_empty() || is_meant {
             let source = Source::Key { key: key.into(), path: self.path.into() };

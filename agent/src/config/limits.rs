@@ -5,10 +5,10 @@ use std::time::Duration;
 /// What a transport may carry on top of `--max-request-bytes`, as in etcd.
 const GRPC_OVERHEAD_BYTES: usize = 512 * 1024;
 
-/// Chosen by flags.
+/// Request and storage limits, set by flags.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// `--max-request-bytes`: a command as it stands in the log.
+    /// `--max-request-bytes`, measured on the command as encoded in the raft log.
     pub request_bytes_max: usize,
     /// `--max-txn-ops`.
     pub txn_ops_max: usize,

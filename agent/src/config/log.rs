@@ -8,7 +8,7 @@ use super::build::Getter;
 use super::error::ConfigError;
 use super::types::{LogConfig, LogFormat, LogLevel, LogOutput, LogRotation};
 
-/// More sinks than this are a mistake; each has a thread.
+/// Maximum number of outputs; each has its own thread.
 const OUTPUTS_MAX: usize = 8;
 
 /// What `maxsize` 0 stands for, as in etcd, megabytes.
@@ -61,8 +61,7 @@ fn outputs(get: &Getter<'_>) -> Result<Vec<LogOutput>, ConfigError> {
     Ok(outputs)
 }
 
-/// etcd's JSON, with the names of the library that does it there. A key that is not known is
-/// ignored, as there.
+/// etcd's rotation JSON, with the field names of its Go library. Unknown keys are ignored, as in etcd.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct RotationJson {
@@ -103,7 +102,7 @@ fn rotation(get: &Getter<'_>, outputs: &[LogOutput]) -> Result<Option<LogRotatio
     }))
 }
 
-/// A list of values would do for serde too.
+/// Requires a JSON object; serde alone would also accept an array.
 fn parse(text: &str) -> serde_json::Result<RotationJson> {
     let object: serde_json::Map<String, serde_json::Value> = serde_json::from_str(text)?;
     serde_json::from_value(object.into())

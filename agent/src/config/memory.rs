@@ -1,13 +1,13 @@
-//! How much memory this process may use: the machine's, or less when a control group says so.
+//! The memory available to this process: the machine's total, or a lower cgroup limit.
 
 use std::path::{Path, PathBuf};
 
 use super::ReadFile;
 
-/// Used when neither the machine nor a group tells, as on systems without /proc.
+/// The fallback if neither value can be read, as on systems without /proc.
 const UNKNOWN_BYTES: u64 = 1 << 30;
 
-/// A path of control groups has few levels; more than this is not walked.
+/// Maximum depth of the cgroup hierarchy that is searched.
 const LEVELS_MAX: usize = 32;
 
 /// Bytes this process may use.
@@ -23,8 +23,7 @@ fn total(meminfo: &str) -> Option<u64> {
     kib.checked_mul(1024)
 }
 
-/// The files that hold limits: this process's group and those around it, version 2, then the one
-/// place of version 1.
+/// The files with memory limits: this process's cgroup v2 and its ancestors, then the cgroup v1 file.
 fn groups(read_file: ReadFile<'_>) -> Vec<PathBuf> {
     let own = read_file(Path::new("/proc/self/cgroup")).unwrap_or_default();
     let own = own.lines().find_map(|line| line.strip_prefix("0::/")).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! What a member is told at its start: command line, environment and file, checked and typed.
+//! A member's configuration: parsed and validated from the command line, the environment and a file.
 //!
 //! The three sources are reduced to [`settings::Settings`], flag name to text; [`build`] turns
 //! those into a [`Config`] and checks what depends on more than one flag. The flags themselves are
@@ -62,7 +62,7 @@ const PACKAGED_FILE: &str = "/etc/quorate/quorate.yaml";
 /// Reads a file as text; the only way the parser touches the machine.
 pub type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<String>;
 
-/// What the flags come to.
+/// The result of parsing the flags.
 #[derive(Debug)]
 pub enum Parsed {
     /// This text is to be printed: they ask for help or for the version.

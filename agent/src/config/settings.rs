@@ -20,7 +20,7 @@ pub(super) enum Source {
 }
 
 impl Source {
-    /// The place in words, for a one-line error.
+    /// Describes the source, for an error message.
     fn describe(&self) -> String {
         match self {
             Self::Line(flag) => format!("flag --{flag}"),
@@ -49,7 +49,7 @@ impl Settings {
         self.given.insert(flag, Setting { text, source });
     }
 
-    /// Notes a setting that stands in the value of another flag.
+    /// Records a setting derived from the value of flag `other`, with that flag's source.
     pub(super) fn insert_of(&mut self, other: &str, flag: &'static str, text: String) {
         if let Some(setting) = self.given.get(other) {
             let source = setting.source.clone();
@@ -57,7 +57,7 @@ impl Settings {
         }
     }
 
-    /// Puts another text in the place of the one that was given.
+    /// Replaces the value of a flag that was given.
     pub(super) fn replace(&mut self, flag: &str, text: &str) {
         if let Some(setting) = self.given.get_mut(flag) {
             text.clone_into(&mut setting.text);
@@ -84,7 +84,7 @@ impl Settings {
         self.given.values().any(|setting| matches!(setting.source, Source::Key { .. }))
     }
 
-    /// The place a flag's value came from, in words.
+    /// Describes where a flag's value came from, for an error message.
     pub(super) fn place(&self, flag: &str) -> String {
         match self.given.get(flag) {
             Some(setting) => setting.source.describe(),
@@ -115,8 +115,8 @@ impl Settings {
         }
     }
 
-    /// Settles every setting against its flag's status: aliases take their new name, what has no
-    /// effect becomes a warning unless it has its default value.
+    /// Applies each flag's status: renames aliases, and warns about ignored flags that have a non-default
+    /// value.
     pub(super) fn settle(&mut self) -> Result<(), ConfigError> {
         let names: Vec<&'static str> = self.given.keys().copied().collect();
         for flag in names.into_iter().filter_map(flags::find) {
@@ -135,7 +135,7 @@ impl Settings {
         Ok(())
     }
 
-    /// Moves an earlier name's value to the current name, and settles it there.
+    /// Moves an alias's value to the current flag name, and applies that flag's status.
     fn rename(&mut self, old: &Flag, name: &'static str) -> Result<(), ConfigError> {
         let place = self.place(old.name);
         self.warnings.push(format!("{place} is an earlier name: use --{name}"));
@@ -144,7 +144,7 @@ impl Settings {
             return Err(ConfigError::AliasConflict { old: place, new: self.place(name) });
         }
         let Some(setting) = self.given.remove(old.name) else { return Ok(()) };
-        // The source keeps the earlier name: a message must name what the person wrote.
+        // The source keeps the old name, so that messages name what the user wrote.
         let mut alone = Self::default();
         alone.insert(name, setting.text, setting.source);
         alone.settle()?;

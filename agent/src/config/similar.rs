@@ -1,6 +1,6 @@
-//! What a mistyped word was probably meant to be.
+//! Suggestions for mistyped words.
 
-/// How much of a word must be right, from 0 to 1.
+/// The minimum similarity for a suggestion, from 0 to 1.
 const LIKENESS_MIN: f64 = 0.7;
 
 /// The candidate that is most like the word, if one is. Case and the kind of dash do not matter.

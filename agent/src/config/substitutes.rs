@@ -1,5 +1,5 @@
-//! Numbers that etcd starts with though nobody can mean them. Nothing is lost by going on, so they
-//! stop no start here either: another one counts in their place, or a warning says what they do.
+//! Nonsensical numeric values that etcd accepts. They are harmless, so they do not prevent a start here
+//! either: each is replaced by a sensible value, or causes a warning that explains its effect.
 
 use std::ops::RangeInclusive;
 
@@ -8,17 +8,17 @@ use super::flags;
 use super::settings::Settings;
 use super::value::Value;
 
-/// What becomes of a number.
+/// How to handle such a value.
 enum Substitute {
-    /// This one counts: etcd's own choice where it makes one.
+    /// Use this value instead: etcd's own substitute, where it has one.
     Use(&'static str),
-    /// It means what it says; these words say it.
+    /// Keep the value, and warn with this text.
     Warn(&'static str),
 }
 
 use Substitute::{Use, Warn};
 
-/// Durations are nanoseconds.
+/// Flag, range of values, and action. Durations are in nanoseconds.
 const RULES: [(&str, RangeInclusive<u64>, Substitute); 14] = [
     ("snapshot-count", 0..=0, Use("100000")),
     ("max-concurrent-streams", 0..=0, Use("4294967295")),

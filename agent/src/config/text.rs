@@ -31,7 +31,7 @@ fn decode(bytes: Vec<u8>) -> Result<String, String> {
     if let Some(units) = bytes.strip_prefix(UTF16_BIG_MARK) {
         return utf16(units, u16::from_be_bytes);
     }
-    // Text has no zero bytes; next to a character of ASCII they give UTF-16 away.
+    // Text has no zero bytes, so a zero next to an ASCII character indicates UTF-16 without a mark.
     match bytes[..] {
         [first, 0, ..] if first != 0 => utf16(&bytes, u16::from_le_bytes),
         [0, second, ..] if second != 0 => utf16(&bytes, u16::from_be_bytes),

@@ -11,7 +11,7 @@ use super::certificates::Certificates;
 use super::discovery::Discovery;
 use super::url::Url;
 
-/// Everything a member is told at its start. Made by [`super::parse`], which has checked it.
+/// The complete configuration of a member, validated by [`super::load`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// Name of this member; not empty.
@@ -22,31 +22,31 @@ pub struct Config {
     pub wal_dir: Option<PathBuf>,
     /// Keep this process's memory from being swapped out.
     pub memory_lock: bool,
-    /// Where it listens and what it tells others.
+    /// Listen and advertise URLs.
     pub urls: Urls,
-    /// What is shown and trusted where TLS is spoken.
+    /// TLS certificates and trusted CAs.
     pub certificates: Certificates,
-    /// The founding members, sorted by name, each name once; read only while `data_dir` is empty.
+    /// The initial members, sorted by name and unique; used only while `data_dir` is empty.
     pub founding_members: Vec<FoundingMember>,
-    /// Where the founding members are found instead.
+    /// How to discover the initial members instead.
     pub discovery: Option<Discovery>,
     /// Become a proxy when the cluster that was found is complete without this member.
     pub falls_back_to_proxy: bool,
-    /// Whether this process is a proxy and no member, and how it is one.
+    /// Whether this process runs as a proxy instead of a member, and the proxy's settings.
     pub proxy: ProxySettings,
-    /// Whether an empty `data_dir` founds a cluster or joins one.
+    /// Whether a member with an empty `data_dir` bootstraps a cluster or joins one.
     pub cluster_state: ClusterState,
     /// Start as the only member of the cluster, whoever else was in it.
     pub force_new_cluster: bool,
-    /// Who has to be heard before an empty `data_dir` founds a cluster.
+    /// Which members must respond before a member with an empty `data_dir` bootstraps a cluster.
     pub bootstrap_policy: BootstrapPolicy,
-    /// Keeps clusters apart that were founded with the same addresses.
+    /// Distinguishes clusters that were bootstrapped with the same addresses.
     pub cluster_token: String,
-    /// Where to ask for membership; `None` is plain etcd: nothing joins by itself.
+    /// Where to send join requests. `None` disables automatic joining, as in etcd.
     pub join: Option<JoinSeeds>,
-    /// How it operates itself.
+    /// The settings of self-healing mode.
     pub boot: Boot,
-    /// Where `quorate admin` finds this process; `None` is nowhere.
+    /// The path of the admin socket; `None` disables it.
     pub admin_socket: Option<PathBuf>,
     /// Refuse membership changes that would cost the quorum.
     pub strict_reconfig_check: bool,
@@ -56,11 +56,11 @@ pub struct Config {
     pub limits: Limits,
     /// Pings on client connections.
     pub keepalive: Keepalive,
-    /// Who may ask over HTTP, and what.
+    /// HTTP access rules and enabled HTTP APIs.
     pub web: Web,
-    /// When history is given up without being asked.
+    /// The auto-compaction policy.
     pub auto_compaction: AutoCompaction,
-    /// When members compare what they hold.
+    /// When corruption checks run.
     pub checks: Checks,
     /// How often the leader looks whether a downgrade is complete; never zero.
     pub downgrade_check: Duration,
@@ -70,11 +70,11 @@ pub struct Config {
     pub slow: SlowRequests,
     /// Whether /metrics includes histograms per gRPC method.
     pub extensive_metrics: bool,
-    /// etcd's feature gates and how they stand, for /metrics.
+    /// The state of etcd's feature gates, for /metrics.
     pub feature_gates: Vec<FeatureGate>,
-    /// How users prove who they are.
+    /// Authentication settings.
     pub auth: AuthSettings,
-    /// How often an idle watch that asked for it is told the revision; never zero.
+    /// The interval of watch progress notifications; never zero.
     pub watch_progress_interval: Duration,
     /// Where log lines go.
     pub log: LogConfig,
@@ -87,7 +87,7 @@ pub struct Config {
 pub struct FeatureGate {
     /// etcd's name for it.
     pub name: &'static str,
-    /// How far etcd is with it: `ALPHA` or `BETA`.
+    /// The gate's maturity in etcd: `ALPHA` or `BETA`.
     pub stage: &'static str,
     /// Whether it is on.
     pub is_on: bool,
@@ -104,9 +104,9 @@ pub struct Urls {
     pub listen_client_http: Vec<Url>,
     /// For metrics and health checks alone; may be empty.
     pub listen_metrics: Vec<Url>,
-    /// What the other members are told; at least one.
+    /// The peer URLs advertised to other members; at least one.
     pub advertise_peer: Vec<Url>,
-    /// What clients are told; at least one.
+    /// The URLs advertised to clients; at least one.
     pub advertise_client: Vec<Url>,
     /// The source address of connections to peers (`SetMemberLocalAddr`).
     pub peer_local_address: Option<std::net::IpAddr>,
@@ -116,7 +116,7 @@ pub struct Urls {
     pub reuse_address: bool,
 }
 
-/// One of `--initial-cluster`.
+/// An initial member, as listed in `--initial-cluster`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundingMember {
     /// Its `--name`.
@@ -130,13 +130,13 @@ pub struct FoundingMember {
 pub struct ProxySettings {
     /// The first given flag that restricts clients by their certificates.
     pub client_restriction: Option<&'static str>,
-    /// Whether it is one.
+    /// Whether and how this process acts as a proxy.
     pub mode: ProxyMode,
-    /// How long a member that failed is left alone.
+    /// How long a failed member is skipped.
     pub failure_wait: Duration,
-    /// Time between two looks at the list of members.
+    /// The interval for refreshing the member list.
     pub refresh: Duration,
-    /// How long connecting to one may take; never zero.
+    /// The timeout for connecting to a member; never zero.
     pub connect_limit: Duration,
 }
 
@@ -145,7 +145,7 @@ pub struct ProxySettings {
 pub enum ProxyMode {
     /// A member.
     Off,
-    /// A proxy that passes on what reads.
+    /// A proxy that forwards only reads.
     ReadOnly,
     /// A proxy that passes everything on.
     On,
@@ -160,12 +160,12 @@ pub struct JoinSeeds {
     pub file: Option<PathBuf>,
 }
 
-/// What an empty data directory means.
+/// What a member with an empty data directory does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClusterState {
-    /// A cluster to be founded.
+    /// Bootstrap a new cluster.
     New,
-    /// A cluster this member was added to.
+    /// Join a cluster to which this member was added.
     Existing,
 }
 
@@ -178,7 +178,7 @@ pub struct Timing {
     pub election_ms: u64,
     /// Shorten the wait for the first election.
     pub initial_election_advance: bool,
-    /// Ask before starting an election.
+    /// Use raft's pre-vote phase before an election.
     pub pre_vote: bool,
 }
 
@@ -193,7 +193,7 @@ pub struct Limits {
     pub txn_ops_max: usize,
     /// Streams one connection may have open.
     pub concurrent_streams_max: u32,
-    /// Members without a vote.
+    /// Maximum number of learners.
     pub learners_max: usize,
 }
 
@@ -220,19 +220,19 @@ pub struct Keepalive {
 /// HTTP on the client addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Web {
-    /// Web origins that may read answers; `*` among them, or none, is all.
+    /// Allowed CORS origins. An empty list, or one with `*`, allows all.
     pub origins: Vec<String>,
-    /// Host names that plain requests may be addressed to; `*` among them, or none, is all.
+    /// Allowed host names for requests without TLS. An empty list, or one with `*`, allows all.
     pub hosts: Vec<String>,
     /// Serve the JSON form of the API.
     pub gateway: bool,
     /// Serve the v2 API.
     pub v2: bool,
-    /// Give out tokens and keep what is registered under them: `quorate discovery`.
+    /// Serve the discovery service's endpoints (`quorate discovery`).
     pub discovery: bool,
 }
 
-/// When history is given up without being asked.
+/// The auto-compaction policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AutoCompaction {
     /// Never.
@@ -243,14 +243,14 @@ pub enum AutoCompaction {
     Revisions(u64),
 }
 
-/// When members compare what they hold.
+/// When members compare their data to detect corruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Checks {
     /// Before serving.
     pub initial: bool,
-    /// Everything, this often; `None` is never.
+    /// The interval of full comparisons; `None` disables them.
     pub periodic: Option<Duration>,
-    /// What a compaction left, looking for one this often; `None` is never.
+    /// The interval of checks for a new compaction to compare; `None` disables them.
     pub at_compactions: Option<Duration>,
 }
 
@@ -280,9 +280,9 @@ pub struct Tuning {
 /// When slowness is logged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SlowRequests {
-    /// Applying a batch for longer.
+    /// The threshold for applying a batch.
     pub apply: Duration,
-    /// Answering a request for longer.
+    /// The threshold for a unary request.
     pub unary: Duration,
 }
 
@@ -295,14 +295,14 @@ pub struct LogConfig {
     pub format: LogFormat,
     /// Every line goes to all of these; at least one, each once.
     pub outputs: Vec<LogOutput>,
-    /// When the file among the outputs is put aside; `None` is never.
+    /// When to rotate the log file; `None` disables rotation.
     pub rotation: Option<LogRotation>,
 }
 
-/// When a log file is full, and what becomes of the full ones.
+/// When a log file is rotated, and how long rotated files are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogRotation {
-    /// A file that would become longer is put aside first; never zero.
+    /// The size at which the file is rotated; never zero.
     pub file_bytes_max: u64,
     /// Old files go after this many days; `None` is never.
     pub days_max: Option<u64>,
@@ -320,9 +320,9 @@ pub enum LogLevel {
     Debug,
     /// State changes.
     Info,
-    /// Somebody should look when they have time.
+    /// A problem that needs attention, but not urgently.
     Warn,
-    /// Somebody should look.
+    /// A problem that needs attention now.
     Error,
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 use std::net::IpAddr;
 use std::path::Path;
 
-/// How to speak to an address.
+/// The scheme of a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Scheme {
     /// Without TLS.
@@ -30,8 +30,8 @@ impl Scheme {
     }
 }
 
-/// One address. Ordered and compared by its text, as etcd does: the cluster's and the founders'
-/// ids are derived from it.
+/// A URL, ordered and compared by its text as in etcd, because the cluster ID and the initial members' IDs
+/// are derived from that text.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Url {
     text: String,
@@ -47,7 +47,7 @@ impl Url {
     /// What is wrong with it, as a clause. The rules are those of etcd's `types.NewURLs`.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (scheme, rest) = scheme(text.trim())?;
-        // As etcd has it: what is derived from the text is then the same however it was typed.
+        // Normalize the scheme as etcd does, so that derived IDs do not depend on how it was typed.
         let text = format!("{}://{rest}", scheme.as_str());
         if matches!(scheme, Scheme::Unix | Scheme::Unixs) {
             return Ok(Self { host: rest.into(), text, scheme, port: 0 });
@@ -84,7 +84,7 @@ impl Url {
         &self.text
     }
 
-    /// How to speak to it.
+    /// The URL's scheme.
     pub fn scheme(&self) -> Scheme {
         self.scheme
     }
@@ -139,12 +139,12 @@ impl Url {
         (!address.is_loopback() && !address.is_unspecified()).then_some(address)
     }
 
-    /// Whether who listens there is reached at every address of the machine.
+    /// Whether the host is a wildcard address such as `0.0.0.0`.
     pub(super) fn is_for_all_addresses(&self) -> bool {
         self.host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified())
     }
 
-    /// The same place, where that can be told without a name server.
+    /// Whether scheme, host and port are equal, as far as can be told without DNS.
     pub(super) fn same_place(&self, other: &Self) -> bool {
         self.scheme == other.scheme && self.same_host_and_port(other)
     }

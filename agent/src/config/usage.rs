@@ -1,10 +1,10 @@
-//! Mistakes in the words of a subcommand, each as one line.
+//! One-line usage errors for subcommands.
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use super::error::ConfigError;
 
-/// What clap says of the words after `program`: its first paragraph, and what it takes a word for.
+/// Condenses a clap error to its first paragraph and its suggestion, if any.
 pub fn usage_error(error: &clap::Error, program: &str) -> ConfigError {
     if error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
         return ConfigError::Usage(format!("which command? {program} --help lists them"));

@@ -22,7 +22,7 @@ impl Value {
     /// Reads a value.
     ///
     /// # Errors
-    /// What was expected, as a clause that fits behind a colon.
+    /// What was expected, as a clause that can follow a colon.
     pub(super) fn parse(kind: Kind, text: &str) -> Result<Self, String> {
         if kind == Kind::Text {
             return Ok(Self::Text(text.to_owned()));
@@ -55,7 +55,7 @@ pub fn boolean(text: &str) -> Result<bool, String> {
     }
 }
 
-/// Whether quotes stand around the text that somebody's shell would have taken away.
+/// Whether the text is wrapped in quotes that a shell would normally have removed.
 pub(super) fn is_quoted(text: &str) -> bool {
     let inner = |quote: char| text.strip_prefix(quote).and_then(|text| text.strip_suffix(quote));
     inner('"').or_else(|| inner('\'')).is_some()
@@ -80,8 +80,8 @@ fn integer(text: &str, min: i64, max: i64, what: &str) -> Result<Value, String> 
 /// From here on Go writes a floating-point number with an exponent, which no whole number has.
 const FLOAT_MAX: f64 = 1e21;
 
-/// A whole number as etcd reads it: by Go's rules, by which a zero in front makes it octal and digits
-/// may be grouped by underscores, else as a floating-point number without a fraction.
+/// Parses a whole number as etcd does: by Go's rules (a leading zero means octal, and underscores may group
+/// digits), or else as a float without a fraction.
 pub(super) fn whole(text: &str) -> Option<i128> {
     let digits = text.replace('_', "");
     let (sign, digits) = match digits.strip_prefix(['-', '+']) {
@@ -127,7 +127,7 @@ fn nanoseconds(text: &str) -> Result<u64, String> {
     u64::try_from(nanoseconds).map_err(|_| "a duration cannot be negative".to_owned())
 }
 
-/// Upper and lower case are the same; the word comes out as the table has it.
+/// Matches case-insensitively and returns the table's spelling.
 fn choice(text: &str, words: &[&str]) -> Result<Value, String> {
     if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(text)) {
         return Ok(Value::Text((*word).to_owned()));

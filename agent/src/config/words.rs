@@ -1,4 +1,4 @@
-//! Words on the command line that are no flags: what they ask for, or what to type instead.
+//! Subcommands, and hints for arguments that are neither a subcommand nor a flag.
 
 use super::error::ConfigError;
 use super::flags;
@@ -10,7 +10,7 @@ use super::value;
 pub enum Invocation<'a> {
     /// To run a member with these flags.
     Start(&'a [String]),
-    /// To run a member that operates itself, with these flags.
+    /// To run a member in self-healing mode, with these flags.
     Boot(&'a [String]),
     /// To say whether a member could run with these flags.
     Check(&'a [String]),
@@ -45,10 +45,11 @@ const SNAPSHOT: &str = "snapshot";
 const VERSION: &str = "version";
 const HELP: &str = "help";
 
-/// Words for what happens without one; `etcd` stands in front of the flags of many a container.
+/// Words that just start a member. Many container commands have `etcd` before their flags.
 const START: [&str; 6] = ["start", "server", "serve", "run", "etcd", "quorate"];
 
-/// Commands of `quorate admin`; `lock` is one of etcdctl's too, and found here by its first name.
+/// The commands of `quorate admin`. `lock` is listed by its old name `turn`, because etcdctl has a `lock`
+/// too.
 const OF_ADMIN: [&str; 8] =
     ["status", "leave", "remove", "compact", "defragment", "disarm", "reset-password", "turn"];
 
@@ -102,7 +103,7 @@ pub fn read(args: &[String]) -> Result<Invocation<'_>, ConfigError> {
         (RECOVER, _) => Invocation::Recover(rest),
         (GATEWAY, _) => Invocation::Gateway(rest),
         (GRPC_PROXY, _) => Invocation::GrpcProxy(rest),
-        // To save one is to ask a member.
+        // `snapshot save` needs a running member, so it is a client command.
         (SNAPSHOT, next) if next != Some("save") => Invocation::Snapshot(rest),
         (DISCOVERY, Some(HELP)) => Invocation::Help,
         (DISCOVERY, Some(word)) if is_start(word) => Invocation::Discovery(&rest[1..]),
@@ -114,18 +115,18 @@ pub fn read(args: &[String]) -> Result<Invocation<'_>, ConfigError> {
     })
 }
 
-/// The first word that the program's name stands for, when it is called by that of a role.
+/// The subcommand implied by the program's name, if it is invoked as `boot` or `discovery`.
 pub fn of_program(path: &str) -> Option<&'static str> {
     [BOOT, DISCOVERY].into_iter().find(|role| path.rsplit('/').next() == Some(role))
 }
 
-/// Whether the word asks for what happens anyway. It may be the path of a program.
+/// Whether the word is one of [`START`], possibly as the last part of a path.
 pub(super) fn is_start(word: &str) -> bool {
     let name = word.rsplit('/').next().unwrap_or(word).to_lowercase();
     START.contains(&name.as_str())
 }
 
-/// The error for a word that is no flag, with what follows it.
+/// The error for an unexpected positional argument, with a hint that may use the arguments after it.
 pub(super) fn unknown(word: &str, rest: &[String]) -> ConfigError {
     let hint = remedy(word, rest).map(|remedy| format!("; {remedy}"));
     ConfigError::Positional { word: word.to_owned(), hint: hint.unwrap_or_default() }

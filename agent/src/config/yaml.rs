@@ -1,7 +1,7 @@
 //! A YAML document whose scalars are as they were written.
 //!
-//! What serde calls a number has forgotten its spelling: 2024.10 is 2024.1 by then. So the document
-//! is read twice, first for its shape and then, along that, for its texts.
+//! serde loses the spelling of numbers: 2024.10 becomes 2024.1. So the document is parsed twice, first for
+//! its shape and then, guided by that shape, for the text of each scalar.
 
 use std::cell::Cell;
 use std::fmt;
@@ -263,7 +263,7 @@ impl<'de> Visitor<'de> for MappingVisitor<'_> {
                 value => own.push((key, value)),
             }
         }
-        // What stands in the mapping itself counts before what is merged into it.
+        // A mapping's own entries come last, so that they override merged ones.
         merged.append(&mut own);
         Ok(Node::Mapping(merged))
     }

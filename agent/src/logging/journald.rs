@@ -1,8 +1,8 @@
 //! The journal of systemd, over its own protocol: a datagram of `FIELD=value` lines.
 //!
-//! One of the libraries for this sends on the thread that logs, where a journal that hangs would
-//! hold up a request; the other brings fifteen crates for one datagram. Lines here are short enough
-//! to do without the descriptor passing that both exist for.
+//! One existing crate sends on the logging thread, where a hung journal would block a request; the other
+//! pulls in fifteen crates. Our lines are short enough not to need the descriptor passing that both
+//! provide.
 
 use std::io;
 use std::os::unix::net::UnixDatagram;

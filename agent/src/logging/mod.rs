@@ -1,9 +1,9 @@
 //! Log lines to their sinks, without ever waiting for one.
 //!
-//! A line is formatted by the thread that logs it and put into a bounded queue per sink; one
-//! thread per sink writes. A sink that stalls, a full pipe or a hanging disk, costs lines, never
-//! time: beyond the bound they are dropped and counted, and the count is logged once the sink
-//! moves again. (etcd waits for its sinks, and has stopped serving because of it: its issue 22214.)
+//! The logging thread formats a line and puts it into a bounded queue per sink; one thread per sink writes.
+//! A stalled sink, such as a full pipe or a hung disk, loses lines but never blocks: excess lines are
+//! dropped and counted, and the count is logged once the sink recovers. (etcd waits for its sinks, and has
+//! stopped serving because of that: etcd issue 22214.)
 
 mod format;
 mod journald;
@@ -32,12 +32,12 @@ use self::rotation::RotatingFile;
 use self::sink::{Line, Sink, Stream};
 use crate::config::{LogConfig, LogFormat, LogLevel, LogOutput, LogRotation};
 
-/// Crates whose talk is about themselves; they are heard from one level up.
+/// Verbose dependencies, whose log level is raised by one.
 const CHATTY: [&str; 4] = ["h2", "hyper", "hyper_util", "tonic"];
 
-/// It reports each attempt to reach a member that is away, several in a second, and its own ending as an
-/// error. What matters of that the members say in their own words, once; so it is heard by whoever
-/// looks for faults in it.
+/// openraft logs every attempt to reach an unreachable member, several per second, and logs its own
+/// shutdown as an error. The member reports the relevant events once by itself, so openraft's lines are
+/// only for debugging.
 const CONSENSUS: &str = "openraft";
 
 /// A log could not be set up.
@@ -56,7 +56,7 @@ pub enum LogError {
         "--log-outputs: cannot reach the journal of systemd: {0}; name stderr or a file instead"
     )]
     Journal(io::Error),
-    /// The machine gives no further thread.
+    /// A writer thread could not be spawned.
     #[error("cannot start a thread for log lines: {0}")]
     Thread(io::Error),
     /// Something else has taken the process's logger.
@@ -64,7 +64,7 @@ pub enum LogError {
     Installed,
 }
 
-/// The logger of this process, for those who count what it lost.
+/// The process's logger, kept for [`dropped_total`].
 static INSTALLED: OnceLock<Log> = OnceLock::new();
 
 /// Lines of this process's logger that were dropped so far because a sink did not keep up.
@@ -92,7 +92,7 @@ impl Log {
     pub fn install(config: &LogConfig) -> Result<Self, LogError> {
         let (log, subscriber) = Self::open(config)?;
         tracing::subscriber::set_global_default(subscriber).map_err(|_| LogError::Installed)?;
-        // The subscriber above can be set once only, and so this.
+        // Cannot fail: installing the subscriber above succeeds only once.
         let _ = INSTALLED.set(log.clone());
         Ok(log)
     }
@@ -123,7 +123,7 @@ impl Log {
                 LogOutput::File(path) if !path.exists() => Some(path),
                 _ => None,
             };
-            // Rotation would begin by putting a full file aside.
+            // Open without rotation, which would change the existing files.
             sink(output, None)?;
             if let Some(path) = new {
                 let _ = std::fs::remove_file(path);
@@ -206,7 +206,7 @@ fn dropped_line(format: LogFormat, dropped: u64) -> Line {
     Line { level: Level::WARN, text: text.into() }
 }
 
-/// The line a queue writes about what its output could not do beside taking lines.
+/// The warning that a queue writes when its sink cannot compress or delete rotated files.
 #[track_caller]
 fn trouble_line(format: LogFormat, trouble: String) -> Line {
     let text = format::of_text(

@@ -80,7 +80,7 @@ impl Writer {
                 Item::Line(line) => self.write(&line),
                 Item::Flush(done) => {
                     self.report();
-                    // The one who waited may have given up; that is no loss.
+                    // The flusher may have timed out, which is fine.
                     let _ = done.try_send(());
                 }
             }
@@ -100,7 +100,7 @@ impl Writer {
         }
     }
 
-    /// Says what goes wrong beside the lines.
+    /// Logs a pending background error of the sink, such as a failed cleanup of rotated files.
     fn report_trouble(&mut self) {
         if let Some(trouble) = self.sink.trouble() {
             // There is nowhere else to say it.
@@ -108,7 +108,7 @@ impl Writer {
         }
     }
 
-    /// Says how many lines are missing at this place.
+    /// Logs how many lines were dropped since the last report.
     fn report(&mut self) {
         let dropped = self.dropped.load(Ordering::Relaxed);
         if dropped > self.reported {

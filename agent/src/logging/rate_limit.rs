@@ -1,4 +1,4 @@
-//! A bound on lines that a busy or ailing member would write by the thousand.
+//! Rate limiting for log lines that a busy or unhealthy member would write by the thousand.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Instant;
@@ -14,7 +14,7 @@ const COUNT_MASK: u64 = (1 << COUNT_BITS) - 1;
 #[derive(Debug)]
 pub struct Limiter {
     born: Instant,
-    /// A second and the lines asked for in it.
+    /// The current second, and the number of lines attempted in it.
     current: AtomicU64,
     unsaid: AtomicU64,
 }
@@ -26,13 +26,13 @@ impl Default for Limiter {
 }
 
 impl Limiter {
-    /// Whether a line may be written now, and how many were not since the last one.
+    /// Returns `None` if the line must be suppressed, or else how many were suppressed since the last one.
     pub fn admit(&self) -> Option<u64> {
         self.admit_at(self.born.elapsed().as_secs())
     }
 
     fn admit_at(&self, second: u64) -> Option<u64> {
-        // Of two threads that begin a second at once, one may begin it again: some lines more.
+        // Two threads may both reset the count for a new second, which only lets a few extra lines through.
         let current = self.current.load(Relaxed);
         if current >> COUNT_BITS != second {
             self.current.store(second << COUNT_BITS, Relaxed);

@@ -1,8 +1,7 @@
-//! A log file that is put aside when it is full, with the names that etcd's rotation gives:
-//! `etcd.log` becomes `etcd-2026-01-02T03-04-05.678.log`, compressed with `.gz` behind it.
+//! A log file that is rotated when it is full, with etcd's file names: `etcd.log` becomes
+//! `etcd-2026-01-02T03-04-05.678.log`, plus `.gz` if compressed.
 //!
-//! Compressing and deleting is done by a thread that runs while there is something to do, so that
-//! lines are written on.
+//! A temporary thread compresses and deletes rotated files, so that logging is not blocked.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -34,12 +33,12 @@ pub(super) struct RotatingFile {
     file: File,
     bytes: u64,
     rotation: LogRotation,
-    /// Somebody compresses and deletes.
+    /// Set while the cleanup thread runs.
     tidying: Arc<AtomicBool>,
     trouble: Arc<Mutex<TidyError>>,
 }
 
-/// Why old files could not be compressed or deleted. It is told once, until it works again.
+/// The last error of the cleanup thread. It is reported once, until a cleanup succeeds.
 #[derive(Default)]
 enum TidyError {
     #[default]
@@ -85,8 +84,7 @@ impl RotatingFile {
         Ok(())
     }
 
-    /// Starts the thread that tidies up, unless it is at it: what comes in between is seen by the
-    /// next one.
+    /// Starts the cleanup thread unless it is running. Files rotated meanwhile are handled by the next run.
     fn tidy(&self) {
         if self.tidying.swap(true, Ordering::AcqRel) {
             return;
@@ -94,7 +92,8 @@ impl RotatingFile {
         let (names, rotation) = (self.names.clone(), self.rotation);
         let (tidying, trouble) = (self.tidying.clone(), self.trouble.clone());
         let tidy = move || {
-            // First: who writes lines looks at the trouble after each, and this takes long.
+            // Clean up before taking the lock: this is slow, and the writer takes the lock after every
+            // line.
             let outcome = names.tidy(&rotation, SystemTime::now());
             trouble.lock().note(outcome);
             tidying.store(false, Ordering::Release);
@@ -125,7 +124,7 @@ fn append_to(path: &Path) -> io::Result<File> {
     OpenOptions::new().create(true).append(true).open(path)
 }
 
-/// The names of a log file and of those that were put aside.
+/// The names of a log file and its rotated files.
 #[derive(Clone)]
 struct Names {
     path: PathBuf,
@@ -148,7 +147,7 @@ impl Names {
         Self { path: path.to_owned(), directory, stem, extension }
     }
 
-    /// A name for what is put aside at this time, or the first free one after it.
+    /// The name for a file rotated at `time`, or the first free name after it.
     fn unused(&self, time: SystemTime) -> PathBuf {
         (0..)
             .map(|later| {
@@ -159,7 +158,7 @@ impl Names {
             .expect("a directory is not full of every time to come")
     }
 
-    /// When a file was put aside, if it was one of ours.
+    /// The timestamp in `name`, if it is one of our rotated files.
     fn stamp_of<'a>(&self, name: &'a str) -> Option<&'a str> {
         let name = name.strip_suffix(COMPRESSED).unwrap_or(name);
         let stamp = name.strip_prefix(&self.stem)?.strip_prefix('-')?;
@@ -172,7 +171,7 @@ impl Names {
         is_one.then_some(stamp)
     }
 
-    /// Files that were put aside, the newest first.
+    /// The rotated files, newest first.
     fn old_files(&self) -> io::Result<Vec<(String, PathBuf)>> {
         let mut found = Vec::new();
         for entry in fs::read_dir(&self.directory)?.take(OLD_FILES_MAX) {
@@ -185,8 +184,7 @@ impl Names {
         Ok(found)
     }
 
-    /// Compresses and deletes. A file with which that fails keeps the others from nothing; the first
-    /// failure is returned.
+    /// Compresses and deletes rotated files. Continues after a failure, and returns the first error.
     fn tidy(&self, rotation: &LogRotation, now: SystemTime) -> io::Result<()> {
         let mut outcome = Ok(());
         let oldest = rotation.days_max.and_then(|days| {
@@ -295,7 +293,7 @@ mod tests {
     fn old_files_are_compressed_and_read_the_same() {
         let directory = tempfile::tempdir().unwrap();
         write(directory.path(), LogRotation { compress: true, ..ALL }, &["123456789\n", "x\n"]);
-        // The thread may have been at it when the file was put aside; the next start sees to it.
+        // The cleanup thread may have been busy during the rotation; reopening the file runs it again.
         write(directory.path(), LogRotation { compress: true, ..ALL }, &[]);
         let names = names(directory.path());
         assert!(names.len() == 2 && names[0].ends_with(".log.gz"), "{names:?}");
@@ -317,7 +315,7 @@ mod tests {
         thread::spawn(move || {
             let mut file =
                 RotatingFile::open(&path, LogRotation { compress: true, ..ALL }).unwrap();
-            // Each more than fits beside another.
+            // No two of these lines fit into one file.
             for number in 0..20 {
                 file.write(&line(&format!("line {number:4}\n"))).unwrap();
             }
@@ -329,7 +327,7 @@ mod tests {
 
         fs::write(&slow, "long ago\n").unwrap();
         settle(&file);
-        // What was put aside meanwhile.
+        // Clean up the files that were rotated meanwhile.
         file.tidy();
         settle(&file);
         let names = names(directory.path());
@@ -361,7 +359,8 @@ mod tests {
         assert_eq!(*newest, stamp(days(0)));
     }
 
-    /// It was dropped without a word, and one such file kept all older ones from going.
+    /// Regression: the error was dropped silently, and one such file blocked the deletion of all older
+    /// ones.
     #[test]
     fn what_cannot_be_tidied_up_is_told_once_and_keeps_nothing_else_from_it() {
         let directory = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! What takes lines: a stream, a file that is put aside when it is full, the journal.
+//! Log sinks: a stream, a rotating file or the journal.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(super) trait Sink: Send {
     /// Writes a line as a whole.
     fn write(&mut self, line: &Line) -> io::Result<()>;
 
-    /// What has gone wrong beside the lines and was not told yet.
+    /// Takes a background error that has not been reported yet.
     fn trouble(&mut self) -> Option<String> {
         None
     }

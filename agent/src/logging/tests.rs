@@ -92,7 +92,7 @@ impl Write for Stalled {
     }
 }
 
-/// Takes everything, and has something to complain about once.
+/// A sink that accepts every line and reports one background error.
 struct Troubled(Sender<Vec<u8>>, Option<String>);
 
 impl Sink for Troubled {

@@ -1,4 +1,4 @@
-//! Whether a call may be served by this member at all, before its message is looked at.
+//! Admission checks that run before a request's message is decoded.
 
 use api::Error;
 use raft::Suffrage;
@@ -7,11 +7,10 @@ use crate::member::Member;
 use transport::rpc::method::Method;
 use transport::rpc::status::Failure;
 
-/// Checks what does not depend on the message.
+/// Runs the admission checks that do not depend on the request message.
 ///
 /// # Errors
-/// Those of [`admit_voter`], `NoLeader` when the client insists on one, `Corrupt` while that alarm is
-/// on.
+/// Those of [`admit_voter`]; `NoLeader` if the client requires a leader; `Corrupt` during a CORRUPT alarm.
 pub fn admit(member: &Member, method: Method, requires_leader: bool) -> Result<(), Failure> {
     serves(method, || member.suffrage()).map_err(|error| member.unprocessed(error))?;
     if requires_leader && !member.has_leader() {
@@ -23,8 +22,8 @@ pub fn admit(member: &Member, method: Method, requires_leader: bool) -> Result<(
     Ok(())
 }
 
-/// Whether a call is one command or one read. Others may have done something before a command of theirs is
-/// refused, and who repeats them elsewhere would do it twice.
+/// Whether the method is a single command or read. Other methods may have had an effect before one of their
+/// commands is rejected, so a retry on another member could repeat that effect.
 pub fn is_one_step(method: Method) -> bool {
     matches!(method.service(), "etcdserverpb.KV" | "etcdserverpb.Lease")
 }
@@ -36,7 +35,7 @@ fn touches_keys_or_leases(method: Method) -> bool {
     )
 }
 
-/// A learner serves a read only as it stands: being up to date takes a vote.
+/// Admits a read. A learner serves only serializable reads; linearizable reads require a voter.
 ///
 /// # Errors
 /// Those of [`admit_voter`].
@@ -44,8 +43,8 @@ pub fn admit_read(member: &Member, serializable: bool) -> Result<(), Error> {
     reads(serializable, || member.suffrage()).map_err(|error| member.unprocessed(error))
 }
 
-/// Only a member with a vote serves what needs the cluster. One that is being taken out still shows
-/// what it has, like a learner: its removal may never be decided, and then it holds the last copy.
+/// Admits a request that needs the cluster, which only voters serve. A member that is being removed still
+/// serves local data, like a learner: its removal may never commit, and it may then hold the last copy.
 ///
 /// # Errors
 /// `NotSupportedForLearner`, `Stopped`.
@@ -79,11 +78,11 @@ fn votes(suffrage: Suffrage) -> Result<(), Error> {
 mod tests {
     use super::*;
 
-    /// What a learner answers.
+    /// Methods that a learner serves.
     const SHOWS: [Method; 4] =
         [Method::Range, Method::RangeStream, Method::Status, Method::Snapshot];
 
-    /// What else is out of a member's own files.
+    /// Other methods that are served from local state.
     const KNOWS: [Method; 6] = [
         Method::Watch,
         Method::MemberList,
@@ -93,7 +92,7 @@ mod tests {
         Method::Defragment,
     ];
 
-    /// What takes the word of the cluster.
+    /// Methods that need consensus.
     const ASKS: [Method; 9] = [
         Method::Put,
         Method::DeleteRange,
@@ -117,7 +116,7 @@ mod tests {
         assert_eq!(reads(false, || suffrage), *refusal, "{suffrage:?}");
     }
 
-    /// Not as a learner refuses it: clients go to another member then, and stay with this one.
+    /// The error must differ from a learner's: it makes clients switch to another member.
     #[test]
     fn a_member_that_was_removed_shows_what_it_has_and_decides_nothing() {
         each(Suffrage::Removed, &Err(Error::Stopped));

@@ -1,27 +1,28 @@
-//! Stays awake for the next write of a lone client.
+//! Busy-polls for the next write of a single sequential client.
 //!
-//! A client that writes, reads the answer and writes again is back within some 60 us. A thread that
-//! sleeps meanwhile finds its processor halted and its caches cold: that costs such a client a tenth of
-//! its time and more (docs/decisions/0015). So the thread that answered looks at its sockets without
-//! sleeping, for at most [`POLL_MAX`], and only while the client before it kept that pace. Work of
-//! others comes first; with other writes under way nobody waits for anybody.
+//! A client that writes in a loop sends its next request within about 60 us. A thread that sleeps meanwhile
+//! wakes on a halted CPU with cold caches, which costs that client 10% or more (docs/decisions/0015). So
+//! the thread that responded polls its sockets without sleeping, for at most [`POLL_MAX`], and only if the
+//! previous write arrived that quickly. Other tasks run first, and there is no polling while other writes
+//! are in flight.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
-/// How soon a client has to be back for the next time to be waited for: a client on the same machine
-/// is, one across a network is not.
+/// A write must arrive this soon after the last response to enable polling. A client on the same machine is
+/// fast enough; one across a network is not.
 const POLL_MAX: Duration = Duration::from_micros(120);
 
 /// Follows the pace of writes that come one at a time.
 #[derive(Clone, Debug)]
 pub struct BusyPoll {
-    /// With one processor the client could not run while it is waited for.
+    /// False with a single CPU, where polling would keep the client from running.
     is_possible: bool,
     epoch: Instant,
-    /// When the last write was answered, nanoseconds since `epoch`; [`NOBODY`] from the next one on.
+    /// Time of the last write response, in nanoseconds since `epoch`; [`NOBODY`] once the next write
+    /// arrives.
     answered: Arc<AtomicU64>,
 }
 
@@ -38,8 +39,8 @@ impl Default for BusyPoll {
 }
 
 impl BusyPoll {
-    /// A write comes while no other is under way; ends the waiting for it. Returns whether its client
-    /// keeps the pace.
+    /// Stops polling when a write arrives with no other in flight. Returns whether it came quickly enough
+    /// to poll again.
     pub fn end(&self) -> bool {
         match self.answered.swap(NOBODY, Relaxed) {
             NOBODY => false,
@@ -47,8 +48,8 @@ impl BusyPoll {
         }
     }
 
-    /// The write has been answered and no other is under way; `keeps_pace` is what [`Self::end`] said
-    /// of it.
+    /// Called after a write response with no other write in flight. Starts polling if `keeps_pace`, the
+    /// result of [`Self::end`], is true.
     pub fn begin(&self, keeps_pace: bool) {
         let now = self.now();
         self.answered.store(now, Relaxed);
@@ -57,8 +58,8 @@ impl BusyPoll {
         }
     }
 
-    /// A task that is always ready to go on keeps its thread from sleeping; the runtime looks at the
-    /// sockets whenever nothing else is left to run.
+    /// An always-runnable task keeps the thread awake; the runtime polls the sockets when nothing else can
+    /// run.
     async fn keep(self, answered: u64) {
         while self.answered.load(Relaxed) == answered && self.since(answered) < POLL_MAX {
             tokio::task::yield_now().await;
@@ -66,7 +67,7 @@ impl BusyPoll {
     }
 
     fn now(&self) -> u64 {
-        // Five centuries fit; and it is never the time of nobody.
+        // A u64 holds five centuries of nanoseconds. Never returns the `NOBODY` sentinel.
         (self.epoch.elapsed().as_nanos() as u64).max(NOBODY + 1)
     }
 

@@ -1,8 +1,6 @@
-//! The certificates of this member while it runs: opened at the start, read again when their files
-//! change, and how long they are still good.
+//! This member's TLS certificates: loading at startup, reloading when files change, and expiry.
 //!
-//! What TLS itself does with them is the tls crate's; here is which flag they come from and who
-//! uses them.
+//! The tls crate implements TLS itself. This module maps flags to listeners and outgoing connections.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,15 +16,15 @@ use tls::{
 
 use crate::config::{self, KeyPair, Shown, Url};
 
-/// Everything this member shows and trusts. A member without certificates has an empty one.
+/// The certificates that this member presents and the CAs it trusts. Empty without TLS.
 #[derive(Debug, Default)]
 pub struct Certificates {
     clients: Option<Server>,
     peers: Option<Server>,
     outgoing: Option<Client>,
-    /// Of every certificate or bundle in use: who uses it, and the file.
+    /// The purpose and path of every certificate or CA bundle in use.
     files: Vec<(FileUse, PathBuf)>,
-    /// The doors that were opened, by the name of their port, for the count of those turned away.
+    /// Each listener's accept policy by port name, kept to count rejected connections.
     doors: Mutex<Vec<(&'static str, Door)>>,
     reloader: Option<Reloader>,
 }
@@ -40,19 +38,19 @@ pub struct FileUse {
     pub as_what: &'static str,
 }
 
-/// Until when a file is good.
+/// The expiry of a certificate file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileExpiry {
     /// What it is used for.
     pub used: FileUse,
     /// The file.
     pub file: PathBuf,
-    /// Seconds since 1970; of a bundle, the first end of one in it.
+    /// Seconds since the Unix epoch; for a bundle, the earliest expiry in it.
     pub not_after_s: i64,
 }
 
 impl FileExpiry {
-    /// How much of it is left at `now`: `fine`, `month`, `week` or `expired`.
+    /// Classifies the validity left at `now`: `fine`, `month`, `week` or `expired`.
     pub fn standing(&self, now: i64) -> &'static str {
         match Standing::at(self.not_after_s, now) {
             Standing::Fine => "fine",
@@ -64,7 +62,7 @@ impl FileExpiry {
 }
 
 impl Certificates {
-    /// Opens what the flags name, and makes what they say is to be made. Blocks.
+    /// Loads the configured files and generates self-signed certificates for auto TLS. Blocks.
     ///
     /// # Errors
     /// One line that names the flags and the file.
@@ -95,7 +93,7 @@ impl Certificates {
         Ok(Arc::new(this))
     }
 
-    /// Reads what the flags name, and makes nothing: whether a member could start with it. Blocks.
+    /// Checks that a member could start with the configured files, without generating any. Blocks.
     ///
     /// # Errors
     /// As [`Certificates::open`].
@@ -117,10 +115,10 @@ impl Certificates {
         Ok(())
     }
 
-    /// What listens at these URLs of one socket lets in; `port` is its name in metrics.
+    /// Returns the accept policy for the socket that serves `urls`; `port` is its name in metrics.
     ///
     /// # Errors
-    /// When TLS is to be spoken and nothing was opened for it; the configuration excludes that.
+    /// If a URL needs TLS but no certificate is loaded, which configuration validation rules out.
     pub fn door(&self, port: &'static str, urls: &[&Url]) -> anyhow::Result<Door> {
         let server = if port == "peers" { &self.peers } else { &self.clients };
         let takes_plain = urls.iter().any(|url| !url.speaks_tls());
@@ -141,28 +139,28 @@ impl Certificates {
         self.outgoing.clone()
     }
 
-    /// Has the files read now, changed or not.
+    /// Reloads the files now, whether or not they changed.
     pub fn look_now(&self) {
         if let Some(reloader) = &self.reloader {
             reloader.look_now();
         }
     }
 
-    /// What was wrong at the last look, one line each.
+    /// The errors of the last reload, one line each.
     pub fn problems(&self) -> Vec<String> {
         let problems = self.reloader.as_ref().map(Reloader::problems).unwrap_or_default();
         problems.iter().map(ToString::to_string).collect()
     }
 
-    /// When everything in use was as its files were, milliseconds since 1970: the beginning of the last
-    /// look at them that has ended.
+    /// When the certificates in use last matched their files: the start of the last completed reload check,
+    /// in milliseconds since the Unix epoch.
     pub fn read_ms(&self) -> Option<u64> {
         let looked_at = self.reloader.as_ref()?.looked_at()?;
         let since = looked_at.duration_since(UNIX_EPOCH).unwrap_or_default();
         u64::try_from(since.as_millis()).ok()
     }
 
-    /// Until when everything in use is good.
+    /// The expiry of every certificate and CA bundle in use.
     pub fn expiries(&self) -> Vec<FileExpiry> {
         let expiry = |(used, file): &(FileUse, PathBuf)| {
             let not_after_s = self.not_after(*used)?;
@@ -171,7 +169,7 @@ impl Certificates {
         self.files.iter().filter_map(expiry).collect()
     }
 
-    /// Connections turned away since the start, by the name of the port.
+    /// Connections rejected since startup, by port name.
     pub fn refused(&self) -> Vec<(&'static str, u64)> {
         let mut counts: Vec<(&'static str, u64)> = Vec::new();
         for (port, door) in self.doors.lock().iter() {
@@ -212,12 +210,12 @@ impl Certificates {
     }
 }
 
-/// Where what is wrong with a file can have come from.
+/// The flags to name in an error about a certificate file.
 const CLIENT_FLAGS: &str = "--cert-file, --key-file, --trusted-ca-file, --client-crl-file";
 const PEER_FLAGS: &str = "--peer-cert-file, --peer-key-file, --peer-trusted-ca-file, \
      --peer-crl-file, --peer-client-cert-file, --peer-client-key-file";
 
-/// The files to be shown, made now if that is what the flags say.
+/// The certificate and key to present, generated first if auto TLS is enabled.
 fn shown(side: &config::Side) -> anyhow::Result<Option<KeyPair>> {
     side.shown.as_ref().map(key_pair).transpose()
 }
@@ -257,9 +255,8 @@ fn outgoing(side: &config::Side, showing: Option<&KeyPair>) -> anyhow::Result<Cl
         ca: side.trusted_ca.clone(),
         cert_and_key: showing.map(|pair| (pair.cert.clone(), pair.key.clone())),
         server_name: None,
-        // What members make for themselves can be verified by nobody: as in etcd, it keeps out
-        // who listens to the network, not who is in it.
-        // Who names an authority means it.
+        // Self-signed certificates cannot be verified: as in etcd, auto TLS only protects against
+        // eavesdropping. An explicitly configured CA is still enforced.
         skip_verify: matches!(side.shown, Some(Shown::Made { .. })) && side.trusted_ca.is_none(),
         crl: side.revoked.clone(),
     };

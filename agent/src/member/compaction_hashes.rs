@@ -1,6 +1,6 @@
-//! HashKV at a revision that was compacted: what it was before the compaction, as etcd keeps it. So
-//! whoever asks for the revision of the last compaction gets the same before, during and after it, and
-//! the same from an etcd with this history.
+//! Keeps the HashKV result from just before each compaction, as etcd does. A request for the last compacted
+//! revision then gets the same hash before, during and after the compaction, and the same as from an etcd
+//! with this history.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use store::{HashKv, SharedStore};
 
-/// Compactions whose hashes are kept, and those that wait for theirs: as many as in etcd.
+/// Maximum number of stored hashes, and of compactions waiting to be hashed. Same as in etcd.
 const COMPACTIONS_MAX: usize = 10;
 
 /// Stands for no compaction.
@@ -24,26 +24,26 @@ struct Compaction {
 /// The hashes of the last compactions.
 #[derive(Debug, Default)]
 pub struct CompactionHashes {
-    /// Compactions whose rows are all there still.
+    /// Compactions not hashed yet, whose rows have not been removed.
     due: Mutex<VecDeque<Compaction>>,
     made: Mutex<VecDeque<HashKv>>,
 }
 
 impl CompactionHashes {
-    /// History was given up to `revision`; `before` is the compaction before, 0 for none.
+    /// Queues a compaction at `revision` for hashing; `before` is the previous compaction, 0 for none.
     pub fn compacted(&self, before: i64, revision: i64) {
         let before = if before == 0 { NONE } else { before };
         push(&mut self.due.lock(), Compaction { before, revision });
     }
 
-    /// The store was exchanged: nothing is known of its compactions.
+    /// Clears all state after a snapshot has replaced the store.
     pub fn forget(&self) {
         self.due.lock().clear();
         self.made.lock().clear();
     }
 
-    /// Hashes what compactions have found since the last call; their rows may go afterwards. Rests for
-    /// `pause` after every `rows_max` rows, and ends early when it is not to go on. Blocks.
+    /// Hashes the queued compactions, after which their rows may be removed. Sleeps for `pause` after every
+    /// `rows_max` rows, and stops early if `goes_on` returns false. Blocks.
     pub fn make(
         &self,
         store: &SharedStore,
@@ -64,7 +64,7 @@ impl CompactionHashes {
             };
             match store.hash_compaction(before, revision, &mut row_taken) {
                 Ok(hash) => push(&mut self.made.lock(), hash),
-                // It is answered from what is left, then.
+                // HashKV then hashes the remaining rows instead.
                 Err(error) => tracing::debug!(revision, ?error, "a compaction was not hashed"),
             }
         }
@@ -76,7 +76,7 @@ impl CompactionHashes {
     }
 }
 
-/// The oldest makes room.
+/// Appends `item`, dropping the oldest entry if the queue is full.
 fn push<T>(queue: &mut VecDeque<T>, item: T) {
     if queue.len() == COMPACTIONS_MAX {
         queue.pop_front();

@@ -1,11 +1,11 @@
-//! Faults of the member itself, told to clients without pretending to know more.
+//! Maps internal failures of this member to client errors.
 
 use api::Error;
 use store::ReadError;
 
-/// What a client learns of a read that failed.
+/// Converts a failed read into the client's error.
 ///
-/// A row that cannot be read is the member's fault; the text says so, the details are in its log.
+/// An unreadable row is reported as an internal error; the details go to the log only.
 pub fn read(error: ReadError) -> Error {
     match error {
         ReadError::Etcd(error) => error,

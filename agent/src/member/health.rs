@@ -1,4 +1,4 @@
-//! How the cluster is, as one member sees it: a word, and for each reason who is meant and what to do.
+//! Cluster health as one member sees it: a verdict, and advice for each problem.
 
 use std::time::Duration;
 
@@ -10,30 +10,30 @@ use store::MemberId;
 use super::Member;
 use super::transfers::SnapshotTransfer;
 
-/// A member that answers no read in this time is not ready.
+/// A member that cannot complete a linearizable read in this time is not ready.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A member that was heard of this recently is alive: several elections of the usual length.
+/// A member counts as alive if its last contact is this recent: several default election timeouts.
 const ALIVE_MAX: Duration = Duration::from_secs(5);
 
-/// The word.
+/// The health verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Health {
-    /// Everybody answers, and every request is served.
+    /// All voters are reachable and all requests are served.
     Healthy,
-    /// A majority answers, and something needs an operator: a member, or room.
+    /// There is a quorum, but something needs an operator, such as a failed member or low space.
     Degraded,
-    /// No majority answers: nothing is written, and nothing read that has to be current.
+    /// No quorum: writes and linearizable reads fail.
     Down,
 }
 
-/// What the word depends on; members by name.
+/// The inputs of the health verdict. Members are given by name.
 #[derive(Debug, Default)]
 pub struct View {
-    /// A majority answers, as [`is_ready`] found out.
+    /// Whether there is a quorum, according to [`is_ready`].
     pub is_ready: bool,
-    /// Members with a vote that do not answer.
+    /// Unreachable voters.
     pub silent: Vec<String>,
     /// Members with the alarm CORRUPT.
     pub corrupt: Vec<String>,
@@ -49,13 +49,13 @@ pub struct View {
     pub snapshots: Vec<SnapshotTransfer>,
 }
 
-/// Whether a leader is known and a read that everybody agrees on succeeds just now.
+/// Whether a leader is known and a linearizable read succeeds now.
 pub async fn is_ready(member: &Member) -> bool {
     member.has_leader()
         && matches!(tokio::time::timeout(READ_TIMEOUT, member.node.read_index()).await, Ok(Ok(())))
 }
 
-/// Whether a member was heard of lately, as `member` can tell; `None` before it has been asked.
+/// Whether `member` has had recent contact with member `id`; `None` if that is not known yet.
 pub fn is_alive(member: &Member, id: MemberId) -> Option<bool> {
     if id == member.node.member_id() {
         return Some(true);
@@ -63,7 +63,7 @@ pub fn is_alive(member: &Member, id: MemberId) -> Option<bool> {
     member.node.last_contact(id).map(|ago| ago <= ALIVE_MAX)
 }
 
-/// What a person calls a member: by its id until it has told its name.
+/// A member's display name: its ID until it has published a name.
 pub fn name_of(members: &[MemberInfo], id: MemberId) -> String {
     let known = members.iter().find(|member| member.id == id && !member.name.is_empty());
     known.map_or_else(|| format!("{:016x}", id.0), |member| member.name.clone())
@@ -75,7 +75,7 @@ pub fn alarm_name(alarm: &AlarmMember) -> &'static str {
 }
 
 impl View {
-    /// What `member` sees, which has found out whether it [is ready](is_ready).
+    /// Collects the view of `member`; `is_ready` is the result of [`is_ready`].
     pub fn of(member: &Member, is_ready: bool) -> Self {
         let mut members = member.node.members();
         members.sort_by_key(|info| info.id);
@@ -103,7 +103,7 @@ impl View {
     }
 }
 
-/// The word, and a line for each reason; none for a healthy cluster.
+/// Returns the verdict and one line of advice per problem; none for a healthy cluster.
 pub fn judge(view: &View) -> (Health, Vec<String>) {
     let mut advice = Vec::new();
     if !view.is_ready {

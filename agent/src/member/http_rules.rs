@@ -1,4 +1,4 @@
-//! Who may ask over plain HTTP at all: pages of which origins, under which host names.
+//! HTTP access rules: allowed origins (CORS) and host names.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ const HEADERS: HeaderValue = HeaderValue::from_static("accept, content-type, aut
 /// WebSockets open at once: their connections are no longer counted by the listener.
 pub const WEBSOCKETS_MAX: usize = 1024;
 
-/// What the operator chose about HTTP on the client port.
+/// HTTP settings of the client port.
 #[derive(Debug)]
 pub struct Rules {
     /// `--cors` and `--host-whitelist`.
@@ -29,19 +29,19 @@ pub struct Rules {
     pub v2: bool,
     /// Whether this is a discovery service as well (`quorate discovery`).
     pub discovery: bool,
-    /// A place for each WebSocket.
+    /// One permit per open WebSocket.
     pub sockets: Arc<Semaphore>,
 }
 
 impl Rules {
-    /// With all places free.
+    /// Creates the rules with no WebSocket open.
     pub fn new(access: Access, gateway: bool, v2: bool, discovery: bool) -> Self {
         let sockets = Arc::new(Semaphore::new(WEBSOCKETS_MAX));
         Self { access, gateway, v2, discovery, sockets }
     }
 }
 
-/// Some names, or all there are.
+/// An allowlist of names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Names {
     All,
@@ -49,7 +49,7 @@ enum Names {
 }
 
 impl Names {
-    /// `*` anywhere among them is all, and so are none: etcd's rule for both flags.
+    /// As in etcd, an empty list or one that contains `*` allows everything.
     fn new(names: &[String]) -> Self {
         if names.is_empty() || names.iter().any(|name| name == "*") {
             return Self::All;
@@ -73,19 +73,19 @@ pub struct Access {
 }
 
 impl Access {
-    /// From the words of the two flags.
+    /// Builds the allowlists from the values of the two flags.
     pub fn new(origins: &[String], hosts: &[String]) -> Self {
         Self { origins: Names::new(origins), hosts: Names::new(hosts) }
     }
 
-    /// The name the request is addressed to, if that is not one of ours: a page that has its own
-    /// name resolved to our address (DNS rebinding) gives itself away by it.
+    /// Returns the request's host name if it is not allowed. This detects DNS rebinding, where a web page
+    /// resolves its own name to our address.
     pub fn foreign_host<B>(&self, request: &Request<B>) -> Option<String> {
         let host = host_of(request);
         (!self.hosts.include(host)).then(|| host.to_owned())
     }
 
-    /// The headers that let a web page of another origin read the answer.
+    /// Adds the CORS response headers if the request's origin is allowed.
     pub fn allow(&self, asked: &HeaderMap, answered: &mut HeaderMap) {
         let Some(origin) = self.allowed_origin(asked) else { return };
         answered.insert(ACCESS_CONTROL_ALLOW_METHODS, METHODS);
@@ -93,7 +93,7 @@ impl Access {
         answered.insert(ACCESS_CONTROL_ALLOW_HEADERS, HEADERS);
     }
 
-    /// `*` whether the request names an origin or not, else the one it names.
+    /// `*` if all origins are allowed, otherwise the request's origin if it is listed.
     fn allowed_origin(&self, asked: &HeaderMap) -> Option<HeaderValue> {
         if self.origins == Names::All {
             return Some(ORIGINS);
@@ -103,13 +103,13 @@ impl Access {
     }
 }
 
-/// Without the port. HTTP/2 has it in the request line.
+/// The request's host without the port. HTTP/2 carries it in the URI's authority.
 fn host_of<B>(request: &Request<B>) -> &str {
     let header = request.headers().get(HOST).and_then(|host| host.to_str().ok());
     let host = header.or_else(|| request.uri().authority().map(Authority::as_str));
     let host = host.unwrap_or_default();
     let name = match host.rsplit_once(':') {
-        // A colon within brackets, or one of several, belongs to an address of version 6.
+        // A colon within brackets, or one of several, belongs to an IPv6 address.
         Some((name, port)) if !port.ends_with(']') && !is_bare_v6(name) => name,
         _ => host,
     };

@@ -1,9 +1,7 @@
-//! What the process is doing, from its first to its last moment: for those who ask it, and for the
-//! service manager.
+//! The lifecycle state of the process, as reported to status requests and the service manager.
 //!
-//! One value of it exists before there is a member and after the member is gone. It is also the way
-//! by which a request asks the process to leave the cluster: the process's own loop does that, so
-//! that it goes on when whoever asked has hung up.
+//! The [`Lifecycle`] exists before the member starts and after it stops. It also passes leave requests to
+//! the main loop, so that leaving continues if the client disconnects.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -16,23 +14,23 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 use crate::member::Member;
 use crate::member::certificates::Certificates;
 
-/// Requests to leave that wait for the one under way.
+/// Maximum number of leave requests queued behind the one in progress.
 const LEAVE_REQUESTS_MAX: usize = 4;
 
-/// Where the process stands.
+/// The lifecycle state of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
-    /// It has no place in a cluster yet and asks for one.
+    /// Not a member yet; asking to join a cluster.
     Joining,
-    /// It has its place, and does not serve clients yet.
+    /// A member that does not serve clients yet.
     Starting,
-    /// It serves.
+    /// Serving clients.
     Member,
-    /// It has been asked to leave and is about to.
+    /// Leaving the cluster on request.
     Leaving,
-    /// It has left by itself and waits to be stopped.
+    /// Has left the cluster and waits to be stopped.
     Left,
-    /// It cannot start: somebody has to do something.
+    /// Cannot start without operator action.
     Refused,
 }
 
@@ -50,21 +48,21 @@ impl State {
     }
 }
 
-/// A state and why it lasts.
+/// A state and the reason for remaining in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stage {
-    /// Where the process stands.
+    /// The current state.
     pub state: State,
     /// One line; empty when there is nothing to say.
     pub reason: String,
 }
 
-/// Somebody wants this member to leave the cluster and waits for the outcome.
+/// A request to leave the cluster, whose caller waits for the outcome.
 #[derive(Debug)]
 pub struct LeaveRequest(oneshot::Sender<Result<(), LeaveError>>);
 
 impl LeaveRequest {
-    /// Tells how it went. Whoever asked may have hung up.
+    /// Sends the outcome. The caller may have disconnected.
     pub fn answer(self, outcome: Result<(), LeaveError>) {
         let _ = self.0.send(outcome);
     }
@@ -85,14 +83,14 @@ impl RecoveryRequest {
     }
 }
 
-/// The state of the process, the member while there is one, and the way to have it leave.
+/// The process state, the running member if any, and the channels for leave and recovery requests.
 pub struct Lifecycle {
     name: String,
     began: SystemTime,
     stage: watch::Sender<Stage>,
-    /// For the way back from leaving.
+    /// Selects the state to return to if leaving fails.
     has_served: AtomicBool,
-    /// Set and taken away a few times in a life, never held across a wait.
+    /// Rarely written, and never locked across an await.
     member: Mutex<Option<Arc<Member>>>,
     leave_requests: mpsc::Sender<LeaveRequest>,
     /// Holds at most one request, until the process's own loop takes it.
@@ -103,7 +101,7 @@ pub struct Lifecycle {
 }
 
 impl Lifecycle {
-    /// Of the member called `name`, and where requests to leave come in.
+    /// Returns the lifecycle of member `name` and the receiver of its leave requests.
     pub fn new(name: &str) -> (Arc<Self>, mpsc::Receiver<LeaveRequest>) {
         let (leave_requests, received) = mpsc::channel(LEAVE_REQUESTS_MAX);
         let stage = Stage { state: State::Starting, reason: String::new() };
@@ -132,23 +130,23 @@ impl Lifecycle {
         &self.waits
     }
 
-    /// When it began, seconds since 1970.
+    /// The process start time, in seconds since the Unix epoch.
     pub fn began_s(&self) -> u64 {
         self.began.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs())
     }
 
-    /// Where the process stands now.
+    /// The current state and its reason.
     pub fn stage(&self) -> Stage {
         self.stage.borrow().clone()
     }
 
-    /// Follows where the process stands.
+    /// Subscribes to state changes.
     pub fn stages(&self) -> watch::Receiver<Stage> {
         self.stage.subscribe()
     }
 
-    /// Goes to a state, or says why the current one lasts; whoever follows the [`stages`](Self::stages) hears it. Who
-    /// knows a reason logs it, as often as it is worth; the log has the other changes from here.
+    /// Sets the state and its reason, and notifies [`stages`](Self::stages) subscribers. Logs only changes
+    /// without a reason: a caller that gives one logs it at a rate of its own choice.
     pub fn enter(&self, state: State, reason: impl Into<String>) {
         let stage = Stage { state, reason: reason.into() };
         let mut before = state;
@@ -163,8 +161,7 @@ impl Lifecycle {
         }
     }
 
-    /// The cluster has this member's name and addresses: it serves. One that is leaving already
-    /// stays that.
+    /// Marks the member as serving once its name and URLs are published. A leaving member keeps its state.
     pub fn serves(&self) {
         self.has_served.store(true, Ordering::Relaxed);
         if self.stage.borrow().state == State::Starting {
@@ -172,18 +169,18 @@ impl Lifecycle {
         }
     }
 
-    /// Leaving came to nothing.
+    /// Returns to the previous state after a failed attempt to leave.
     pub fn stays(&self) {
         let has_served = self.has_served.load(Ordering::Relaxed);
         self.enter(if has_served { State::Member } else { State::Starting }, "");
     }
 
-    /// What is shown and trusted where TLS is spoken, once the sockets are open.
+    /// The TLS certificates, available once the listeners are open.
     pub fn certificates(&self) -> Option<&Arc<Certificates>> {
         self.certificates.get()
     }
 
-    /// The sockets are open. Once is enough: a process opens them once.
+    /// Stores the certificates when the listeners open. Later calls are ignored.
     pub fn set_certificates(&self, certificates: Arc<Certificates>) {
         let _ = self.certificates.set(certificates);
     }
@@ -193,7 +190,7 @@ impl Lifecycle {
         self.member.lock().clone()
     }
 
-    /// There is a member from now on, or none any more.
+    /// Sets or clears the running member.
     pub fn set_member(&self, member: Option<Arc<Member>>) {
         *self.member.lock() = member;
     }

@@ -1,17 +1,17 @@
-//! Long answers give way to writes.
+//! Throttles large range responses in favour of writes.
 //!
-//! They are sent by the threads that also run raft and deliver watch events. As fast as a client on a good network
-//! takes them, they would be nearly all that these threads do.
+//! The threads that send these responses also run raft and deliver watch events. Without a limit, a fast
+//! client could take almost all of their time.
 
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// What all long answers together send while writes wait: about what etcd can on two cores.
+/// Combined rate of all large responses while writes are pending: about what etcd reaches on two cores.
 const BYTES_PER_S: f64 = 256e6;
 
-/// When the next piece may be made.
+/// The earliest time at which the next chunk may be produced.
 pub struct ListPace(Mutex<Instant>);
 
 impl Default for ListPace {
@@ -21,8 +21,8 @@ impl Default for ListPace {
 }
 
 impl ListPace {
-    /// Waits for the turn of a piece. Each answer waits for one at a time, so none is held up by more than a piece of
-    /// each other one.
+    /// Waits until a chunk of `bytes` may be sent. Each response reserves one chunk at a time, so it waits
+    /// for at most one chunk of every other response.
     pub async fn wait(&self, bytes: usize) {
         let now = Instant::now();
         let due = {

@@ -1,4 +1,4 @@
-//! What every call has at hand: the replicated store, the limits, the counters.
+//! State shared by all request handlers: the replicated store, limits and metrics.
 
 pub(crate) mod admission;
 pub mod auth;
@@ -49,7 +49,7 @@ const LONG_READS_MAX: usize = 4;
 /// Snapshots for clients that are made and sent at the same time; the next ones wait.
 pub const SNAPSHOTS_MAX: usize = 2;
 
-/// A command that users and roles overtook on its way is made again at most this often.
+/// Maximum number of attempts for a command that is rejected because the auth revision changed.
 const RENEWALS_MAX: usize = 5;
 
 /// This member as the services see it.
@@ -58,35 +58,35 @@ pub struct Member {
     pub node: Node,
     /// The node's store, for reads.
     pub store: Arc<SharedStore>,
-    /// Sizes and times the operator chose.
+    /// Configured size and time limits.
     pub limits: Limits,
-    /// What changes with the log: alarms, room.
+    /// State derived from applied entries: alarms, space in use, compactions.
     pub applied: Arc<AppliedState>,
     /// Deadlines of leases while this member leads.
     pub lessor: Arc<Lessor>,
     /// Counters.
     pub metrics: Arc<Metrics>,
-    /// Room left for writes.
+    /// The storage quota.
     pub quota: Quota,
     /// Bounds reads on blocking threads.
     pub long_reads: Arc<Semaphore>,
-    /// Holds long answers back while writes wait.
+    /// Throttles large range responses while writes are pending.
     pub list_pace: Arc<list_pace::ListPace>,
     /// Bounds snapshots for clients.
     pub snapshots: Arc<Semaphore>,
-    /// Bounds the lines about slow requests.
+    /// Rate-limits log lines about slow requests.
     pub slow_lines: Limiter,
     /// Opens watch streams.
     pub watch: WatchService,
-    /// Who watches.
+    /// The v3 watchers.
     pub watchers: Arc<Hub>,
-    /// Who waits for changes of v2 keys, and when these end.
+    /// v2 watchers and v2 key expiry.
     pub v2: Arc<v2::Changes>,
     /// Tokens and passwords.
     pub authenticator: Arc<Authenticator>,
-    /// What is shown and trusted where TLS is spoken.
+    /// TLS certificates and trusted CAs.
     pub certificates: Arc<Certificates>,
-    /// What the operator chose about HTTP.
+    /// HTTP settings of the client port.
     pub web: Arc<http_rules::Rules>,
     /// Turns true when the member stops: no new requests, streams end.
     pub stop: channel::Sender<bool>,
@@ -96,7 +96,7 @@ pub struct Member {
     member_id: u64,
 }
 
-/// What is made before the node and told what the log brings.
+/// Components that are created before the node and notified of applied entries.
 #[derive(Clone)]
 pub struct Parts {
     /// See [`Member::applied`].
@@ -152,8 +152,8 @@ impl Member {
         let _ = self.stop.subscribe().wait_for(|stop| *stop).await;
     }
 
-    /// What `error` comes to, of a step before which nothing was executed: whoever asked a member that has
-    /// left can ask another one.
+    /// Maps the error of a step that executed nothing. If this member has left the cluster, `Stopped`
+    /// becomes `HasLeft`, which tells the client that it can retry on another member.
     pub fn unprocessed(&self, error: Error) -> Error {
         if error == Error::Stopped && self.node.has_left() { Error::HasLeft } else { error }
     }
@@ -170,7 +170,7 @@ impl Member {
         outcome.map_err(|error| self.unprocessed(error))
     }
 
-    /// Reads that work through many rows now.
+    /// The number of long reads in progress.
     pub fn long_reads_under_way(&self) -> usize {
         LONG_READS_MAX - self.long_reads.available_permits()
     }
@@ -185,17 +185,17 @@ impl Member {
         self.node.suffrage()
     }
 
-    /// Whether log and database can still grow.
+    /// Whether there is disk space for the WAL and the database to grow.
     pub fn disk_has_room(&self) -> bool {
         self.node.log().has_room() && self.node.backend().health() == storage::Health::Good
     }
 
-    /// Who answers, at which revision and term.
+    /// A response header with this member's ID and the current revision and term.
     pub fn header(&self) -> ResponseHeader {
         self.header_at(self.store.current_revision())
     }
 
-    /// As [`Self::header`] for an answer that carries no revision.
+    /// As [`Self::header`], with the given revision.
     pub fn header_at(&self, revision: i64) -> ResponseHeader {
         ResponseHeader {
             cluster_id: self.cluster_id,
@@ -205,18 +205,18 @@ impl Member {
         }
     }
 
-    /// Fills in what the state machine cannot know: it is the same on every member.
+    /// Adds the cluster ID, member ID and term, which the deterministic state machine leaves out.
     pub fn complete(&self, header: &mut Option<ResponseHeader>) {
         let revision = header.as_ref().map_or(0, |header| header.revision);
         *header = Some(self.header_at(revision));
     }
 
-    /// Proposes a client's command and waits until it is applied here. Users and roles may change
-    /// while it is on its way: as long as only that speaks against it and the caller is still who
-    /// it was, it is made again; the permissions are asked again with it.
+    /// Proposes a client's command and waits until it is applied locally. If it is rejected only because
+    /// the auth revision changed meanwhile, and the client's session is still valid, it is proposed again
+    /// and its permissions are rechecked.
     ///
     /// # Errors
-    /// What applying it answers, and those of a proposal.
+    /// The error from applying the command, and those of a proposal.
     pub async fn propose(&self, access: &Access, mut command: Command) -> Outcome {
         for _ in 0..RENEWALS_MAX {
             let refused = access.can_be_renewed().then(|| command.clone());
@@ -252,7 +252,7 @@ impl Member {
         self.member_id
     }
 
-    /// Makes a command of a client's request, in the name of who sent it.
+    /// Builds a command from a client's encoded request, with the client's identity.
     ///
     /// # Errors
     /// `Internal` when the request does not parse, as grpc-go has it; `RequestTooLarge`.
@@ -268,7 +268,7 @@ impl Member {
         Ok(self.of_size(command)?)
     }
 
-    /// Makes a command in the name of a client.
+    /// Builds a command from `op`, with the client's identity.
     ///
     /// # Errors
     /// `RequestTooLarge`.
@@ -294,7 +294,7 @@ impl Member {
     }
 }
 
-/// grpc-go's answer to bytes that are not the message they should be.
+/// grpc-go's error for a request that cannot be decoded.
 pub fn unparsable(error: &dyn std::fmt::Display) -> Failure {
     Failure::new(Code::Internal, format!("grpc: error unmarshalling request: {error}"))
 }

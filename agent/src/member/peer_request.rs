@@ -1,21 +1,20 @@
-//! What members ask one another beside what consensus does.
+//! Requests between members other than raft messages.
 
-/// A question, under the number it has on the wire (docs/formats/peer.md). Each is answered where its
-/// answer is made.
+/// A request type and its wire number (docs/formats/peer.md). Each handler lives with its feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum PeerRequest {
     /// To the leader: renew these leases.
     RenewLeases = 1,
-    /// To the leader: what is left of a lease?
+    /// To the leader: get a lease's remaining TTL.
     LeaseTimeToLive = 2,
-    /// What is the hash at this revision?
+    /// Get the KV hash at a revision.
     HashKv = 16,
-    /// Which etcd version do you behave like?
+    /// Get the etcd version that the member is compatible with.
     Version = 17,
-    /// Is there room on your disk?
+    /// Ask whether the member has free disk space.
     HasRoom = 18,
-    /// How are you?
+    /// Get the member's status report.
     Report = 19,
 }
 
@@ -29,7 +28,7 @@ impl PeerRequest {
         Self::Report,
     ];
 
-    /// The question of this number; `None` when only a later release knows it.
+    /// The request type with this number; `None` if this release does not know it.
     pub fn of(number: u8) -> Option<Self> {
         Self::ALL.into_iter().find(|question| *question as u8 == number)
     }

@@ -1,4 +1,4 @@
-//! Room for writes: what a write may cost before it is proposed.
+//! The storage quota, checked before a write is proposed.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -18,17 +18,17 @@ const CLEAR_PERCENT: u64 = 90;
 /// to delete and compact before writes are refused. Below etcd's alert, which begins at 95 %.
 const WARN_PERCENT: u64 = 80;
 
-/// The warning is given again only after this share was fallen below.
+/// The warning is repeated only after usage has dropped below this percentage.
 const CALM_PERCENT: u64 = 75;
 
 /// The quota of this member.
 #[derive(Debug)]
 pub struct Quota {
     bytes: Option<u64>,
-    /// An alarm is on its way; one is enough.
+    /// Set while a NOSPACE alarm is being proposed, to avoid duplicates.
     raising: AtomicBool,
-    /// This member ran out of space and has not recovered. An alarm an operator raised by hand on a
-    /// store with room is not taken back.
+    /// This member ran out of space and has not recovered. Stays false for an alarm that an operator raised
+    /// manually, so that such an alarm is not cleared automatically.
     full: AtomicBool,
     /// The warning has been given.
     warned: AtomicBool,
@@ -55,12 +55,12 @@ impl Quota {
         self.bytes.map_or(-1.0, |bytes| bytes as f64)
     }
 
-    /// Whether `in_use` bytes are few enough to take the alarm back.
+    /// Whether `in_use` bytes are few enough to clear the NOSPACE alarm.
     pub fn has_room_again(&self, in_use: u64) -> bool {
         !self.reaches(in_use, CLEAR_PERCENT)
     }
 
-    /// Whether there is little room left.
+    /// Whether usage has reached the warning threshold.
     pub fn is_low(&self, in_use: u64) -> bool {
         self.reaches(in_use, WARN_PERCENT)
     }
@@ -93,7 +93,7 @@ impl Quota {
         self.full.load(Ordering::Acquire)
     }
 
-    /// Whether `cost` bytes more are too many.
+    /// Whether adding `cost` bytes would exceed the quota.
     pub fn would_overflow(&self, in_use: u64, cost: u64) -> bool {
         self.bytes.is_some_and(|quota| in_use.saturating_add(cost) > quota)
     }
@@ -106,7 +106,7 @@ impl Quota {
 /// quota; the last raises the alarm for the whole cluster.
 pub async fn admit(member: &Member, cost: u64) -> Result<(), Error> {
     if !member.disk_has_room() {
-        // Not only with the next look: whoever is refused looks for the reason now.
+        // Log now, not at the next periodic check: the operator will look for the cause of this error.
         member.applied.note_room_on_disk(false);
         return Err(Error::NoSpace);
     }
@@ -130,11 +130,11 @@ pub async fn admit(member: &Member, cost: u64) -> Result<(), Error> {
     Err(Error::NoSpace)
 }
 
-/// The alarm is being raised, until this is dropped: also with the call of a client that goes away.
+/// Marks the alarm as being raised until dropped, which includes cancellation by the client.
 struct Raising<'a>(&'a AtomicBool);
 
 impl<'a> Raising<'a> {
-    /// `None` while somebody else is at it.
+    /// Returns `None` if another task is already raising the alarm.
     fn begin(flag: &'a AtomicBool) -> Option<Self> {
         (!flag.swap(true, Ordering::AcqRel)).then(|| Self(flag))
     }
@@ -159,7 +159,7 @@ async fn raise(member: &Member) {
     }
 }
 
-/// Raises or takes back this member's alarm.
+/// Raises or clears this member's NOSPACE alarm.
 ///
 /// # Errors
 /// Those of a proposal.

@@ -1,7 +1,7 @@
-//! What a member tells of itself, for the status page of any member.
+//! A member's status report, which any member can fetch for its status page.
 //!
-//! Between members it travels as JSON (docs/formats/peer.md): a later release may tell more, and an earlier one
-//! leaves out what it does not know.
+//! Sent between members as JSON (docs/formats/peer.md): later releases may add fields, and earlier ones
+//! ignore unknown fields.
 
 use std::time::Duration;
 
@@ -17,13 +17,13 @@ use super::peer_request::PeerRequest;
 /// How long another member may take to answer; all are asked at once.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 
-/// A longer answer is none: ours have some 200 bytes.
+/// Larger responses are discarded. A typical one has about 200 bytes.
 const ANSWER_BYTES_MAX: usize = 4096;
 
 /// Conditions in one report, so that it stays below [`ANSWER_BYTES_MAX`].
 const WAITS_MAX: usize = 3;
 
-/// How one member is.
+/// The status of one member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Report {
@@ -41,26 +41,26 @@ pub struct Report {
     pub quota_bytes: u64,
     /// Its log and its database cannot grow.
     pub is_disk_full: bool,
-    /// When the first of its certificates ends, seconds since 1970; `None` without TLS.
+    /// The earliest expiry of its certificates, in seconds since the Unix epoch; `None` without TLS.
     pub certificate_ends_s: Option<i64>,
     /// Its conditions that need an operator.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waits: Vec<String>,
 }
 
-/// What became of the question.
+/// The outcome of requesting a member's report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// The answer.
+    /// The member sent its report.
     Told(Report),
-    /// The member answers, and not this question: its release is an earlier one.
+    /// The member is reachable but sent no usable report, as an older release does.
     NotKnown,
-    /// Nothing came in time.
+    /// No response within the timeout.
     Silent,
 }
 
 impl Report {
-    /// Of a member of this process.
+    /// Builds the report of the local member.
     pub fn of(member: &Member) -> Self {
         let in_use = member.applied.size_in_use();
         let ends = member.certificates.expiries().into_iter().map(|expiry| expiry.not_after_s);
@@ -77,7 +77,7 @@ impl Report {
         }
     }
 
-    /// As it travels.
+    /// Encodes the report as JSON.
     pub fn encode(&self) -> Bytes {
         serde_json::to_vec(self).expect("numbers and text are JSON").into()
     }
@@ -89,14 +89,14 @@ impl Answer {
             Ok(answer) if answer.len() <= ANSWER_BYTES_MAX => {
                 serde_json::from_slice(&answer).map_or(Self::NotKnown, Self::Told)
             }
-            // What a member says to a question that it does not know.
+            // A member responds with `Internal` to an unknown request type.
             Ok(_) | Err(Error::Internal(_)) => Self::NotKnown,
             Err(_) => Self::Silent,
         }
     }
 }
 
-/// Asks members how they are, this one as well; takes no longer than one of them may.
+/// Fetches the reports of `ids` concurrently, within a single timeout. `ids` may include this member.
 pub async fn ask(member: &Member, ids: impl IntoIterator<Item = MemberId>) -> Vec<Answer> {
     join_all(ids.into_iter().map(|id| ask_one(member, id))).await
 }

@@ -1,4 +1,4 @@
-//! What follows from the log that was applied: alarms, room, compactions.
+//! State derived from applied log entries: alarms, space in use and compactions.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -9,10 +9,10 @@ use tokio::sync::{Notify, watch};
 
 use super::compaction_hashes::CompactionHashes;
 
-/// What etcd says of an empty database: four pages.
+/// The size that etcd reports for an empty database: four pages.
 const EMPTY_BYTES: u64 = 16 << 10;
 
-/// Facts that follow from the log, kept where a call can read them without a lock.
+/// State derived from applied log entries, which request handlers can read without a lock.
 #[derive(Debug)]
 pub struct AppliedState {
     out_of_space: AtomicBool,
@@ -20,21 +20,20 @@ pub struct AppliedState {
     /// This member's history has forked from the cluster's, so the alarm that names it never reaches it.
     forked: AtomicBool,
     disk_has_room: AtomicBool,
-    /// How many alarms stand; tells of every change of them.
+    /// The number of active alarms; notifies on every alarm change.
     pub alarms: watch::Sender<usize>,
     /// Cluster version or downgrade have changed; wakes the task that decides the next step.
     pub version: Notify,
     bytes_in_use: AtomicU64,
-    /// Wakes the task that takes the alarm back.
+    /// Wakes the task that clears the NOSPACE alarm.
     pub room: Notify,
-    /// Held while the alarms are looked at and what they mean is written down: of two looks at once,
-    /// the earlier one must not write last.
+    /// Serializes `refresh`, so that an older reading of the alarms cannot overwrite a newer one.
     refreshing: Mutex<()>,
-    /// The revision history was given up to; wakes the task that removes the rows.
+    /// The compacted revision; wakes the task that removes the rows.
     pub compacted: watch::Sender<i64>,
     /// The revision up to which the rows are gone.
     removed: watch::Sender<i64>,
-    /// What compactions have found.
+    /// The KV hashes of recent compactions.
     pub hashes: CompactionHashes,
 }
 
@@ -73,12 +72,12 @@ impl AppliedState {
         self.forked.store(is_forked, Ordering::Relaxed);
     }
 
-    /// Whether log and database could still grow when the disk was last looked at.
+    /// Whether the last disk check found enough free space for the WAL and the database.
     pub fn disk_has_room(&self) -> bool {
         self.disk_has_room.load(Ordering::Relaxed)
     }
 
-    /// Notes what a look at the disk came to, and logs a change.
+    /// Records the result of a disk space check, and logs if it changed.
     pub fn note_room_on_disk(&self, has_room: bool) {
         if self.disk_has_room.swap(has_room, Ordering::Relaxed) == has_room {
             return;
@@ -97,8 +96,8 @@ impl AppliedState {
         self.bytes_in_use.load(Ordering::Relaxed)
     }
 
-    /// The same as clients are told it, with what a database takes that holds nothing: as in etcd it
-    /// is never zero, which JSON leaves out, and clients miss the field.
+    /// The size in use as reported to clients, including the size of an empty database. As in etcd it is
+    /// never zero: JSON would omit the field, and clients expect it.
     pub fn size_in_use(&self) -> u64 {
         EMPTY_BYTES + self.bytes_in_use()
     }
@@ -118,12 +117,12 @@ impl AppliedState {
         let _ = self.removed.subscribe().wait_for(|removed| *removed >= revision).await;
     }
 
-    /// History was given up to a revision; what is heard late takes nothing back.
+    /// Advances the compacted revision. A late, lower value is ignored.
     pub fn compacted_up_to(&self, revision: i64) {
         self.compacted.send_modify(|compacted| *compacted = (*compacted).max(revision));
     }
 
-    /// Looks at the alarms that stand, as the member `own` has them, and at the bytes in use.
+    /// Rereads the active alarms and the bytes in use. `own` is this member's ID.
     pub fn refresh(&self, store: &SharedStore, own: MemberId) {
         let _alone = self.refreshing.lock();
         let alarms = store.read(|store| store.alarms());
@@ -136,7 +135,7 @@ impl AppliedState {
         self.weigh(store);
     }
 
-    /// Looks at the bytes in use.
+    /// Rereads the bytes in use.
     pub fn weigh(&self, store: &SharedStore) {
         self.bytes_in_use.store(store.read(|store| store.bytes_in_use()), Ordering::Relaxed);
         if self.is_out_of_space() {
@@ -145,7 +144,7 @@ impl AppliedState {
     }
 }
 
-/// Whether an alarm says that this member must not be believed.
+/// Whether `alarm` is a CORRUPT alarm for this member or for the whole cluster.
 fn concerns(alarm: &AlarmMember, own: MemberId) -> bool {
     alarm.alarm == AlarmType::Corrupt as i32 && [own.0, WHOLE_CLUSTER].contains(&alarm.member_id)
 }

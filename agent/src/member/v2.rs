@@ -1,5 +1,4 @@
-//! What becomes of changes to v2 keys in this member: who waits is told, and what is to end by itself is looked
-//! at again.
+//! Reacts to applied v2 writes: notifies v2 watchers and reschedules key expiry.
 
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -8,12 +7,12 @@ use store::SharedStore;
 use store::v2::{Applied, Hub, Moment};
 use tokio::sync::Notify;
 
-/// Told of every change, in order.
+/// Receives every v2 change, in order.
 #[derive(Default)]
 pub struct Changes {
-    /// Who waits for one.
+    /// The v2 watchers.
     pub waiters: Arc<Hub>,
-    /// Some key is to end by itself, maybe before all others; wakes the task that sees to it.
+    /// Wakes the expiry task, because a key with a TTL may now be the first to expire.
     pub ends: Notify,
 }
 
@@ -33,12 +32,12 @@ impl Changes {
     }
 }
 
-/// The time by this member's clock, as keys that end by themselves have it.
+/// The current wall-clock time, in the format used for v2 key expiry.
 pub fn now() -> Moment {
     moment(SystemTime::now())
 }
 
-/// Another time.
+/// Converts `time` to the format used for v2 key expiry.
 pub fn moment(time: SystemTime) -> Moment {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     Moment(i64::try_from(since.as_nanos()).unwrap_or(i64::MAX))

@@ -1,4 +1,4 @@
-//! A version, as far as members have to agree on it.
+//! The member version and the cluster version.
 
 use api::ETCD_VERSION;
 pub use api::Version;
@@ -6,7 +6,8 @@ use bytes::Bytes;
 
 use super::Member;
 
-/// The answer to [`Question::Version`](super::question::Question): the version as text.
+/// The response to [`PeerRequest::Version`](super::peer_request::PeerRequest::Version): the version as
+/// text.
 pub fn answer() -> Bytes {
     Bytes::from_static(ETCD_VERSION.as_bytes())
 }

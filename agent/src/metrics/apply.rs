@@ -1,4 +1,4 @@
-//! How long applying takes: all commands that were committed together, under one lock.
+//! Apply latency, measured per batch of commands that are applied under one lock.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -16,12 +16,12 @@ use crate::logging::Limiter;
 const FIRST: Duration = Duration::from_micros(100);
 const BOUNDS: u32 = 20;
 
-/// Applying.
+/// Apply metrics.
 #[derive(Debug)]
 pub struct ApplyMetrics {
     took: Histogram,
     slow: AtomicU64,
-    /// The longest of the last seconds.
+    /// The longest batch of the last few seconds.
     pub recent_max: RecentMax,
     /// `--warning-apply-duration`; zero is never.
     warn_after: Duration,
@@ -49,7 +49,7 @@ impl ApplyMetrics {
         }
     }
 
-    /// etcd's words: tools look for them.
+    /// Logs a slow apply with etcd's exact text, which tools search for.
     fn is_slow(&self, commands: usize, took: Duration) {
         self.slow.fetch_add(1, Relaxed);
         if let Some(unsaid) = self.lines.admit() {

@@ -14,14 +14,14 @@ use transport::rpc::method::Kind;
 /// Metadata with the client's release, such as `3.7`.
 pub const VERSION_HEADER: HeaderName = HeaderName::from_static("client-api-version");
 
-/// Minor releases of 3 that are told apart; what is none of them counts as unknown, because a client
-/// must not make a series of its own.
+/// The number of 3.x minor versions with their own series. Others count as unknown, so that clients cannot
+/// create arbitrary series.
 const MINORS: usize = 32;
 
 /// The label of clients that say nothing, or nothing known: etcd's word.
 const UNKNOWN: &str = "unknown";
 
-/// Counters by minor release, the last one of the unknown.
+/// Counters by minor version; the last one is for unknown versions.
 type ByRelease = [AtomicU64; MINORS + 1];
 
 /// All requests of this process.

@@ -42,7 +42,7 @@ impl CompactionMetrics {
         self.steps.took(took);
     }
 
-    /// Everything a compaction gave up is removed.
+    /// Records that all rows of a compaction have been removed.
     pub fn finished(&self, took: Duration) {
         self.all.took(took);
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Operations that can come to nothing, counted by how they ended.
+//! Outcome counters for consensus operations that can fail.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -14,7 +14,7 @@ use super::encode::{counter, gauge};
 /// Why a learner was not promoted, as etcd spells it.
 const REASONS: [&str; 2] = ["learner not ready", "other"];
 
-/// Proposals, questions for the read index, promotions.
+/// Counters for proposals, read index requests and promotions.
 #[derive(Debug, Default)]
 pub struct ConsensusMetrics {
     proposals_failed: AtomicU64,
@@ -25,19 +25,19 @@ pub struct ConsensusMetrics {
 }
 
 impl ConsensusMetrics {
-    /// A proposal of a client came to nothing for no fault of its own.
+    /// Counts a client proposal that failed for a reason other than the request itself.
     pub fn proposal_failed(&self) {
         self.proposals_failed.fetch_add(1, Relaxed);
     }
 
-    /// A linearizable read did not learn how far it has to read.
+    /// Counts a failed read index request.
     pub fn read_index_failed(&self, error: &Error) {
         let is_slow = matches!(error, Error::Timeout | Error::TimeoutWaitAppliedIndex);
         let counter = if is_slow { &self.reads_slow } else { &self.reads_failed };
         counter.fetch_add(1, Relaxed);
     }
 
-    /// A learner was to get its vote.
+    /// Counts the outcome of a learner promotion.
     pub fn promotion(&self, outcome: &Result<(), Error>) {
         let counter = match outcome {
             Ok(()) => &self.promoted,

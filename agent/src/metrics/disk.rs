@@ -11,11 +11,11 @@ use super::histogram::Histogram;
 use super::latencies::{self, LatencyCounts};
 use super::recent_max::RecentMax;
 
-/// One kind of work of the disk.
+/// The latency of one kind of disk operation.
 #[derive(Debug)]
 pub struct Work {
     took: Histogram,
-    /// The longest of the last seconds.
+    /// The longest operation of the last few seconds.
     pub recent_max: RecentMax,
 }
 
@@ -26,13 +26,13 @@ impl Default for Work {
 }
 
 impl Work {
-    /// How long each of them took.
+    /// The latency distribution so far.
     pub fn latencies(&self) -> LatencyCounts {
         LatencyCounts::of([&self.took])
     }
 }
 
-/// What writing takes. Kept by the threads that write.
+/// Disk write latencies, recorded by the writing threads.
 #[derive(Debug, Default)]
 pub struct DiskMetrics {
     /// Syncs of the raft log.

@@ -1,4 +1,4 @@
-//! One value under one name.
+//! Helpers that encode a metric with a single value.
 
 use std::fmt;
 

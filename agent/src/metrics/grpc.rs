@@ -114,12 +114,12 @@ impl GrpcMetrics {
         self.sent_bytes.fetch_add(bytes as u64, Relaxed);
     }
 
-    /// How long requests took that write keys and were answered well.
+    /// The latencies of successful requests that write keys.
     pub fn writes(&self) -> LatencyCounts {
         self.requests.writes()
     }
 
-    /// The same for those that read keys.
+    /// The latencies of successful requests that read keys.
     pub fn reads(&self) -> LatencyCounts {
         self.requests.reads()
     }

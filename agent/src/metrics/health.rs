@@ -52,7 +52,7 @@ impl HealthMetrics {
         checked.was_good.store(u64::from(good), Relaxed);
     }
 
-    /// Those that were made at all.
+    /// The checks that have run at least once.
     fn made(&self) -> impl Iterator<Item = ((&'static str, &'static str), &Checked)> {
         let all = CHECKS.into_iter().zip(&self.checks);
         all.filter(|(_, it)| it.good.load(Relaxed) + it.bad.load(Relaxed) > 0)

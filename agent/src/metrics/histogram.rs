@@ -22,7 +22,7 @@ pub struct Histogram {
     per_exported: f64,
 }
 
-/// Bounds that are exported: from one on every so many, the last one included.
+/// The exported bounds: every `step`th one starting at `first`, including the last.
 #[derive(Clone, Copy, Debug)]
 struct Exported {
     first: usize,
@@ -57,8 +57,8 @@ impl Histogram {
         Self::new(bounds.iter().map(|bound| nanoseconds(*bound)).collect(), ALL, NANOSECONDS)
     }
 
-    /// Durations that are counted finer than they are exported, by bounds in nanoseconds: in seconds, from
-    /// the bound `first` on every `step`th.
+    /// A duration histogram with finer buckets than it exports. `bounds` are in nanoseconds; every `step`th
+    /// bound from `first` on is exported, in seconds.
     pub fn fine_seconds(bounds: Vec<u64>, first: usize, step: usize) -> Self {
         assert!((bounds.len() - 1 - first).is_multiple_of(step), "the last bound is exported");
         Self::new(bounds, Exported { first, step }, NANOSECONDS)
@@ -87,8 +87,7 @@ impl Histogram {
         self.sum.fetch_add(number, Relaxed);
     }
 
-    /// What has been counted so far. What is counted meanwhile may be in the buckets and not in the
-    /// sum.
+    /// A snapshot of the counts. A concurrent observation may be in the buckets but not yet in the sum.
     fn counts(&self) -> DurationCounts {
         let Exported { first, step } = self.exported;
         let bounds = self.bounds.iter().skip(first).step_by(step);
@@ -102,8 +101,8 @@ impl Histogram {
         }
     }
 
-    /// What has been counted so far by bucket, those that are not exported by themselves included; the
-    /// last one is for everything above the bounds.
+    /// The count of every bucket, including those not exported separately. The last is for values above all
+    /// bounds.
     pub fn by_bucket(&self) -> impl Iterator<Item = u64> + '_ {
         self.counts.iter().map(|count| count.load(Relaxed))
     }

@@ -1,7 +1,6 @@
 //! Latencies, counted finely enough to tell a median of microseconds.
 //!
-//! The buckets lie between those that etcd exports, so that one count serves both: a request pays for no
-//! second one.
+//! The buckets subdivide those that etcd exports, so one count per request serves both purposes.
 
 use std::time::Duration;
 
@@ -31,7 +30,7 @@ pub fn histogram() -> Histogram {
     Histogram::fine_seconds((0..BUCKETS - 1).map(bound_ns).collect(), FINER * PARTS, PARTS)
 }
 
-/// How many took how long, since the start or within a while.
+/// Counts per latency bucket, since startup or for an interval.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LatencyCounts([u64; BUCKETS]);
 
@@ -52,18 +51,18 @@ impl LatencyCounts {
         sum
     }
 
-    /// What came after `earlier` counts of the same.
+    /// The counts added since the `earlier` reading of the same histograms.
     pub fn since(&self, earlier: &Self) -> Self {
         Self(std::array::from_fn(|bucket| self.0[bucket].saturating_sub(earlier.0[bucket])))
     }
 
-    /// All of them.
+    /// The total count.
     pub fn total(&self) -> u64 {
         self.0.iter().sum()
     }
 
-    /// How long it took at most for this share of them, within its bucket by proportion; zero when there
-    /// are none. What took longer than the last bound counts as that.
+    /// The latency at quantile `share`, interpolated within its bucket; zero without data. Latencies above
+    /// the last bound count as that bound.
     pub fn quantile(&self, share: f64) -> Duration {
         let rank = self.total() as f64 * share;
         let mut below = 0.0;

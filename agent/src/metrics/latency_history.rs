@@ -13,14 +13,14 @@ pub const SAMPLE_EVERY: Duration = Duration::from_secs(30);
 /// Samples that are kept: an hour of them.
 const SAMPLES: usize = 120;
 
-/// What they take.
+/// The memory that the samples use.
 const SAMPLES_BYTES: usize = 5280;
 const _: () = assert!(size_of::<[Sample; SAMPLES]>() == SAMPLES_BYTES);
 
 /// How long something took during one sample.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Latency {
-    /// How often it was done; 0 leaves the times without a meaning.
+    /// The number of operations. If it is 0, the latencies are meaningless.
     pub count: u32,
     /// Half of them took at most this long, microseconds.
     pub median_us: u32,
@@ -35,9 +35,9 @@ pub struct Sample {
     pub ended_s: u32,
     /// How long it is, milliseconds: the last one may still grow.
     pub lasted_ms: u32,
-    /// Requests that write and were answered well.
+    /// Successful write requests.
     pub writes: Latency,
-    /// The same for those that read.
+    /// Successful read requests.
     pub reads: Latency,
     /// Syncs of the raft log, which writes wait for.
     pub log_syncs: Latency,
@@ -58,7 +58,7 @@ pub struct LatencyTotals {
 #[derive(Debug)]
 pub struct LatencyHistory {
     began: Instant,
-    /// Held by who takes a sample and who reads them, never by a request.
+    /// Locked only for sampling and reading, never by a request.
     ring: Mutex<Ring>,
 }
 
@@ -88,7 +88,7 @@ impl LatencyHistory {
         (ring.taken, ring.last, ring.counted) = (ring.taken + 1, now, totals);
     }
 
-    /// The samples from the oldest on; the last one is of what has happened since the one before.
+    /// The samples, oldest first. The last one is partial and covers the time since the previous sample.
     pub fn read(&self, now: Instant, totals: &LatencyTotals) -> Vec<Sample> {
         let ring = self.ring.lock();
         let oldest = ring.taken.saturating_sub(SAMPLES);

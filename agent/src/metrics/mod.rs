@@ -1,6 +1,5 @@
-//! Counters and gauges under etcd's names, cheap to keep and encoded only when somebody asks. What
-//! they are called and mean is in docs/metrics.md, which a test compares with what a member exports;
-//! one that is new gets its row by `cargo xtask docs`.
+//! Metrics with etcd's names, cheap to update and encoded only at scrape time. docs/metrics.md lists them,
+//! and a test compares it with what a member exports. After adding a metric, run `cargo xtask docs`.
 
 mod apply;
 mod client_versions;
@@ -64,7 +63,7 @@ impl From<&Config> for Options {
     }
 }
 
-/// Everything this process counts. A part that has a file of its own is a collector.
+/// All metrics of this process. Each part with its own module is a collector.
 #[derive(Debug)]
 pub struct Metrics {
     /// Calls.
@@ -83,7 +82,7 @@ pub struct Metrics {
     pub compaction: Arc<CompactionMetrics>,
     /// Digests and defragmentation.
     pub maintenance: Arc<MaintenanceMetrics>,
-    /// Proposals, reads and promotions that came to nothing.
+    /// Failed proposals and reads, and promotion outcomes.
     pub consensus: Arc<ConsensusMetrics>,
     /// Health checks.
     pub health: Arc<HealthMetrics>,
@@ -153,17 +152,17 @@ impl Metrics {
         self.began
     }
 
-    /// Since when it sees its leader.
+    /// When this member last saw the leader change.
     pub fn leader_since(&self) -> SystemTime {
         *self.leader_since.lock()
     }
 
-    /// How often it has.
+    /// The number of leader changes that this member has seen.
     pub fn leader_changes(&self) -> u64 {
         self.leader_changes.load(Relaxed)
     }
 
-    /// A proposal of a client came to nothing for no fault of its own.
+    /// Counts a client proposal that failed for a reason other than the request itself.
     pub fn proposal_failed(&self) {
         self.consensus.proposal_failed();
     }
@@ -173,7 +172,7 @@ impl Metrics {
         self.slow_requests.fetch_add(1, Relaxed);
     }
 
-    /// How many have.
+    /// The number of slow requests.
     pub fn slow_requests(&self) -> u64 {
         self.slow_requests.load(Relaxed)
     }

@@ -1,5 +1,5 @@
-//! How long single operations on the store take: commands while they are applied, ranges while they
-//! are read. Waiting for the cluster is not in it, which is what tells a slow store from a slow network.
+//! The latency of single store operations: applying a command or reading a range. It excludes waiting for
+//! consensus, which distinguishes a slow store from a slow network.
 
 use std::fmt;
 use std::time::Duration;
@@ -71,7 +71,7 @@ impl Kind {
     }
 }
 
-/// Badly ended operations, then those that ended well.
+/// Histograms for failed and for successful operations, in that order.
 type Outcomes = [Histogram; 2];
 
 fn outcomes() -> Outcomes {
@@ -96,7 +96,7 @@ impl OperationMetrics {
     /// A command was applied.
     pub fn applied(&self, op: &Op, outcome: &Outcome, took: Duration) {
         let Some(kind) = Kind::of(op) else { return };
-        // etcd's exception: what comes too late for a compaction has not failed.
+        // As in etcd, a `Compacted` error does not count as a failure.
         let is_good = matches!(outcome, Ok(_) | Err(Error::Compacted));
         self.applied[kind as usize][usize::from(is_good)].took(took);
     }
@@ -128,7 +128,7 @@ impl Collector for OperationMetrics {
     }
 }
 
-/// The label `success` with its histogram, where there is anything to tell.
+/// The non-empty histograms, each with its `success` label.
 pub(super) fn happened(
     outcomes: &[Histogram; 2],
 ) -> impl Iterator<Item = (&'static str, &Histogram)> {

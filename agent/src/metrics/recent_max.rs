@@ -1,4 +1,4 @@
-//! The slowest of the last seconds: what a line about one slow request can be compared with.
+//! The maximum duration over the last few seconds, as context for a slow request's log line.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
@@ -10,7 +10,7 @@ const SECONDS: usize = 32;
 const MICROSECOND_BITS: u32 = 40;
 const MICROSECONDS_MAX: u64 = (1 << MICROSECOND_BITS) - 1;
 
-/// The longest duration that ended in each of the last seconds. Noting one is one atomic operation.
+/// The longest duration that ended in each of the last few seconds. Recording takes one atomic operation.
 #[derive(Debug)]
 pub struct RecentMax {
     born: Instant,
@@ -32,7 +32,7 @@ impl RecentMax {
     }
 
     fn note_at(&self, now: Duration, took: Duration) {
-        // From one on: a slot that was never used is none.
+        // Seconds start at 1, so that 0 marks an unused slot.
         let second = now.as_secs() + 1;
         let took = u64::try_from(took.as_micros()).unwrap_or(u64::MAX).min(MICROSECONDS_MAX);
         let slot = &self.slots[(second % SECONDS as u64) as usize];

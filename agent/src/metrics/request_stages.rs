@@ -7,23 +7,23 @@ use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// A part of the way of a unary call.
+/// A stage of a unary call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Stage {
-    /// Until all of the message was there.
+    /// Receiving the request message.
     Message,
-    /// Whether this member serves it, and who calls.
+    /// Admission checks and authentication.
     Admission,
-    /// Reading the message, and whether it is allowed.
+    /// Decoding the message and checking permissions.
     Checks,
-    /// Whether there is room for it.
+    /// The quota check.
     Quota,
-    /// Until this member knew how far a linearizable read has to read, and had applied that much.
+    /// Getting the read index and applying up to it.
     ReadIndex,
-    /// From the proposal until it was applied here: the queue, the log's sync, a majority.
+    /// From the proposal until it is applied here: queueing, the WAL fsync and replication to a quorum.
     Consensus,
-    /// Reading what does not fit into the quick way, the wait for a place included.
+    /// A long read on a blocking thread, including the wait for a permit.
     Read,
 }
 
@@ -45,7 +45,7 @@ impl StageTimes {
     }
 }
 
-/// What a request has told on its way.
+/// The data recorded while a request ran.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RequestTrace {
     pub(crate) spent: StageTimes,
@@ -62,8 +62,7 @@ struct StageClock {
 }
 
 thread_local! {
-    /// Of the request that this thread works on right now. Outside of a request it collects what
-    /// nobody looks at.
+    /// The clock of the request that this thread is polling. Outside a request, its value is ignored.
     static CURRENT: Cell<StageClock> =
         const { Cell::new(StageClock { trace: RequestTrace { spent: StageTimes([0; STAGES]), only_reads: false }, last_ms: 0 }) };
 }
@@ -81,7 +80,7 @@ pub fn passed(stage: Stage) {
     });
 }
 
-/// The request is a transaction without writes: another thing than its method says.
+/// Marks the current request as a read-only transaction, which is counted separately from writes.
 pub fn only_reads() {
     CURRENT.with(|current| {
         let mut clock = current.get();
@@ -90,7 +89,7 @@ pub fn only_reads() {
     });
 }
 
-/// Carries a request out and tells what became of it on the way.
+/// Runs a request and returns its output with its stage timings.
 pub(crate) async fn timed<F: Future>(request: F) -> (F::Output, RequestTrace) {
     let mut request = pin!(request);
     let mut clock = StageClock { trace: RequestTrace::default(), last_ms: coarse_ms() };

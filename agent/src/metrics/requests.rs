@@ -18,7 +18,7 @@ const READONLY_TXN: &str = "ReadonlyTxn";
 /// Calls that change keys.
 const WRITES: [Method; 3] = [Method::Put, Method::DeleteRange, Method::Txn];
 
-/// Badly ended requests, then those that ended well.
+/// Histograms for failed and for successful requests, in that order.
 type Outcomes = [Histogram; 2];
 
 /// etcd's buckets.
@@ -26,7 +26,7 @@ fn outcomes() -> Outcomes {
     [(); 2].map(|()| Histogram::seconds(Duration::from_millis(1), 14))
 }
 
-/// The same, with those that ended well counted finely.
+/// As [`outcomes`], with fine buckets for successful requests.
 fn fine_outcomes() -> Outcomes {
     let [bad, _] = outcomes();
     [bad, latencies::histogram()]
@@ -50,12 +50,12 @@ impl RequestMetrics {
         Self { by_method, readonly_txns: fine_outcomes() }
     }
 
-    /// Those that write and ended well.
+    /// The latencies of successful writes.
     pub fn writes(&self) -> LatencyCounts {
         LatencyCounts::of(WRITES.map(|method| &self.by_method[method as usize][1]))
     }
 
-    /// Those that read keys and ended well.
+    /// The latencies of successful key reads.
     pub fn reads(&self) -> LatencyCounts {
         LatencyCounts::of([&self.by_method[Method::Range as usize][1], &self.readonly_txns[1]])
     }
@@ -67,7 +67,7 @@ impl RequestMetrics {
         outcomes[usize::from(is_good)].took(took);
     }
 
-    /// What was never asked for has no series.
+    /// Encodes the histograms, omitting empty ones.
     pub fn encode(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let name = "etcd_server_request_duration_seconds";
         let help = "Seconds from a unary request to its answer, by how it ended";
@@ -83,8 +83,7 @@ impl RequestMetrics {
     }
 }
 
-/// The name etcd gives the proposal that a call makes; calls that make none have no word in etcd and
-/// keep their own.
+/// etcd's name for the proposal that a method makes. Methods without a proposal keep their own name.
 fn word(method: Method) -> Cow<'static, str> {
     match method {
         Method::Compact => "Compaction".into(),

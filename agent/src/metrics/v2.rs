@@ -6,7 +6,7 @@ use serde::Serialize;
 use store::v2::Write;
 use store::{Op, Outcome, Reply};
 
-/// What was done well, and what was not.
+/// Success and failure counters.
 #[derive(Debug, Default)]
 struct Outcomes {
     success: AtomicU64,
@@ -60,7 +60,7 @@ impl V2Metrics {
         self.gets.count(is_good);
     }
 
-    /// A key has come to its end.
+    /// Counts an expired key.
     pub fn expired(&self) {
         self.expired.fetch_add(1, Relaxed);
     }
@@ -80,7 +80,7 @@ impl V2Metrics {
         outcomes.count(matches!(outcome, Ok(Reply::V2(Ok(_)))));
     }
 
-    /// The numbers so far; `watchers` wait now.
+    /// The current counters; `watchers` is the number of active v2 watches.
     pub fn counts(&self, watchers: usize) -> V2Counts {
         let both =
             |outcomes: &Outcomes| (outcomes.success.load(Relaxed), outcomes.fail.load(Relaxed));

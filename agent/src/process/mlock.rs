@@ -1,4 +1,4 @@
-//! Keeping the process's memory from being swapped out.
+//! Locks the process's memory to prevent swapping.
 
 use anyhow::Context;
 use rustix::mm::{MlockAllFlags, mlockall};

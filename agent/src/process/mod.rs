@@ -1,4 +1,4 @@
-//! What is between this process and its machine: signals, systemd, locked memory, its user.
+//! Operating system integration: signals, systemd, memory locking and the process's user.
 
 pub(crate) mod mlock;
 pub(crate) mod signals;

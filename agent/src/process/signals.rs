@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// Signals this close together are one request: `timeout` signals the process and then its group, and a
-/// wrapper hands down what the terminal has told both.
+/// Signals this close together count as one: `timeout` signals the process and then its group, and a
+/// wrapper forwards a signal that the terminal has already sent to both.
 const ONE_REQUEST: Duration = Duration::from_secs(1);
 
-/// SIGHUP, from now on: it ends nothing.
+/// Subscribes to SIGHUP, which then no longer terminates the process.
 ///
 /// # Errors
 /// When signals cannot be received at all.
@@ -25,7 +25,7 @@ pub struct Signals {
 }
 
 impl Signals {
-    /// From now on these signals end nothing by themselves.
+    /// Installs the handlers, so that these signals no longer terminate the process.
     ///
     /// # Errors
     /// When signals cannot be received at all.
@@ -34,7 +34,7 @@ impl Signals {
         Ok(Self { terminate, interrupt: signal(SignalKind::interrupt())? })
     }
 
-    /// Waits for the next one and names it. Giving up the wait loses nothing.
+    /// Waits for the next signal and returns its name. Cancel safe.
     pub async fn next(&mut self) -> &'static str {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",
@@ -42,7 +42,7 @@ impl Signals {
         }
     }
 
-    /// Somebody who asks twice does not want to wait for an orderly end.
+    /// Exits immediately on a second signal, skipping the graceful shutdown.
     pub fn exit_on_the_next(mut self) {
         let asked = Instant::now();
         tokio::spawn(async move {

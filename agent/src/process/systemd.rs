@@ -1,4 +1,4 @@
-//! What the service manager is told; without one, nothing happens.
+//! Notifications to systemd. They do nothing if the process does not run under systemd.
 
 use std::future::Future;
 use std::time::Duration;
@@ -8,23 +8,23 @@ use tokio::sync::watch;
 
 use crate::member::lifecycle::Stage;
 
-/// A start that takes long is told to be alive this often.
+/// How often a slow start asks systemd to extend its timeout.
 const EXTEND_EVERY: Duration = Duration::from_secs(10);
 
-/// And may then take this much longer: several notes may be late on a busy machine.
+/// The length of each extension, which allows for several late notifications on a busy machine.
 const EXTEND_BY: Duration = Duration::from_secs(60);
 
-/// The member serves, or is as far as it will get.
+/// Reports readiness: the member serves, or has got as far as it will.
 pub fn ready() {
     send(&[NotifyState::Ready], "is ready");
 }
 
-/// The member stops in order.
+/// Reports that a graceful shutdown has begun.
 pub fn stopping() {
     send(&[NotifyState::Stopping], "stops");
 }
 
-/// Has `systemctl status` show where the process stands, until `work` is done.
+/// Publishes the process state to `systemctl status` until `work` completes.
 pub async fn while_shown<T>(stages: watch::Receiver<Stage>, work: impl Future<Output = T>) -> T {
     follow(stages, work, status).await
 }
@@ -41,7 +41,7 @@ async fn follow<T>(
             Ok(()) = stages.changed() => show(&stages.borrow_and_update()),
         }
     };
-    // What it has come to may be its last word.
+    // Publish the final state too: the process may exit right after this.
     if stages.has_changed().unwrap_or(false) {
         show(&stages.borrow());
     }
@@ -52,8 +52,7 @@ fn status(stage: &Stage) {
     send(&[NotifyState::Status(&line(stage))], "has changed its state");
 }
 
-/// Works on something and asks for more time for the start while that lasts. `work` must not keep its
-/// thread to itself.
+/// Runs `work` and keeps extending systemd's start timeout meanwhile. `work` must not block its thread.
 pub async fn while_starting<T>(work: impl Future<Output = T>) -> T {
     let mut work = std::pin::pin!(work);
     let mut ticks = tokio::time::interval(EXTEND_EVERY);
@@ -97,7 +96,7 @@ mod tests {
         assert_eq!(line(&stage("no seed\nanswers")), "joining: no seed answers");
     }
 
-    /// Why a member was refused is known only when its process is about to end.
+    /// The reason for a refused start is known only just before the process exits.
     #[tokio::test]
     async fn the_last_state_is_shown_although_nothing_follows_it() {
         let stage = |state| Stage { state, reason: String::new() };

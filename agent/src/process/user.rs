@@ -18,15 +18,15 @@ use crate::config::{Config, Discovery, LogOutput, Shown, Side, TokenSettings, Wi
 
 /// Set by the image: user and group for a data directory that is yet to be made. 0 keeps root.
 const VARIABLE: &str = "QUORATE_UID";
-/// Ports below may be root's alone.
+/// Ports below this may require root.
 const PORT_MIN: u16 = 1024;
 /// Deeper than anything that a member writes into its directory.
 const DEPTH_MAX: usize = 6;
 const OTHERS_ENTER: u32 = 0o001;
 const OTHERS_WRITE: u32 = 0o002;
 
-/// Replaces this process by the same command of an ordinary user, where the image asks for that. If it
-/// has to stay root, the reason is added to the warnings.
+/// Re-executes this process as an unprivileged user, if the image asks for that. If it has to stay root,
+/// adds the reason to the warnings.
 pub fn give_up_root(config: &mut Config) {
     let Ok(uid) = env::var(VARIABLE) else { return };
     if uid.is_empty() || uid == "0" || !rustix::process::geteuid().is_root() {
@@ -51,8 +51,8 @@ fn start_again(config: &Config, uid: &str) -> Result<Infallible> {
     Err(command.exec()).with_context(|| format!("cannot become user {}", owner.uid()))
 }
 
-/// What the member uses beside its data directory. That a user could read a key today would prove
-/// nothing: the renewed one may be root's alone.
+/// Returns a use of something outside the data directory that may need root. That a key is readable today
+/// proves nothing: the renewed key may be readable by root only.
 fn may_need_root(config: &Config) -> Option<&'static str> {
     let (urls, boot) = (&config.urls, &config.boot);
     let listens =
@@ -97,7 +97,7 @@ fn has_key_files(config: &Config) -> bool {
 fn owner(data_dir: &Path, uid: u32) -> Result<Metadata> {
     let mut nearest = data_dir.ancestors().find(|path| path.exists()).context("there is no /")?;
     let metadata = fs::metadata(nearest)?;
-    // Not on a volume: what root's volumes hold stays root's.
+    // Create the directory for the user only within the image: data on a root-owned volume stays root's.
     let is_of_image = metadata.uid() == 0 && metadata.dev() == fs::metadata("/")?.dev();
     if nearest != data_dir && is_of_image {
         make(data_dir, uid)

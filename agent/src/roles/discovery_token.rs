@@ -1,4 +1,4 @@
-//! Requests for a token of a discovery service: a directory of v2 keys, at whatever path.
+//! A client for one discovery token: a directory of v2 keys at any path of a discovery service.
 
 use std::time::Duration;
 
@@ -12,24 +12,24 @@ use super::web_client::{WebClient, encoded};
 
 /// The v2 API's code for a key that is not there.
 pub const KEY_NOT_FOUND: u16 = 100;
-/// Its code for a key that has changed.
+/// The v2 error code for a failed comparison.
 const COMPARE_FAILED: u16 = 101;
-/// Its code for a key that is there already.
+/// The v2 error code for a key that already exists.
 pub const KEY_EXISTS: u16 = 105;
 
-/// The key with the number of founders.
+/// The key that holds the number of initial members.
 pub const SIZE: &str = "/_config/size";
 
-/// What is not a member in the directory.
+/// The only entry of the token's directory that is not a member registration.
 const CONFIG: &str = "_config";
 
-/// A question may take this long, as in etcd.
+/// The request timeout, as in etcd.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// A wait for a change is given up after this time: nobody is told when the other end is gone.
+/// The timeout of a watch, which would otherwise not notice a dead server.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// A token with its place.
+/// A discovery token, identified by its URL.
 #[derive(Clone, Debug)]
 pub struct Token {
     client: WebClient,
@@ -39,10 +39,10 @@ pub struct Token {
 /// Why a request has no reply.
 #[derive(Debug, Error)]
 pub enum NoReply {
-    /// Asking again may help.
+    /// A retry may succeed.
     #[error("the discovery service at {url} {reason}")]
     Unavailable { url: String, reason: String },
-    /// Something else listens there.
+    /// The server does not speak the v2 API.
     #[error("{url} is no discovery service: it answers {status} without JSON")]
     OtherService { url: String, status: StatusCode },
 }
@@ -55,7 +55,7 @@ pub struct Reply {
     pub error_code: u16,
     /// What the code means.
     pub message: String,
-    /// What was asked for.
+    /// The requested node.
     pub node: Node,
     /// The index of the service's tree.
     #[serde(skip)]
@@ -91,7 +91,7 @@ impl Token {
         Self { client: self.client.clone(), url }
     }
 
-    /// Where it is.
+    /// The token's URL.
     pub fn url(&self) -> &str {
         &self.url
     }
@@ -99,7 +99,7 @@ impl Token {
     /// Reads a key or directory below the token, through a quorum of the service.
     ///
     /// # Errors
-    /// One line, unless the service has it or says that it does not.
+    /// One line, for any result other than the key or "key not found".
     pub async fn get(&self, key: &str) -> Result<Option<Node>, String> {
         let reply = self.ask(&Method::GET, &format!("{key}?quorum=true"), None).await;
         let reply = reply.map_err(|error| error.to_string())?;
@@ -169,7 +169,7 @@ impl Token {
         self.put(key, &[("value", value), ("prevExist", "false")]).await
     }
 
-    /// The number of founders.
+    /// Reads the number of initial members.
     ///
     /// # Errors
     /// Those of [`Token::get`] and [`Token::size_in`].
@@ -177,10 +177,10 @@ impl Token {
         self.size_in(self.get(SIZE).await?.as_ref())
     }
 
-    /// The number of founders, from what was found at [`SIZE`].
+    /// Parses the number of initial members from the node at [`SIZE`].
     ///
     /// # Errors
-    /// One line, when nothing was found or it is no such number.
+    /// One line, if the node is missing or not a positive number.
     pub fn size_in(&self, found: Option<&Node>) -> Result<usize, String> {
         let url = &self.url;
         let Some(Node { value, .. }) = found else {
@@ -197,7 +197,7 @@ impl Token {
 }
 
 impl Node {
-    /// Only the end of a key is the same everywhere: services keep tokens where they like.
+    /// The last segment of the key. The prefix differs between discovery services.
     pub fn name(&self) -> &str {
         self.key.rsplit('/').next().unwrap_or_default()
     }

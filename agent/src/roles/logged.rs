@@ -1,4 +1,4 @@
-//! A role between the opening of its log and its exit status.
+//! Runs a role with logging set up, and turns its result into an exit status.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -6,11 +6,11 @@ use std::time::Duration;
 use crate::config::{LogConfig, LogOutput};
 use crate::logging::Log;
 
-/// How long log lines may take to be written at the end.
+/// How long to wait for the log to be flushed at exit.
 const LOG_FLUSH_MAX: Duration = Duration::from_secs(1);
 
-/// Runs it with its log open. The status is a failure when it could not start or go on; one line says
-/// why.
+/// Runs `role` with logging set up. If it fails, prints one line with the reason and returns a failure
+/// status.
 pub fn run(config: &LogConfig, role: impl FnOnce() -> anyhow::Result<()>) -> ExitCode {
     let log = match Log::install(config) {
         Ok(log) => log,
@@ -19,7 +19,7 @@ pub fn run(config: &LogConfig, role: impl FnOnce() -> anyhow::Result<()>) -> Exi
     let status = match role() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            // Who reads standard error has read it there.
+            // The error goes to stderr below; only a log file needs its own copy.
             if config.outputs.iter().any(|output| matches!(output, LogOutput::File(_))) {
                 tracing::error!(error = format!("{error:#}"), "stopped");
             }

@@ -1,4 +1,4 @@
-//! What a process can be.
+//! The roles that a process can run, such as member or proxy.
 
 pub mod boot;
 mod discovery_token;

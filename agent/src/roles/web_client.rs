@@ -1,4 +1,5 @@
-//! Plain HTTP requests, a connection each: to discovery services, to Kubernetes, and for lists of members.
+//! A minimal HTTP client with one connection per request, for discovery services, Kubernetes and member
+//! lists.
 
 use std::time::Duration;
 
@@ -18,10 +19,10 @@ const CONNECT_MAX: Duration = Duration::from_secs(5);
 /// Redirects that are followed, as in etcd.
 const REDIRECTS_MAX: usize = 10;
 
-/// Bytes of an answer: the directory of the largest cluster has some thousand.
+/// Maximum response size. The discovery directory of the largest cluster takes a few kilobytes.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 
-/// Bytes with which a proxy says whether it connects.
+/// Maximum size of a proxy's response to CONNECT.
 const PROXY_BYTES_MAX: usize = 8 << 10;
 
 const FORM: HeaderValue = HeaderValue::from_static("application/x-www-form-urlencoded");
@@ -37,16 +38,16 @@ pub struct Page {
     pub body: Bytes,
 }
 
-/// Asks straight, or by a proxy.
+/// Sends requests directly or through an HTTP proxy.
 #[derive(Clone, Debug)]
 pub struct WebClient {
-    /// A container may have no authorities at all; that matters only for https.
+    /// A container may have no CA certificates at all, which is an error only for https.
     tls: Result<Client, String>,
     proxy: Option<Authority>,
 }
 
 impl WebClient {
-    /// Trusts what `files` say; `proxy` is the URL or the `host:port` of an HTTP proxy. Blocks.
+    /// `files` configures TLS; `proxy` is the URL or the `host:port` of an HTTP proxy. Blocks.
     ///
     /// # Errors
     /// When one of them cannot be used.
@@ -64,10 +65,10 @@ impl WebClient {
         Ok(Self { tls, proxy: proxy.transpose()? })
     }
 
-    /// Sends a request, with a form if there is one, and follows where it is sent to.
+    /// Sends a request with an optional form body, and follows redirects.
     ///
     /// # Errors
-    /// One line that names the host, when there is no whole answer.
+    /// One line that names the host, if no complete response arrives.
     pub async fn ask(
         &self,
         method: &Method,
@@ -92,7 +93,7 @@ impl WebClient {
     /// Sends a request and follows no redirect, so that credentials go to `url` alone.
     ///
     /// # Errors
-    /// A clause, when there is no whole answer.
+    /// The reason as a clause, if no complete response arrives.
     pub async fn send(
         &self,
         method: &Method,
@@ -108,7 +109,7 @@ impl WebClient {
         let connected = timeout(CONNECT_MAX, TcpStream::connect(at)).await;
         let connected = connected.map_err(|_| format!("{at} does not accept connections"))?;
         let mut stream = connected.map_err(|error| error.to_string())?;
-        // A proxy is told all of the URL, unless it only passes bytes on.
+        // A proxy needs the absolute URL, unless it is tunnelling.
         let target = match self.proxy.is_some() && !is_secure {
             true => url.clone(),
             false => url
@@ -136,7 +137,7 @@ impl WebClient {
     }
 }
 
-/// A value in a form or a query. URLs and names have few characters that mean something there.
+/// Percent-encodes a value for a form or a query string.
 pub fn encoded(text: &str) -> String {
     let mut encoded = String::with_capacity(text.len());
     for byte in text.bytes() {
@@ -150,7 +151,7 @@ pub fn encoded(text: &str) -> String {
     encoded
 }
 
-/// Has a proxy connect to an address and pass on what is said.
+/// Opens a tunnel to `address` through a proxy with CONNECT.
 async fn pass_through(stream: &mut TcpStream, address: &str) -> Result<(), String> {
     let text = |error: std::io::Error| format!("the proxy: {error}");
     let question = format!("CONNECT {address} HTTP/1.1\r\nHost: {address}\r\n\r\n");
@@ -178,7 +179,7 @@ where
     let text = |error: hyper::Error| error.to_string();
     let opened = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
     let (mut sender, connection) = opened.map_err(text)?;
-    // It ends with the sender; what is wrong with it is told to the request.
+    // The task ends when `sender` is dropped; connection errors surface through the request.
     let connection = tokio::spawn(connection);
     let response = sender.send_request(request).await.map_err(text)?;
     let (head, body) = response.into_parts();
@@ -205,7 +206,7 @@ mod tests {
 
     use super::*;
 
-    /// Answers one connection after the other with these, and says what it was asked.
+    /// A server that sends `answers` on successive connections, and returns the requests it received.
     async fn server(answers: &'static [&'static str]) -> (String, tokio::task::JoinHandle<String>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("bound").to_string();

@@ -1,4 +1,4 @@
-//! A stream of answers, counted: what leaves, and how it ends.
+//! A response stream that records metrics: messages sent and the final status.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -13,7 +13,8 @@ use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::method::Method;
 use transport::rpc::response_body::Frames;
 
-/// The body of a call that has begun. Dropped before its trailers it counts as canceled.
+/// The response body of a streaming call. If it is dropped before its trailers, the call counts as
+/// cancelled.
 pub struct CountedStream {
     metrics: Arc<GrpcMetrics>,
     method: Method,
@@ -31,7 +32,7 @@ impl CountedStream {
     fn count(&mut self, frame: &BodyFrame<Frame>) {
         if let Some(data) = frame.data_ref() {
             let messages = match self.method {
-                // Nobody looks into the chunks for watchers: each counts as one message, whole.
+                // Watch chunks are not parsed: each counts as one message, including its prefixes.
                 Method::Watch => return self.metrics.sent(self.method, 1, data.remaining()),
                 _ => data.messages(),
             };

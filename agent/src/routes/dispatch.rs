@@ -15,7 +15,7 @@ use transport::rpc::method::{Method, is_call, unknown_text};
 use transport::rpc::response_body::Answer;
 use transport::rpc::status;
 
-/// Everything a member answers to its clients.
+/// The service that handles all client requests of a member.
 #[derive(Clone)]
 pub struct Routes(pub Arc<Member>);
 
@@ -56,13 +56,13 @@ async fn handle(
     }
 }
 
-/// Answers plain HTTP: to a client, whose connection it is, or where metrics are alone.
+/// Handles plain HTTP. `client` is the connection on a client port, or `None` on a metrics-only port.
 async fn page(
     member: &Arc<Member>,
     client: Option<&Connection>,
     request: Request<Incoming>,
 ) -> Response<Answer> {
-    // Over HTTP/1 the body of such an answer is left out below; over HTTP/2 it would break the stream.
+    // The HTTP/1 layer drops the body of a HEAD response itself; over HTTP/2 a body would break the stream.
     let is_bare = request.method() == http::Method::HEAD && request.version() == Version::HTTP_2;
     let response = match client {
         Some(connection) => pages::handle_client(member, connection, request).await,
@@ -71,7 +71,7 @@ async fn page(
     if is_bare { reply::without_body(response) } else { response }
 }
 
-/// The answer where gRPC and HTTP have addresses of their own, to whoever took the wrong one.
+/// The response to a request sent to the wrong port, when gRPC and HTTP have separate addresses.
 fn elsewhere(port: Port) -> Response<Answer> {
     let text: &[u8] = match port {
         Port::Grpc => b"this address serves gRPC alone; see --listen-client-http-urls\n",

@@ -52,8 +52,8 @@ async fn unary(
     caller: &Caller<'_>,
     mut body: Incoming,
 ) -> Response<Answer> {
-    // Passed on by reference: a future that is moved into another one takes its room twice there, and
-    // the whole of it is copied for every call.
+    // Passed by reference: a future moved into another takes its size twice there, and is copied on every
+    // call.
     let answer = pin!(answer_in_time(member, method, caller, &mut body));
     match slow_log::watched(member, method, answer).await {
         Ok(reply) => status::with_body(reply.into()),
@@ -107,10 +107,10 @@ async fn admit(
     Ok(access)
 }
 
-/// Answers the one message of a unary call, however it came here.
+/// Handles the message of a unary call, from gRPC or from the JSON gateway.
 ///
 /// # Errors
-/// What the client is told instead of an answer.
+/// The status to return to the client.
 pub async fn respond(
     member: &Member,
     method: Method,
@@ -131,7 +131,7 @@ async fn respond_admitted(
     raw: Bytes,
 ) -> Result<Reply, Failure> {
     match method {
-        // What goes through the log waits, and takes ten times the room of a read.
+        // Boxed, because a write's future is ten times the size of a read's.
         Method::Put => Box::pin(kv::put(member, access, raw)).await,
         Method::Txn => Box::pin(kv::txn(member, access, raw)).await,
         Method::DeleteRange => Box::pin(kv::delete_range(member, access, raw)).await,
@@ -212,10 +212,10 @@ async fn stream(
     }
 }
 
-/// Opens a stream of answers, however the requests come here.
+/// Opens a response stream, for gRPC or for the JSON gateway.
 ///
 /// # Errors
-/// What the client is told instead of a stream.
+/// The status to return to the client.
 pub async fn open(
     member: &Arc<Member>,
     method: Method,

@@ -1,5 +1,4 @@
-//! Which request goes where: calls of gRPC, the same as JSON, the v2 API, plain HTTP, questions of other
-//! members.
+//! Request routing for gRPC, the JSON gateway, the v2 API, plain HTTP and requests from other members.
 //!
 //! Unary calls do not go through the gRPC library: a request is one frame in, one frame out, and
 //! the library's boxing and layers cost more than the call (docs of [`grpc`]).

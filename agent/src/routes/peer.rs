@@ -1,4 +1,5 @@
-//! What applied commands mean for the services: leases, alarms, room, watchers, tokens.
+//! Raft hooks: passes applied changes to leases, alarms, quota, watchers and tokens, and handles peer
+//! requests.
 
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::member::report::Report;
 use crate::member::{Member, Parts, version};
 use crate::services::lease;
 
-/// The agent's end of the consensus layer.
+/// The agent's implementation of the raft hooks.
 pub struct AgentHooks {
     parts: Parts,
     hashing: Hashing,
@@ -43,8 +44,8 @@ impl AgentHooks {
 
     /// Connects the hooks to the store of the node that was started with them, the member `own`.
     pub fn attach(&self, store: Arc<SharedStore>, own: MemberId) {
-        // First, because the node applies already: what it tells from here on is looked at by itself,
-        // and what it told before is in the store. A second call would be of the same node.
+        // Set the store first, because the node is already applying entries: the hooks handle later
+        // changes, and the reads below pick up earlier ones. A second call would be for the same node.
         let _ = self.store.set((Arc::downgrade(&store), own));
         self.parts.authenticator.loaded(store.auth_revision());
         self.parts.applied.refresh(&store, own);
@@ -52,7 +53,7 @@ impl AgentHooks {
         self.parts.watchers.replaced(store.current_revision());
     }
 
-    /// There is a member that can tell how it is.
+    /// Connects the hooks to the running member, which peer requests need.
     pub fn introduce(&self, member: &Arc<Member>) {
         // A process has one member.
         let _ = self.member.set(Arc::downgrade(member));
@@ -100,7 +101,7 @@ impl Hooks for AgentHooks {
                 _ => {}
             }
         }
-        // After the tokens that became void: whoever showed one is told nothing from here on.
+        // After token revocations, so that a client with a revoked token receives no further events.
         self.parts.watchers.applied(changes, current_revision);
         if !leases.is_empty() {
             self.parts.lessor.applied(&leases);
@@ -146,7 +147,7 @@ impl Hooks for AgentHooks {
             match PeerRequest::of(method).ok_or_else(unknown)? {
                 PeerRequest::HashKv => self.hashing.answer(store, payload).await,
                 PeerRequest::Version => Ok(version::answer()),
-                // A fenced member would give leadership away again at once.
+                // Report no space when fenced: a fenced member would transfer leadership again at once.
                 PeerRequest::HasRoom => {
                     let applied = &self.parts.applied;
                     Ok(disk_full::answer(applied.disk_has_room() && !applied.is_corrupt()))
@@ -221,9 +222,8 @@ mod tests {
         holds()
     }
 
-    /// The node applies before the hooks know its store. An alarm that came between the first look at
-    /// the alarms and the moment when the store was known was never looked at: a member that was found
-    /// corrupt served.
+    /// Regression: the node applies entries before the hooks know its store. An alarm raised between
+    /// reading the alarms and attaching the store was missed, so a corrupt member kept serving.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn an_alarm_that_comes_while_the_store_is_attached_is_seen() {
         let test = TestMember::start(&[]).await;
@@ -232,7 +232,7 @@ mod tests {
         let hooks = starting(&member);
         let applied = &hooks.parts.applied;
         thread::scope(|scope| {
-            // Whoever has looked at the alarms waits here before it goes on.
+            // Holding this borrow blocks `attach` right after it has read the alarms.
             let held = applied.alarms.borrow();
             scope.spawn(|| hooks.attach(member.store.clone(), member.node.member_id()));
             assert!(until(DEADLINE, || applied.is_out_of_space()), "nobody has looked");

@@ -1,7 +1,7 @@
-//! What clients can call, a folder for each gRPC service and one for the v2 API.
+//! Client APIs: one module for each gRPC service and one for the v2 API.
 //!
-//! A service reads the request, asks whether the caller may, and either reads the store or proposes a
-//! command; nothing here runs without a request.
+//! A service decodes the request, checks permissions, and either reads the store or proposes a command.
+//! Nothing here runs without a request.
 
 pub mod auth;
 pub mod cluster;

@@ -1,4 +1,4 @@
-//! What a unary call is answered with.
+//! The response to a unary request.
 
 use bytes::Buf;
 
@@ -9,9 +9,9 @@ use transport::rpc::status::Failure;
 
 /// One message.
 pub enum Reply {
-    /// As it is sent.
+    /// Fully encoded.
     Whole(Frame),
-    /// To be made while it is sent.
+    /// Encoded while it is sent.
     Long(Box<LongRange>),
 }
 

@@ -1,4 +1,4 @@
-//! Puts the watch service on the port and the member behind it.
+//! Connects the watch service to the gRPC router and to the member.
 
 use std::cell::OnceCell;
 use std::future::Future;
@@ -21,10 +21,10 @@ use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::Frames;
 use transport::rpc::status::Failure;
 
-/// Opens a watch stream. Who calls is found out for each watcher: a stream is open to everybody.
+/// Opens a watch stream. Any client may open one; authentication happens per watcher.
 ///
 /// # Errors
-/// `NoLeader` when the client asked to be told and there is none.
+/// `NoLeader` if the client requires a leader and there is none.
 pub async fn open(
     member: &Arc<Member>,
     caller: &Caller<'_>,
@@ -32,7 +32,7 @@ pub async fn open(
 ) -> Result<Frames, Failure> {
     let credentials = Credentials::of(caller);
     if member.store.auth_is_enabled() {
-        // For a token that is on its way to this member: the requests on the stream do not wait.
+        // Wait here for a token that has not been replicated yet: checks within the stream cannot wait.
         let _ = auth::identify(member, &credentials).await;
     }
     let watching = Watching { member: member.clone(), credentials, access: OnceCell::new() };
@@ -49,12 +49,12 @@ pub async fn open(
 struct Watching {
     member: Arc<Member>,
     credentials: Credentials,
-    /// The user, once it has proved who it is.
+    /// The user, once authenticated.
     access: OnceCell<Access>,
 }
 
 impl Watching {
-    /// The user, who may watch these keys.
+    /// Authenticates the client and checks that it may watch these keys.
     fn prove(&self, key: &[u8], range_end: &[u8]) -> Result<Access, Error> {
         let access = auth::identify_now(&self.member, &self.credentials)?;
         access.lasting(&self.member, |store, who| store.auth().may_watch(who, key, range_end))
@@ -78,7 +78,7 @@ impl Permissions for Watching {
             Some(access) => {
                 access.ask(&self.member, |store, who| store.auth().may_watch(who, key, range_end))
             }
-            // It began while nobody was asked.
+            // The watcher was created while authentication was disabled.
             None => {
                 let access = self.prove(key, range_end)?;
                 self.access.set(access).expect("empty a moment ago, and nobody else has it");
@@ -87,8 +87,8 @@ impl Permissions for Watching {
         }
     }
 
-    /// Enabling does not move the auth revision, so it has a bit of its own; a token becomes void
-    /// here a moment after the revision has moved, so that counts too. Neither goes back.
+    /// Enabling authentication does not advance the auth revision, so it gets its own bit. Revocations are
+    /// added because they happen shortly after the revision advances. Neither counter decreases.
     fn version(&self) -> u64 {
         let Member { store, authenticator, .. } = &*self.member;
         let revision = (store.auth_revision() << 1) | u64::from(store.auth_is_enabled());
@@ -105,7 +105,7 @@ pub struct MemberSource {
 }
 
 impl MemberSource {
-    /// `fatal` is told when the history cannot be read.
+    /// `fatal` is called if the history cannot be read.
     pub fn new(node: Node, fatal: impl Fn(String) + Send + Sync + 'static) -> Self {
         let past = StorePast::new(node.store().clone(), Arc::new(node.backend().clone()));
         Self { leadership: node.leadership(), past, node, fatal: Box::new(fatal) }

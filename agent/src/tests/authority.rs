@@ -15,7 +15,8 @@ const GO_AWAY: u8 = 7;
 const END_STREAM: u8 = 1;
 const END_HEADERS: u8 = 4;
 
-/// The fields of a call in plain literals that are remembered. No HTTP/2 library builds these.
+/// A call's header block as HPACK literals with indexing, built by hand because no HTTP/2 library sends
+/// these.
 fn block(authority: &str) -> Vec<u8> {
     let fields = [
         (&b"\x44"[..], "/etcdserverpb.Maintenance/Status"),

@@ -1,4 +1,4 @@
-//! The gateway over real connections: what needs a look inside, or another protocol than HTTP/1.
+//! JSON gateway tests that need the member's internals or a protocol other than HTTP/1.
 
 use bytes::Bytes;
 use futures::{SinkExt, StreamExt};

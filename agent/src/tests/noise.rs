@@ -1,5 +1,5 @@
-//! The gRPC entry under requests that nobody should send, over real HTTP/2 connections: it answers
-//! or hangs up, and serves the next client.
+//! Sends malformed gRPC requests over real HTTP/2 connections. The member must respond or disconnect, and
+//! then serve the next client.
 //!
 //! Seeded: a failure names its seed. `QUORATE_EXTENDED=1` plays many more.
 

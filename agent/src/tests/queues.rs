@@ -158,7 +158,7 @@ struct Observer {
 }
 
 impl Observer {
-    /// Key and value of who leads, or how the stream ended.
+    /// The next leader's key and value, or how the stream ended.
     async fn next(&mut self) -> Result<(Bytes, Bytes), Refusal> {
         loop {
             if self.left.len() >= 5 {
@@ -206,7 +206,7 @@ async fn a_call_that_ends_at_any_moment_leaves_no_key() {
             let lease = if number % 2 == 0 { 0 } else { 100 + (number as i64 % 4) };
             let patience = Duration::from_micros(number * 150);
             let answer = tokio::time::timeout(patience, client.lock("l", lease)).await;
-            // Who shares a lease with one that has left may have lost its key with it.
+            // A waiter that shares a lease with a cancelled one may have lost its key too.
             answer.is_err() || answer.is_ok_and(|answer| answer.is_err())
         });
     }
@@ -255,7 +255,7 @@ async fn who_loses_its_key_is_told_at_once_and_holds_nothing() {
     member.running.stop().await;
 }
 
-/// The waiter reads its queue anew when what it waits for can no longer be told.
+/// A waiter rereads its queue when its watch is compacted.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn compactions_do_not_disturb_who_waits() {
     let member = TestMember::start(&[]).await;
@@ -276,7 +276,7 @@ async fn compactions_do_not_disturb_who_waits() {
     member.running.stop().await;
 }
 
-/// etcd looks who leads by the time it looks, and misses who led for a moment.
+/// etcd reads the current leader, and so misses one that led only briefly.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_observer_is_told_of_leaders_of_a_moment_in_order() {
     let member = TestMember::start(&[]).await;

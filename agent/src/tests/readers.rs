@@ -1,4 +1,4 @@
-//! Clients that ask for much and read little of it.
+//! Clients that request large responses and read slowly.
 
 use api::etcdserverpb::{RangeRequest, RangeResponse};
 use bytes::{Buf, Bytes};
@@ -18,7 +18,7 @@ const READERS: usize = 30;
 const KEYS: usize = 40;
 const VALUE_BYTES: usize = 200_000;
 
-/// What a client takes that says nothing: HTTP/2's own default.
+/// HTTP/2's default flow control window.
 const WINDOW_BYTES: u32 = 65_535;
 
 fn everything() -> RangeRequest {
@@ -45,8 +45,8 @@ async fn ask(member: &TestMember) -> (http2::SendRequest<Full<Bytes>>, Bytes, In
     (sender, first.into_data().expect("data"), body)
 }
 
-/// Each of them held its whole answer, and a hundred made the member copy gigabytes while writes
-/// waited.
+/// Regression: each client's whole response was buffered, and a hundred clients made the member copy
+/// gigabytes while writes waited.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_answer_takes_memory_only_as_it_is_read_and_arrives_whole() {
     let member = TestMember::start(&[]).await;

@@ -1,4 +1,4 @@
-//! Running out of room, and getting it back.
+//! Exceeding the quota, and recovering from it.
 
 use api::etcdserverpb::{
     AlarmRequest, AlarmResponse, AlarmType, CompactionRequest, CompactionResponse,

@@ -45,7 +45,7 @@ async fn the_status_page_is_where_the_metrics_are_and_as_open() {
     member.running.stop().await;
 }
 
-/// Every answer to HEAD broke its stream: the body came with it, and no client expects one.
+/// Regression: HEAD responses included a body, which broke the HTTP/2 stream.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn head_is_answered_without_a_body_over_http_2() {
     let member = TestMember::start(&[]).await;

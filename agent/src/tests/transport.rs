@@ -110,7 +110,7 @@ async fn an_open_keep_alive_stream_does_not_hold_the_member_up() {
         drop(connection.await);
         (body, started.elapsed())
     };
-    // What else there is to stop may have to wait for the disk.
+    // Measure the disconnect separately: the rest of the shutdown may wait for the disk.
     let ((body, took), ()) = tokio::join!(let_go, member.running.stop());
     assert!(took < DRAIN_MAX, "it was let go of after {took:?}");
     drop(sender);

@@ -1,4 +1,4 @@
-//! `POST /v1/compact`: history is given up.
+//! `POST /v1/compact`: compacts the key history.
 
 use std::sync::Arc;
 
@@ -14,22 +14,22 @@ use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
 use crate::services::kv;
 
-/// Up to where.
+/// The body of a compaction request.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CompactRequest {
-    /// Absent: the current one.
+    /// The revision to compact to; the current one if absent.
     revision: Option<i64>,
     /// Wait until the rows are gone from this member.
     #[serde(default)]
     physical: bool,
 }
 
-/// Up to where it was.
+/// The result of a compaction.
 #[derive(Serialize)]
 pub struct CompactResponse {
     revision: i64,
-    /// There was nothing to give up: nothing has been written since the last time.
+    /// The history was already compacted to the current revision.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     was_compacted: bool,
 }
@@ -37,8 +37,8 @@ pub struct CompactResponse {
 /// Compacts as the service does; at the current revision a second time is no error.
 ///
 /// # Errors
-/// `out-of-range` for a given revision that is gone already or has not come yet, `no-quorum`,
-/// `failed-precondition` on a learner, `no-member`, `bad-request`.
+/// `out-of-range` for a compacted or future revision, `no-quorum`, `failed-precondition` on a learner,
+/// `no-member`, `bad-request`.
 pub async fn compact(
     lifecycle: &Arc<Lifecycle>,
     request: Request<Incoming>,
@@ -49,7 +49,7 @@ pub async fn compact(
     let revision = match revision {
         Some(revision) => revision,
         None => {
-            // The current one as everybody agrees on it, however far this member is behind.
+            // Get the cluster's current revision even if this member lags.
             member.node.read_index().await?;
             member.store.current_revision()
         }

@@ -1,4 +1,4 @@
-//! `POST /v1/defragment`: gives room back, and says how much the database takes.
+//! `POST /v1/defragment`: releases free pages and reports the database size.
 
 use std::sync::Arc;
 

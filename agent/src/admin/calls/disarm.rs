@@ -1,4 +1,4 @@
-//! `POST /v1/alarms/disarm`: every alarm is taken back.
+//! `POST /v1/alarms/disarm`: clears all alarms.
 
 use std::sync::Arc;
 
@@ -13,13 +13,13 @@ use crate::admin::status::Alarm;
 use crate::member::lifecycle::Lifecycle;
 use crate::services::maintenance;
 
-/// What stood until now.
+/// The alarms that were cleared.
 #[derive(Serialize)]
 pub struct DisarmResponse {
     disarmed: Vec<Alarm>,
 }
 
-/// Takes the alarms back one by one, as `etcdctl alarm disarm` does.
+/// Clears the alarms one by one, as `etcdctl alarm disarm` does.
 ///
 /// # Errors
 /// `no-quorum`, `failed-precondition` on a learner, `no-member`, `bad-request`.

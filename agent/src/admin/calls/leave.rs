@@ -1,4 +1,4 @@
-//! `POST /v1/leave`: this member gives its place up.
+//! `POST /v1/leave`: this member leaves the cluster.
 
 use std::sync::Arc;
 
@@ -11,13 +11,13 @@ use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::{Lifecycle, State};
 
-/// The state it ends in.
+/// The process state after leaving.
 #[derive(Serialize)]
 pub struct LeaveResponse {
     state: &'static str,
 }
 
-/// Leaves, and answers when nothing of the member is left but the process; again is no error.
+/// Leaves the cluster and responds once the member has stopped; the process keeps running. Idempotent.
 ///
 /// # Errors
 /// `last-voter`, `no-quorum`, `no-member` before there is anything to leave, `failed`.

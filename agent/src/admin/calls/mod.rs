@@ -1,4 +1,4 @@
-//! What each path does.
+//! The handlers of the admin API.
 
 mod compact;
 mod defragment;
@@ -26,7 +26,7 @@ use super::error::AdminError;
 use crate::member::Member;
 use crate::member::lifecycle::Lifecycle;
 
-/// A body that says nothing; a key in it would be a mistake.
+/// An empty request body; any field is rejected.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Empty {}

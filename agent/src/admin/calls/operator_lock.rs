@@ -1,4 +1,4 @@
-//! `POST` and `DELETE /v1/turn`: one member at a time.
+//! `POST` and `DELETE /v1/turn`: acquire and release an operator lock.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
 use crate::services::operator_lock::{self, TTL_S_MAX};
 
-/// How long a lock lasts when nobody says.
+/// The default TTL of a lock.
 const TTL_S_DEFAULT: i64 = 120;
 
-/// Which lock, and how long this member may keep it without taking it again.
+/// The lock's name and TTL.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct TakeRequest {
@@ -28,13 +28,13 @@ fn ttl_s_default() -> i64 {
     TTL_S_DEFAULT
 }
 
-/// Who has the lock now.
+/// The current holder of the lock.
 #[derive(Serialize)]
 pub struct TakeResponse {
     holder: String,
 }
 
-/// Nothing to tell.
+/// The empty response to a release.
 #[derive(Serialize)]
 pub struct ReleaseResponse {}
 
@@ -56,7 +56,7 @@ pub async fn take_lock(
     Ok(TakeResponse { holder: lifecycle.name().to_owned() })
 }
 
-/// Gives a lock of this member back; one that nobody has is no error.
+/// Releases a lock that this member holds. Releasing a free lock succeeds.
 ///
 /// # Errors
 /// `taken` with its holder when that is another member, `no-quorum`, `no-member`, `bad-request`.

@@ -1,4 +1,4 @@
-//! `POST /v1/remove`: another member is taken out of the cluster.
+//! `POST /v1/remove`: removes another member from the cluster.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::admin::error::AdminError;
 use crate::admin::request;
 use crate::member::lifecycle::Lifecycle;
 
-/// Whom, and why.
+/// The member to remove, and the reason.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RemoveRequest {
@@ -27,13 +27,13 @@ fn operator() -> String {
     RemovalReason::Operator.as_str().to_owned()
 }
 
-/// Who is gone.
+/// The removed member.
 #[derive(Serialize)]
 pub struct RemoveResponse {
     removed: String,
 }
 
-/// Removes a member that can be done without.
+/// Removes a member if the cluster can safely do without it.
 ///
 /// # Errors
 /// `not-found`, `unsafe`, `last-voter`, `no-quorum`, `no-member`, `bad-request`.
@@ -56,7 +56,7 @@ pub async fn remove(
     Ok(RemoveResponse { removed: format!("{:016x}", id.0) })
 }
 
-/// By id first: nobody can hide behind a name that looks like another member's id.
+/// Matches IDs first, so that a name that looks like an ID cannot shadow another member.
 fn find(members: &[MemberInfo], whom: &str) -> Result<MemberId, AdminError> {
     let id = u64::from_str_radix(whom, 16).ok();
     if let Some(found) = members.iter().find(|member| Some(member.id.0) == id) {

@@ -1,34 +1,34 @@
-//! The leader's next step about versions.
+//! Decides the leader's next step for the cluster version.
 
 use crate::member::version::Version;
 
-/// What is known.
+/// The inputs of the decision.
 #[derive(Clone, Copy, Debug)]
 pub struct Known<'a> {
     /// The version the cluster has agreed on.
     pub cluster: Option<Version>,
-    /// Where a downgrade goes.
+    /// The target version of a downgrade in progress.
     pub target: Option<Version>,
-    /// What this member is.
+    /// This member's version.
     pub own: Version,
-    /// What every member is, this one included; `None` while one of them has not answered.
+    /// The versions of all members, including this one; `None` if any member has not responded.
     pub members: Option<&'a [Version]>,
 }
 
-/// What is to be done.
+/// The leader's next action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Nothing, for good: only a change of what is known makes a difference.
+    /// Nothing to do until the cluster version or the downgrade changes.
     Rest,
-    /// Nothing now; members that did not answer, or are not what they should be, may change.
+    /// Check again later: a member was unreachable or does not run the required version yet.
     Wait,
-    /// Agree on this version.
+    /// Propose this cluster version.
     Agree(Version),
-    /// Every member is what the downgrade was for.
+    /// All members run the downgrade's target version: end the downgrade.
     Complete,
 }
 
-/// Decides.
+/// Returns the next step. Pure, so a new leader resumes from the same inputs.
 pub fn decide(known: Known<'_>) -> Step {
     let Some(cluster) = known.cluster else { return Step::Agree(known.own) };
     let lowest = known.members.and_then(|members| members.iter().min().copied());

@@ -1,14 +1,13 @@
-//! The way down to an earlier release, one minor version at a time, and the version the members of
-//! a cluster have agreed on.
+//! The cluster version, and downgrades by one minor version at a time.
 //!
-//! What a release does is named by the etcd version it behaves like. The cluster version is the
-//! lowest of them, and nobody proposes a command that a member of that version could not apply. A
-//! downgrade lowers the cluster version first, on purpose: from then on members of the earlier
-//! release may join, and replace the newer ones. It is over when all of them have.
+//! A release is identified by the etcd version that it is compatible with. The cluster version is the
+//! lowest among the members, and no member proposes a command that this version could not apply. A
+//! downgrade first lowers the cluster version, so that members of the older release can join and replace
+//! the newer ones. It ends when all members run the older release.
 //!
-//! - [`decide`]: the next step, from what is known
-//! - [`monitor`]: the leader takes it
-//! - [`service`]: the RPC
+//! - [`decide`]: computes the next step
+//! - [`monitor`]: runs that step on the leader
+//! - [`crate::services::maintenance`]: the Downgrade RPC
 
 mod decide;
 mod monitor;

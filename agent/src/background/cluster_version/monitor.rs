@@ -13,14 +13,14 @@ use crate::member::Member;
 use crate::member::peer_request::PeerRequest;
 use crate::member::version::{Version, agreed};
 
-/// How long a member may take to say what it is.
+/// Timeout for a member's version response.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
-/// Pause after what could not be proposed.
+/// Delay after a failed proposal.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Decides while this member leads, until the node stops; looks again every `every` while something
-/// is to come.
+/// Updates the cluster version while this member leads, until the node stops. Polls at interval `every`
+/// while it waits for other members.
 pub async fn run(member: Arc<Member>, every: Duration) {
     let mut leadership = member.node.leadership();
     loop {
@@ -55,7 +55,7 @@ async fn next(member: &Member) -> Step {
     let (cluster, target) = agreed(member);
     let own = Version::own();
     let known = Known { cluster, target, own, members: None };
-    // Only what the others are can say more than to wait.
+    // Only a `Wait` can change with the other members' versions, so fetch them only then.
     match decide(known) {
         Step::Wait => {
             let members = ask_all(member, own).await;
@@ -65,7 +65,7 @@ async fn next(member: &Member) -> Step {
     }
 }
 
-/// What every member is, unless one of them does not say.
+/// The versions of all members; `None` if any member does not respond.
 async fn ask_all(member: &Member, own: Version) -> Option<Vec<Version>> {
     let members = member.node.members();
     let others = members.iter().filter(|other| other.id != member.node.member_id());

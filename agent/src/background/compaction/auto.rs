@@ -12,10 +12,10 @@ use super::by_time::Periodic;
 use crate::config::AutoCompaction;
 use crate::member::Member;
 
-/// Pause between two looks for history that may go, while the alarm NOSPACE stands.
+/// Interval between checks for compactable history during a NOSPACE alarm.
 const LOOK_EVERY_WHEN_FULL: Duration = Duration::from_secs(1);
 
-/// A policy with what it remembers.
+/// A compaction policy and its state.
 enum Policy {
     Periodic(Periodic),
     Revisions(u64),
@@ -40,7 +40,7 @@ impl Policy {
         })
     }
 
-    /// Looks at the revision, and says how far history may go.
+    /// Samples the current revision and returns the revision to compact to, if a compaction is due.
     fn look(&mut self, now_ms: u64, current: i64, compacted: i64) -> Option<i64> {
         match self {
             Self::Periodic(periodic) => periodic.sample(now_ms, current, compacted),
@@ -48,7 +48,7 @@ impl Policy {
         }
     }
 
-    /// How far history may go, whether it is time for that or not.
+    /// The revision that the retention allows compacting to, whether or not a compaction is due.
     fn allows(&self, now_ms: u64, current: i64, compacted: i64) -> Option<i64> {
         match self {
             Self::Periodic(periodic) => periodic
@@ -75,19 +75,19 @@ pub async fn run(member: Arc<Member>, mode: AutoCompaction) {
     loop {
         let (current, compacted) =
             (member.store.current_revision(), member.store.compact_revision());
-        // etcd looks at the revision at once and begins to compact after the first pause.
+        // etcd samples the revision immediately and compacts only after the first interval.
         let target = policy.look(now_ms(), current, compacted);
         if let Some(revision) = target.filter(|_| member.node.status().is_leader)
             && compact(&member, revision).await
         {
             policy.compacted(now_ms());
         }
-        // It ends by the time alone.
+        // Only the timeout ends this wait.
         let _ = tokio::time::timeout(policy.pause(), make_room(&member, &policy, now_ms)).await;
     }
 }
 
-/// While the alarm NOSPACE stands, what the retention does not cover goes at once; never more than that.
+/// During a NOSPACE alarm, compacts without waiting for the interval, but never into the retention.
 async fn make_room(member: &Member, policy: &Policy, now_ms: impl Fn() -> u64) {
     let mut alarms = member.applied.alarms.subscribe();
     while alarms.wait_for(|_| member.applied.is_out_of_space()).await.is_ok() {
@@ -100,7 +100,7 @@ async fn make_room(member: &Member, policy: &Policy, now_ms: impl Fn() -> u64) {
     }
 }
 
-/// True when history has gone, whoever it was that gave it up.
+/// Returns true if history is compacted up to `revision`, by this call or an earlier one.
 async fn compact(member: &Member, revision: i64) -> bool {
     let request = CompactionRequest { revision, physical: false };
     match member.node.propose_op(Op::Compact(request)).await {
@@ -108,7 +108,7 @@ async fn compact(member: &Member, revision: i64) -> bool {
             tracing::info!(revision, "compacted as configured by --auto-compaction-mode");
             true
         }
-        // Somebody else was faster.
+        // Already compacted by someone else.
         Err(Error::Compacted) => true,
         Err(error) => {
             tracing::warn!(revision, %error, "could not compact; trying again later");

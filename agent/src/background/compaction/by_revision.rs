@@ -1,9 +1,9 @@
 //! `--auto-compaction-mode=revision`: a fixed number of revisions is kept.
 
-/// Time between two looks, milliseconds, as in etcd.
+/// Check interval in milliseconds, as in etcd.
 pub const CHECK_EVERY_MS: u64 = 5 * 60_000;
 
-/// Up to which revision history may go, if that is further than it has gone.
+/// The revision to compact to, if it is beyond the last compaction.
 pub fn target(current: i64, compacted: i64, keep: u64) -> Option<i64> {
     let target = current.checked_sub(i64::try_from(keep).ok()?)?;
     (target > compacted.max(0)).then_some(target)

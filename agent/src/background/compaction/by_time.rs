@@ -1,14 +1,14 @@
 //! `--auto-compaction-mode=periodic`: history of a fixed length of time is kept.
 //!
-//! etcd's rule: the revision is noted ten times in an interval, which is the retention and at most
-//! an hour; what was current a retention ago is compacted once per interval.
-//! Every member notes, so that a new leader goes on where the last one was.
+//! As in etcd, the revision is sampled ten times per interval (the retention, capped at one hour). Once per
+//! interval, history is compacted to the revision of one retention ago. Every member samples, so a new
+//! leader continues where the previous one stopped.
 
 use std::collections::VecDeque;
 
 const HOUR_MS: u64 = 3_600_000;
 
-/// Looks at the revision in one interval between compactions, as in etcd.
+/// Revision samples per compaction interval, as in etcd.
 const SAMPLES_PER_INTERVAL: u64 = 10;
 
 /// Decides from samples of the revision; it has no clock of its own.
@@ -37,8 +37,8 @@ impl Periodic {
         (self.interval_ms() / SAMPLES_PER_INTERVAL).max(1)
     }
 
-    /// Takes a sample and says up to which revision history may go now, if it is time and that is
-    /// further than it has gone. It says so again with every sample until [`Self::compacted`].
+    /// Takes a sample and returns the revision to compact to, if a compaction is due and would make
+    /// progress. Keeps returning a target on every sample until [`Self::compacted`] is called.
     pub fn sample(&mut self, now_ms: u64, current: i64, compacted: i64) -> Option<i64> {
         self.samples.push_back((now_ms, current));
         let (at, target) = self.expired(now_ms)?;
@@ -54,7 +54,7 @@ impl Periodic {
         self.samples.iter().take_while(|(at, _)| at + self.retention_ms <= now_ms).last().copied()
     }
 
-    /// History was given up: the next time is an interval away.
+    /// Records a successful compaction; the next one is due after one interval.
     pub fn compacted(&mut self, now_ms: u64) {
         self.compacted_ms = Some(now_ms);
     }
@@ -66,7 +66,7 @@ mod tests {
 
     const MINUTE_MS: u64 = 60_000;
 
-    /// A member in a world of its own, with a clock that a test moves.
+    /// A simulated member with a manual clock.
     struct World {
         periodic: Periodic,
         now_ms: u64,
@@ -117,8 +117,8 @@ mod tests {
         assert_eq!(world.done, expected);
     }
 
-    /// Found by reading etcd: a member that came to lead used to wait for a whole retention, and a
-    /// cluster whose leader changed more often than that never gave history up.
+    /// Regression: a new leader waited for a whole retention, so a cluster whose leader changed more often
+    /// than that never compacted.
     #[test]
     fn a_member_that_comes_to_lead_knows_what_was_current_a_retention_ago() {
         let mut world = World::new(10 * MINUTE_MS);

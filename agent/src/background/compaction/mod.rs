@@ -1,5 +1,5 @@
-//! Giving up history: when (auto-compaction, by the leader) and how (rows removed in small steps,
-//! by every member).
+//! Compaction: the leader schedules auto-compaction, and every member removes compacted rows in small
+//! steps.
 
 mod auto;
 mod by_revision;

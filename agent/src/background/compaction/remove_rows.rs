@@ -1,14 +1,13 @@
-//! Removes the rows that a compaction has given up, in small steps with pauses between them, so
-//! that reads and writes are not held up.
+//! Removes compacted rows in small steps with pauses, so that reads and writes are not delayed.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::member::Member;
 
-/// A step waits while the database has more rows before it: a quarter of what its queue takes.
+/// A step waits while more rows than this are queued for the database: a quarter of the queue's capacity.
 const PENDING_ROWS_MAX: usize = 10_000;
-/// How often that is looked at, and how many times: under any load compaction has to go on.
+/// Interval and maximum number of queue checks per step. The bound keeps compaction going under any load.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 const LOOKS_MAX: usize = 100;
 
@@ -46,14 +45,15 @@ pub async fn run(member: Arc<Member>, steps: Steps) {
     }
 }
 
-/// What is asked for at a compacted revision covers rows that go now.
+/// Hashes pending compactions first, because HashKV at a compacted revision covers the rows about to be
+/// removed.
 async fn hash(member: &Arc<Member>, steps: Steps) {
     let member = member.clone();
     let hashing = tokio::task::spawn_blocking(move || {
         let goes_on = || !*member.stop.borrow();
         member.applied.hashes.make(&member.store, steps.rows_max, steps.pause, goes_on);
     });
-    // It fails only with the process.
+    // Fails only when the process is exiting.
     let _ = hashing.await;
 }
 

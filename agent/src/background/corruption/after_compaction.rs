@@ -1,7 +1,7 @@
-//! `--feature-gates=CompactHashCheck=true`: the leader compares what each compaction has left.
+//! `--feature-gates=CompactHashCheck=true`: the leader compares the members' hashes after each compaction.
 //!
-//! What stands at or below a compaction does not change until the next one, so all members have the
-//! same to hash however far each has come. It is hashed once per compaction and member.
+//! Data at or below the compacted revision does not change until the next compaction, so all members hash
+//! the same data however far each has applied. Each member hashes once per compaction.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,13 +25,13 @@ pub async fn run(member: Arc<Member>, every: Option<Duration>) {
     }
 }
 
-/// Waits for compactions and looks at each; forever.
+/// Checks each new compaction, in an endless loop.
 async fn follow(member: &Member, every: Duration) {
     let mut compacted = member.applied.compacted.subscribe();
     let mut done = 0;
     let mut open = None;
     loop {
-        // Without a new compaction, and with nobody left to be asked, nothing wakes it.
+        // With no comparison pending, sleep until the next compaction.
         if open.is_none() && compacted.wait_for(|revision| *revision > done).await.is_err() {
             return;
         }
@@ -44,8 +44,8 @@ async fn follow(member: &Member, every: Duration) {
     }
 }
 
-/// Goes on with the comparison that is open, or begins one; the revision when it is complete. Those
-/// that did not answer are asked again the next time, as long as there is no newer compaction.
+/// Continues the pending comparison or starts one, and returns its revision once complete. Members that did
+/// not respond are asked again on the next call, unless there is a newer compaction.
 async fn look(member: &Member, open: &mut Option<(i64, HashCheck)>) -> Result<Option<i64>, Error> {
     let revision = member.store.compact_revision();
     if open.as_ref().is_none_or(|(of, _)| *of != revision) {

@@ -6,8 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use store::MemberId;
 
-/// Asks all of them at once. One that has not answered when `limit` is over is `None`; it holds the
-/// others up for no longer than that.
+/// Calls `ask` for all members concurrently. A member that does not respond within `limit` yields `None`.
 pub async fn ask_all<A, F: Future<Output = A>>(
     ids: impl IntoIterator<Item = MemberId>,
     limit: Duration,

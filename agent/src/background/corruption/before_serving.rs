@@ -13,16 +13,16 @@ use super::ask_all::ask_all;
 use super::majority::{Agreement, are_comparable, judge, voters};
 use super::peer_hash::{self, HASH_LIMIT};
 
-/// How long the others have to answer, at least: little to hash takes moments.
+/// Minimum timeout for the other members' hashes.
 const ANSWER_LIMIT_MIN: Duration = Duration::from_secs(10);
 
-/// And how many times as long as the own hash took: their machines are busy with their clients.
+/// The timeout as a multiple of this member's hashing time; the others are also serving clients.
 const ANSWER_TIMES: u32 = 4;
 
-/// Pause before those without a hash are asked again.
+/// Delay before retrying members that returned no hash.
 const ASK_PAUSE: Duration = Duration::from_millis(500);
 
-/// This member holds something else than others do.
+/// This member's data differs from that of other members.
 #[derive(Debug, ThisError)]
 #[error(
     "the data of this member ({own}) differs at revision {revision} from that of {others}, and no \
@@ -35,9 +35,8 @@ pub struct Differs {
     revision: i64,
 }
 
-/// Compares with every member that answers in time. One that cannot be reached, has not come so far,
-/// or has compacted further says nothing, as in etcd: only a difference that is there keeps this
-/// member from serving.
+/// Compares hashes with every member that responds in time. As in etcd, members that are unreachable,
+/// behind, or compacted further are skipped: only an actual mismatch keeps this member from serving.
 ///
 /// # Errors
 /// [`Differs`], as [`anyhow::Error`]; and when the own data cannot be read.
@@ -73,8 +72,8 @@ fn answer_limit(own_took: Duration) -> Duration {
     (ANSWER_TIMES * own_took).clamp(ANSWER_LIMIT_MIN, HASH_LIMIT)
 }
 
-/// The hashes of whoever has one to compare with. While there are differences and no majority, those
-/// without one are asked again: one that only restarts as well may be the one that knows.
+/// Collects comparable hashes. While hashes differ and none has a majority, retries the missing members:
+/// one that is merely restarting may break the tie.
 async fn gather(node: &Node, own: HashKv, limit: Duration) -> BTreeMap<MemberId, HashKv> {
     let mut hashes = BTreeMap::from([(node.member_id(), own)]);
     let begin = Instant::now();

@@ -1,4 +1,4 @@
-//! One comparison with everybody.
+//! One hash comparison across all members.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -12,9 +12,8 @@ use super::majority::{Agreement, are_comparable, judge, voters};
 use super::peer_hash;
 use crate::member::Member;
 
-/// How long members that have not answered are asked again while there are differences and no
-/// majority. One that only lags or restarts can say who is right, and the alarm that follows without
-/// it stops the whole cluster.
+/// How long to retry unresponsive members while hashes differ and none has a majority. A lagging or
+/// restarting member may break the tie; without it, the resulting alarm stops the whole cluster.
 const ASK_AGAIN_FOR: Duration = Duration::from_secs(30);
 const ASK_PAUSE: Duration = Duration::from_millis(500);
 
@@ -31,8 +30,7 @@ impl HashCheck {
         Self { own, hashes: BTreeMap::from([(MemberId(member.id()), own)]) }
     }
 
-    /// Asks every member whose hash is not known yet, again when it matters. True when all are
-    /// known.
+    /// Requests the missing hashes, retrying while no hash has a majority. Returns true if all are known.
     pub async fn ask(&mut self, member: &Member) -> bool {
         let begin = Instant::now();
         loop {
@@ -46,8 +44,7 @@ impl HashCheck {
         }
     }
 
-    /// One after the other: hashing is work, and the members should not all be at it at the same
-    /// time.
+    /// Asks the members one at a time, so that they do not all spend CPU time on hashing at once.
     async fn ask_once(&mut self, member: &Member) -> bool {
         let ids: Vec<MemberId> = member.node.members().iter().map(|member| member.id).collect();
         for id in &ids {
@@ -56,7 +53,7 @@ impl HashCheck {
             }
             match peer_hash::of_member(&member.node, *id, self.own.hash_revision).await {
                 Ok(hash) if are_comparable(&hash, &self.own) => drop(self.hashes.insert(*id, hash)),
-                // It has compacted meanwhile: the next comparison is for it.
+                // That member has compacted since; the next comparison covers it.
                 Ok(_) => {}
                 Err(error) => tracing::debug!(%id, %error, "no hash to compare with"),
             }
@@ -65,7 +62,7 @@ impl HashCheck {
         ids.iter().all(|id| self.hashes.contains_key(id))
     }
 
-    /// Says what the hashes mean, and raises the alarms that follow.
+    /// Evaluates the hashes, logs mismatches and raises CORRUPT alarms.
     ///
     /// # Errors
     /// Those of a proposal.

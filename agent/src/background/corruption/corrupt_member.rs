@@ -1,8 +1,8 @@
-//! What the alarm CORRUPT means for the member it names: it leads no longer.
+//! Keeps a member with a CORRUPT alarm from being the leader.
 //!
-//! Its log is not what is damaged, and may be the only one that has all of what was acknowledged:
-//! then nobody else can win while it does not stand. So it stands once there has been no leader for a
-//! while, and gives leadership away as soon as it has it.
+//! Its raft log is intact and may be the only one with all acknowledged writes, in which case no other
+//! member can win an election. So it campaigns once there has been no leader for a while, and transfers
+//! leadership as soon as it wins.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use store::MemberId;
 
 use crate::member::Member;
 
-/// Pause after leadership could not be given away.
+/// Delay after a failed leadership transfer.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// How long the others have to elect one of themselves.
+/// How long the cluster must be without a leader before the corrupt member campaigns.
 const STAND_AFTER: Duration = Duration::from_secs(5);
 
 /// The operator wait of a fenced leader that finds no successor. It sends no snapshots, so a follower that needs
@@ -24,7 +24,7 @@ const CORRUPT_LEADER: &str = "corrupt_leader";
 const CORRUPT_LEADER_MESSAGE: &str = "this member's data is corrupt (alarm CORRUPT) and no other member is up to date \
     enough to take over leadership; start the members that are down, or restore a backup";
 
-/// Keeps a fenced member from leading, until the node stops. Requests are refused at the gate.
+/// Keeps a fenced member from leading, until the node stops. Admission checks reject its client requests.
 pub async fn run(member: Arc<Member>) {
     let mut leadership = member.node.leadership();
     let mut alarms = member.applied.alarms.subscribe();

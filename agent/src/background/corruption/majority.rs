@@ -1,29 +1,29 @@
-//! Who is right, from the hashes of members.
+//! Finds the corrupt members by majority vote over their hashes.
 
 use std::collections::BTreeMap;
 
 use raft::MemberInfo;
 use store::{HashKv, MemberId};
 
-/// What a comparison came to.
+/// The result of a hash comparison.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Agreement {
-    /// Whoever could be compared holds the same.
+    /// All comparable hashes match.
     Same,
-    /// A majority of all voters holds the same, and these do not.
+    /// A majority of all voters has the same hash, and these members differ from it.
     Differ(Vec<MemberId>),
     /// There are differences and no majority of all voters.
     NoMajority,
 }
 
-/// Those that have a say.
+/// The IDs of the voting members.
 pub fn voters(members: &[MemberInfo]) -> Vec<MemberId> {
     members.iter().filter(|member| member.votes).map(|member| member.id).collect()
 }
 
-/// Compares hashes of the same revision and compaction; `voters` includes those that could not be
-/// asked. A learner is judged and has no say: the one that is to replace a corrupt member must not
-/// take the majority away while it is still joining.
+/// Compares hashes of the same revision and compaction; `voters` includes unreachable ones. Learners are
+/// checked but do not count towards the majority, so a corrupt member's replacement cannot break the
+/// majority while it joins.
 pub fn judge(voters: &[MemberId], hashes: &BTreeMap<MemberId, HashKv>) -> Agreement {
     let mut holders: BTreeMap<u32, usize> = BTreeMap::new();
     for (id, digest) in hashes {
@@ -39,7 +39,7 @@ pub fn judge(voters: &[MemberId], hashes: &BTreeMap<MemberId, HashKv>) -> Agreem
     Agreement::Differ(differs.collect())
 }
 
-/// Whether two hashes cover the same.
+/// Whether two hashes cover the same range of revisions.
 pub fn are_comparable(one: &HashKv, other: &HashKv) -> bool {
     (one.compact_revision, one.hash_revision) == (other.compact_revision, other.hash_revision)
 }

@@ -1,11 +1,11 @@
-//! Whether all members hold the same: compared again and again by the leader, and by each member
-//! before it serves.
+//! Corruption checks: the leader compares the members' data repeatedly, and each member does so before
+//! serving.
 //!
-//! Two members that have applied the same commands have the same HashKV at the same revision and
-//! compaction. When they have not, the majority of the voters is right, and each member outside it is
-//! named in an alarm CORRUPT: it refuses keys and leases, leads no longer and stands for election only
-//! when nobody else is elected, while the others go on. Without a majority the alarm names nobody and
-//! everybody refuses (decision 0010).
+//! Members that applied the same commands have the same HashKV at the same revision and compaction. On a
+//! mismatch, the majority of voters is taken as correct, and each member that differs gets a CORRUPT alarm.
+//! Such a member rejects KV and lease requests, gives up leadership, and campaigns only if no other member
+//! is elected; the others keep serving. Without a majority the alarm applies to the whole cluster, and all
+//! members reject requests (decision 0010).
 //!
 //! - [`majority`]: which members are right, from their hashes
 //! - [`peer_hash`]: how members ask each other for a hash

@@ -25,7 +25,7 @@ pub const HASH_LIMIT: Duration = Duration::from_secs(300);
 const QUESTION_BYTES: usize = 8;
 const ANSWER_BYTES: usize = 4 + 8 + 8;
 
-/// Hashes for other members: one at a time, the next ones wait.
+/// Computes hashes for other members, one at a time.
 #[derive(Debug)]
 pub struct Hashing(Arc<Semaphore>);
 
@@ -36,10 +36,10 @@ impl Default for Hashing {
 }
 
 impl Hashing {
-    /// Answers another member's question.
+    /// Handles another member's hash request.
     ///
     /// # Errors
-    /// Those of HashKV; `Internal` for a question that is none.
+    /// Those of HashKV; `Internal` for a malformed request.
     pub async fn answer(
         &self,
         store: Option<Arc<SharedStore>>,
@@ -69,7 +69,7 @@ pub async fn of_store(store: Arc<SharedStore>, revision: i64) -> Result<HashKv, 
 /// Asks a member for its hash at a revision.
 ///
 /// # Errors
-/// What it answers, and that it does not.
+/// The member's error, or a timeout or connection error.
 pub async fn of_member(node: &Node, id: MemberId, revision: i64) -> Result<HashKv, Error> {
     let question = Bytes::copy_from_slice(&revision.to_le_bytes());
     decode(node.call_member(id, PeerRequest::HashKv as u8, question, HASH_LIMIT).await?)

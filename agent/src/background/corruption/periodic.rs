@@ -28,7 +28,7 @@ async fn compare(member: &Member) -> Result<(), Error> {
     if member.node.members().len() < 2 {
         return Ok(());
     }
-    // What is compared is what is decided: the others have it or are about to.
+    // Hash only committed data, which the other members have or will have shortly.
     member.node.read_index().await?;
     let own = peer_hash::of_store(member.store.clone(), 0).await?;
     let mut check = HashCheck::new(member, own);

@@ -1,4 +1,4 @@
-//! Names that only earlier lines of etcd have: 2.3, 3.4, 3.5 and 3.6.
+//! Flags that only older etcd releases have: 2.3, 3.4, 3.5 and 3.6.
 
 use super::Status::{AliasOf, Ignored, Works};
 use super::{COUNT, Flag, Kind};

@@ -1,4 +1,4 @@
-//! Tuning, and ways to lose data.
+//! Tuning flags, and unsafe flags that can lose data.
 
 use super::Status::{Ignored, Works};
 use super::{COUNT, Flag, Kind};

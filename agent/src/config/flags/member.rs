@@ -1,9 +1,9 @@
-//! This process: its name, where it listens, what it holds and accepts.
+//! Flags for this member: its name, listen URLs, storage and limits.
 
 use super::Status::{Ignored, Works};
 use super::{COUNT, Flag, Kind};
 
-/// Bounds of sizes and counts are wide: they keep out what cannot work, not what is unwise.
+/// Numeric bounds are wide: they reject only values that cannot work, not those that are unwise.
 #[rustfmt::skip]
 pub(super) const FLAGS: &[Flag] = &[
     Flag::new("name", Kind::Text, "default", Works,

@@ -68,7 +68,7 @@ pub enum Status {
     Works,
     /// Accepted, without effect; a warning gives this reason.
     Ignored(&'static str),
-    /// Another name of the flag named here, with a warning.
+    /// An alias of the named flag; using it causes a warning.
     AliasOf(&'static str),
 }
 
@@ -91,13 +91,13 @@ pub enum Group {
     Tracing,
     /// Tuning.
     Features,
-    /// Ways to lose data.
+    /// Flags that can cause data loss.
     Unsafe,
     /// The command line itself.
     General,
-    /// What etcd does not have.
+    /// Flags that etcd does not have.
     Quorate,
-    /// What only earlier lines of etcd had.
+    /// Flags that only older etcd releases had.
     Older,
 }
 

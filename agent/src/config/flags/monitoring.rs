@@ -1,4 +1,4 @@
-//! What the member lets others see of it: metrics, log lines, traces.
+//! Observability flags: metrics, logging and tracing.
 
 use super::Status::{Ignored, Works};
 use super::{COUNT, Flag, Kind};

@@ -1,4 +1,4 @@
-//! What etcd does not have.
+//! Flags that etcd does not have.
 
 use super::Status::Works;
 use super::{COUNT, Flag, Kind};

@@ -1,4 +1,4 @@
-//! The flags of etcd, line by line, against the tables.
+//! Checks the flag tables against the flags of each etcd release series.
 //!
 //! From `etcd --help` of 3.4.23 and 3.5.1 and the flag sets in the sources of 2.3, 3.5, 3.6 and the
 //! main branch (3.7).
@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{GROUPS, Group, find};
 
-/// In every line from 2.3 to 3.7.
+/// In every release from 2.3 to 3.7.
 const ALWAYS: &str = "\
     name data-dir wal-dir snapshot-count heartbeat-interval election-timeout listen-peer-urls \
     listen-client-urls max-wals initial-advertise-peer-urls initial-cluster \
@@ -122,7 +122,7 @@ fn every_flag_of_every_line_of_etcd_is_in_the_tables() {
     }
 }
 
-/// A name that is nobody's would be a slip of the pen here or there.
+/// A flag that is neither etcd's nor marked as ours is a typo, here or in the tables.
 #[test]
 fn every_flag_in_the_tables_is_etcds_or_said_to_be_our_own() {
     let parts: Vec<&str> = LINES.iter().flat_map(|(_, parts)| *parts).copied().collect();

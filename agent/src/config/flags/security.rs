@@ -3,7 +3,7 @@
 use super::Status::{Ignored, Works};
 use super::{COUNT, Flag, Kind};
 
-// etcd connects to itself for its JSON gateway.
+// etcd uses these flags to connect to itself for its JSON gateway.
 const NO_CONNECTIONS: &str = "a member here makes no connections to client addresses";
 
 #[rustfmt::skip]

@@ -1,4 +1,4 @@
-//! Where founders find one another.
+//! The discovery flags.
 
 use super::*;
 

@@ -52,7 +52,7 @@ fn outputs_of_the_log_may_be_many_and_the_journal_is_one() {
     );
 }
 
-/// The member makes that folder itself, and refused on its way there what it had begun to make.
+/// Regression: the member creates that folder itself, and then rejected the partly created directory.
 #[test]
 fn a_log_directory_in_the_members_own_folder_is_refused_at_once() {
     let here = std::env::current_dir().unwrap();

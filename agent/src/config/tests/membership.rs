@@ -1,4 +1,4 @@
-//! Founding, joining, and finding the member from beside it.
+//! The flags for bootstrap, joining and the admin socket.
 
 use super::*;
 

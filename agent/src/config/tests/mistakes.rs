@@ -1,4 +1,4 @@
-//! Every mistake gets its line.
+//! The error message for each configuration mistake.
 
 use super::*;
 

@@ -48,7 +48,8 @@ fn admin_commands_default_to_the_socket_of_the_packaged_service() {
     assert_eq!(socket(&["admin", "--socket=/b", "status"], &[]).as_deref(), Some("/b"));
 }
 
-/// Its settings begin right behind the `#`, or two spaces on in a section; sentences one space on.
+/// In the sample, a commented-out setting follows `#` directly, or after two spaces in a section; prose
+/// follows one space.
 #[test]
 fn every_setting_that_our_sample_proposes_is_known() {
     let taken_up = |line: &str| {

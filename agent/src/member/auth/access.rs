@@ -1,4 +1,4 @@
-//! What the user behind a call may touch.
+//! Permission checks for the user who made a request.
 
 use std::sync::Arc;
 
@@ -9,28 +9,27 @@ use super::read_permit::Permit;
 use super::session::Session;
 use crate::member::Member;
 
-/// Older than every change of users: so the log refuses what a void token has signed.
+/// An auth revision older than any real one, so that a command made with a revoked token fails on apply.
 const NEVER: u64 = 0;
 
-/// The rights a call runs with.
+/// The identity that a request runs with.
 #[derive(Clone, Debug)]
 pub struct Access(Identity);
 
 #[derive(Clone, Debug)]
 enum Identity {
-    /// A client that has not said who it is, or was not asked.
+    /// A client that presented no credentials, or whose credentials were not examined.
     Anonymous,
-    /// A user, as of now.
+    /// A user, checked against the current permissions.
     User(Arc<str>),
-    /// A user, as of now and until its tokens become void.
+    /// A user, checked against the current permissions until the session is revoked.
     Session(Arc<Session>),
-    /// A user, as of the auth revision in its signed token: when that is old, so is the token.
+    /// A user at the auth revision stored in the JWT. If that revision is outdated, so is the token.
     Signed(AuthInfo),
 }
 
 impl Access {
-    /// A client that has not said who it is: everything while authentication is off, nothing while
-    /// it is on.
+    /// An anonymous client: may do everything while authentication is disabled, and nothing otherwise.
     pub fn open() -> Self {
         Self(Identity::Anonymous)
     }
@@ -47,8 +46,8 @@ impl Access {
         Self(Identity::Signed(info))
     }
 
-    /// The user for as long as a stream lasts, if it may begin one: its token may end before, but not
-    /// become void; its permissions are those of each moment.
+    /// Returns the identity for the lifetime of a stream, if `question` allows the stream. The stream
+    /// survives token expiry but not revocation, and is always checked against the current permissions.
     ///
     /// # Errors
     /// As [`Self::ask`].
@@ -63,13 +62,14 @@ impl Access {
             }
             _ => self.clone(),
         };
-        // Asked afterwards: what voids a signed token before this makes it old, and what does so
-        // later ends the session.
+        // Check after taking the session: an earlier revocation outdates the JWT, and a later one ends the
+        // session.
         self.ask(member, question)?;
         Ok(lasting)
     }
 
-    /// The user for as long as it waits for its turn: whoever waits cannot log in again meanwhile.
+    /// Returns an identity that outlives its token, for a client that cannot log in again while it is
+    /// queued.
     pub(crate) fn waiting(self) -> Self {
         match self.0 {
             Identity::Session(session) => Self(Identity::User(session.user().clone())),
@@ -88,13 +88,13 @@ impl Access {
         }
     }
 
-    /// The user, for a command that is made now. A token counts as valid at the revision up to which
-    /// this member knows of void ones, not at that of its store, which may be ahead for a moment:
-    /// then the log refuses the command, and by the time that is known here so is the rest.
+    /// The user and auth revision to attach to a new command. A session uses the revision up to which this
+    /// member has processed revocations, not the store's, which may briefly be ahead. In that case the
+    /// command is rejected on apply, and by the time the rejection arrives the revocations are known too.
     pub(crate) fn proposer(&self, member: &Member) -> Option<AuthInfo> {
         let revision = match &self.0 {
             Identity::Session(session) => {
-                // Before the session is looked at: what has voided the token by then shows.
+                // Read this first, so that `is_void` reflects every revocation up to this revision.
                 let settled = member.authenticator.settled();
                 if session.is_void() { NEVER } else { settled }
             }
@@ -105,14 +105,14 @@ impl Access {
         self.info(revision)
     }
 
-    /// Whether a command that was refused because users and roles have changed since it was made
-    /// may be made again: only a signed token says when it was valid.
+    /// Whether a command that was rejected for an outdated auth revision may be retried with a newer one.
+    /// Not for a JWT, which carries its own revision.
     pub(crate) fn can_be_renewed(&self) -> bool {
         matches!(self.0, Identity::User(_) | Identity::Session(_))
     }
 
-    /// Finds out whether the token is still worth something, as far as this member knows: a user of
-    /// the same name may be somebody else by now. A signed one says itself when it was valid.
+    /// Checks that this member has not seen the session revoked: the name may belong to a new user by now.
+    /// A JWT needs no such check because it carries its own auth revision.
     ///
     /// # Errors
     /// `InvalidAuthToken`.
@@ -125,8 +125,8 @@ impl Access {
         }
     }
 
-    /// Asks for the root role as everybody agrees on it. For changes that are not refused at their
-    /// place in the log because the caller has proved itself too long ago, or do not stand in it.
+    /// Checks for the root role after a linearizable read. For changes that bypass the raft log, or that
+    /// are not checked for an outdated auth revision on apply.
     ///
     /// # Errors
     /// `InvalidAuthToken`; those of [`store::Auth::check_admin`] and of a linearizable read.
@@ -154,10 +154,10 @@ impl Access {
         self.ask(member, question)
     }
 
-    /// Asks the permissions as they stand on this member.
+    /// Runs the permission check `question` against this member's local state.
     ///
     /// # Errors
-    /// `InvalidAuthToken` when the token is void by now; what the question answers.
+    /// `InvalidAuthToken` if the token has been revoked; the error of `question`.
     pub fn ask(
         &self,
         member: &Member,
@@ -170,11 +170,11 @@ impl Access {
         member.store.read(|store| question(store, self.info(store.auth().revision()).as_ref()))
     }
 
-    /// As [`Self::ask`], but a no counts only when this member knows everything that was decided
-    /// before: what has just been granted through another member must not be refused here.
+    /// As [`Self::ask`], but retries a denial after a linearizable read, so that a permission just granted
+    /// through another member is honoured.
     ///
     /// # Errors
-    /// What the question answers, and those of catching up.
+    /// The error of `question`, and those of a linearizable read.
     pub async fn check(
         &self,
         member: &Member,
@@ -187,10 +187,10 @@ impl Access {
         self.ask(member, question)
     }
 
-    /// Asks for the right to answer a read, to be confirmed when it has been done.
+    /// Checks the permission for a read. The caller confirms the permit once the read is done.
     ///
     /// # Errors
-    /// What the question answers.
+    /// The error of `question`.
     pub fn permit<Q>(&self, member: &Member, question: Q) -> Result<Permit<Q>, Error>
     where
         Q: Fn(&Store, Option<&AuthInfo>) -> Result<(), Error>,

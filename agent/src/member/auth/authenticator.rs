@@ -14,7 +14,7 @@ use super::session::{Session, Sessions};
 use super::simple_tokens::{self, SimpleTokens};
 use crate::config::{AuthSettings, TokenSettings};
 
-/// Hands out tokens, and says whose they are.
+/// Issues tokens and resolves them to users.
 pub struct Authenticator {
     tokens: Tokens,
     sessions: Sessions,
@@ -29,29 +29,29 @@ enum Tokens {
     Jwt(Arc<JwtTokens>),
 }
 
-/// What a token is worth with what this member knows.
+/// The result of validating a token against this member's local state.
 pub(super) enum TokenValidity {
-    /// It says who this is.
+    /// The token identifies a user.
     Valid(Access),
-    /// It does, but was made after something that this member has yet to hear of, and what is begun
-    /// with it would end with that.
+    /// The token is valid, but newer than this member's auth state. Applying the missing changes could
+    /// revoke a session that starts now.
     Ahead(Access),
-    /// Nothing yet: the log may still bring it.
+    /// The token is not known yet, but may be in a log entry that has not been applied.
     Unknown,
-    /// Nothing.
+    /// The token is invalid.
     Invalid,
 }
 
-/// A token for somebody who has just proved itself.
+/// A token for a user who has just authenticated.
 pub enum Issued {
-    /// Valid on every member once the log has brought it there.
+    /// Valid on each member once that member has applied the token's log entry.
     Simple(Token),
-    /// Valid as it is.
+    /// A JWT, valid without replication.
     Signed(String),
 }
 
 impl Authenticator {
-    /// Makes what the operator chose.
+    /// Creates the token provider that `settings` selects.
     ///
     /// # Errors
     /// When the keys of signed tokens cannot be used.
@@ -68,8 +68,8 @@ impl Authenticator {
         })
     }
 
-    /// Takes note of what the log says about tokens. Called before watchers are told what happened:
-    /// who has lost its token sees nothing of what came after.
+    /// Updates tokens and sessions for an applied auth change. Called before watchers are notified, so that
+    /// a client whose token is revoked sees no later event.
     pub fn applied(&self, change: &AuthChange) {
         match change {
             AuthChange::TokenAssigned { user, token } => {
@@ -84,15 +84,15 @@ impl Authenticator {
         }
     }
 
-    /// The member has loaded its state, which stands at an auth revision; nobody is served yet.
+    /// Records the auth revision of the state loaded at startup, before any client is served.
     pub fn loaded(&self, revision: u64) {
-        // The log may have told more already.
+        // Applied entries may already have advanced it.
         self.settled.fetch_max(revision, Ordering::Release);
     }
 
-    /// The state was replaced by a snapshot at an auth revision, `None` when that is not known yet.
-    /// What voids a token moves it: if it is the same, all is as before. If not, what was revoked
-    /// meanwhile is not known, and no token that was known so far counts any more on this member.
+    /// Handles an installed snapshot with this auth revision (`None` if not known yet). Every revocation
+    /// advances the revision, so an unchanged revision needs no action. Otherwise the skipped revocations
+    /// are unknown, and this member invalidates all tokens that it knows.
     pub fn replaced(&self, revision: Option<u64>) {
         if revision == Some(self.settled()) {
             return;
@@ -103,14 +103,14 @@ impl Authenticator {
         }
     }
 
-    /// The auth revision up to which this member has ended the sessions whose tokens are void. The
-    /// store is ahead of it between applying a change of users and telling of it.
+    /// The auth revision up to which this member has ended revoked sessions. The store's revision is ahead
+    /// between applying an auth change and reporting it to [`Self::applied`].
     pub(super) fn settled(&self) -> u64 {
         self.settled.load(Ordering::Acquire)
     }
 
     fn settle(&self, revision: u64) {
-        // After the marks on the sessions: who sees the number sees them.
+        // Stored after the sessions are marked, so a reader that sees the revision also sees the marks.
         self.settled.store(revision, Ordering::Release);
     }
 
@@ -121,17 +121,18 @@ impl Authenticator {
         }
     }
 
-    /// What the tokens of a user have in common, as of now.
+    /// The current session that all tokens of `user` share.
     pub(super) fn session_of(&self, user: &str) -> Arc<Session> {
         self.sessions.of(user)
     }
 
-    /// How often tokens became void on this member; what was begun with one is looked at again then.
+    /// Counts token revocations on this member. When it changes, running requests recheck their
+    /// permissions.
     pub fn revocations(&self) -> u64 {
         self.sessions.endings()
     }
 
-    /// What the token is worth that is shown, if one is.
+    /// Validates the token in `shown`, if there is one.
     pub(super) async fn validate(&self, shown: &Credentials) -> TokenValidity {
         let (Some(token), Tokens::Jwt(tokens)) = (shown.token(), &self.tokens) else {
             return self.validate_now(shown);
@@ -139,7 +140,7 @@ impl Authenticator {
         tokens.read(token).await.map_or(TokenValidity::Invalid, |claims| self.validity_of(claims))
     }
 
-    /// As [`Self::worth`], without waiting for files to be read.
+    /// As [`Self::validate`], without waiting for the key files to be reloaded.
     pub(super) fn validate_now(&self, shown: &Credentials) -> TokenValidity {
         let Some(token) = shown.token() else { return TokenValidity::Invalid };
         match &self.tokens {
@@ -164,15 +165,15 @@ impl Authenticator {
         }
     }
 
-    /// This member has tried to catch up with what a token that came early is based on.
+    /// Records that this member has tried to catch up with the auth revision of the JWT in `shown`.
     pub(super) fn awaited(&self, shown: &Credentials) {
         if let (Some(token), Tokens::Jwt(tokens)) = (shown.token(), &self.tokens) {
             tokens.awaited(token);
         }
     }
 
-    /// A token for a user whose password was compared at an auth revision; `applied` is a number
-    /// for the looks of it.
+    /// Issues a token for a user whose password was verified at auth revision `revision`. `applied` only
+    /// makes a simple token look like etcd's.
     ///
     /// # Errors
     /// `Unknown` with etcd's text on a member that only verifies.

@@ -1,4 +1,4 @@
-//! What a caller shows of itself.
+//! The credentials that a client presents.
 
 use std::sync::Arc;
 
@@ -6,41 +6,42 @@ use http::{HeaderMap, HeaderValue};
 
 use transport::rpc::caller::{Caller, Entry};
 
-/// Metadata that carries a token; the first one counts before the second.
+/// Metadata keys that carry a token; `token` takes precedence.
 const TOKEN: &str = "token";
 const AUTHORIZATION: &str = "authorization";
-/// What may stand before a token; etcd takes it off in either place.
+/// Optional token prefix; etcd strips it under either key.
 const BEARER: &str = "Bearer ";
 
-/// What a caller shows of itself; whether it is worth something is found out elsewhere.
+/// The credentials that a client presents, not yet validated.
 #[derive(Clone, Debug)]
 pub enum Credentials {
-    /// Nothing.
+    /// No credentials.
     Nobody,
-    /// A token, as it stands in the metadata.
+    /// A token, exactly as in the metadata.
     Token(HeaderValue),
-    /// A certificate with this common name. An empty one is no user's, but not nobody either: what
-    /// takes the right to a key is then refused as to a stranger (etcd's rule).
+    /// A client certificate with this common name. As in etcd, an empty name matches no user but is not
+    /// anonymous: key access is denied as for an unknown user.
     Certificate(Arc<str>),
 }
 
 impl Credentials {
-    /// Takes a token before a certificate, as etcd does: a bad token is not made good by one.
+    /// Prefers a token to a certificate, as etcd does: a valid certificate does not make up for a bad
+    /// token.
     pub fn of(caller: &Caller<'_>) -> Self {
         if let Some(token) = token(caller.headers) {
-            // Kept out of whatever prints headers.
+            // Keeps the token out of debug output.
             let mut token = token.clone();
             token.set_sensitive(true);
             return Self::Token(token);
         }
         match &caller.connection.common_name {
-            // The gateway's connection may carry the requests of many.
+            // A gateway connection may carry requests of many users.
             Some(name) if caller.entry != Entry::Gateway => Self::Certificate(name.clone()),
             _ => Self::Nobody,
         }
     }
 
-    /// The token without what stands before it; `None` when there is none or it is no text.
+    /// The token without its `Bearer ` prefix; `None` if there is no token or it is not text.
     pub fn token(&self) -> Option<&str> {
         let Self::Token(value) = self else { return None };
         let text = value.to_str().ok()?;

@@ -1,16 +1,16 @@
-//! Who may do what: from a caller to the user it is, and what that user may touch.
+//! Authentication and authorization: maps a client to a user and checks that user's permissions.
 //!
 //! ```text
 //! metadata, certificate --Credentials--> Authenticator --Access--> handlers --AuthInfo--> log
 //!                                        (tokens)                 (checks)              (checks again)
 //! ```
 //!
-//! Users, roles and permissions are replicated state and belong to the store; here are the parts
-//! that need a clock, chance or files: tokens, passwords, keys. What a handler is given is an
-//! [`Access`]: it asks the store's permissions through it, before it reads and before it proposes,
-//! and the store asks again where a command stands in the log.
+//! Users, roles and permissions are replicated state and belong to the store. This module has the parts
+//! that need a clock, randomness or files: tokens, passwords and keys. A handler receives an [`Access`] and
+//! checks permissions through it before it reads or proposes. The store checks them again when it applies
+//! the command.
 //!
-//! While authentication is off, all of this is one load of an atomic per call.
+//! While authentication is disabled, the cost is one atomic load per request.
 
 mod access;
 pub mod authenticator;
@@ -37,11 +37,11 @@ use transport::rpc::caller::Caller;
 use transport::rpc::method::Method;
 use transport::rpc::status::Failure;
 
-/// Finds out who calls and whether that user may use this method at all.
+/// Identifies the client and checks that it has the role that `method` requires.
 ///
 /// # Errors
-/// While authentication is on: `InvalidAuthToken`; `UserEmpty`, `UserNotFound` and
-/// `PermissionDenied` for what takes a user or the root role whatever the message says.
+/// While authentication is enabled: `InvalidAuthToken`; `UserEmpty`, `UserNotFound` and `PermissionDenied`
+/// for methods that always require a user or the root role.
 pub async fn admit(
     member: &Member,
     method: Method,
@@ -57,7 +57,7 @@ pub async fn admit(
     let credentials = Credentials::of(caller);
     let access = match identify_now(member, &credentials) {
         Ok(access) => access,
-        // Boxed, like whatever else is rare here: the calls' futures hold it.
+        // Rare paths are boxed to keep every request's future small.
         Err(_) => Box::pin(identify(member, &credentials)).await?,
     };
     match required {
@@ -72,13 +72,12 @@ pub async fn admit(
     Ok(access)
 }
 
-/// Whom the credentials belong to. A simple token this member has not heard of may have been handed
-/// out by another one a moment ago: then it catches up before it says no. It does so too before it
-/// takes a signed one that was made after something it has not heard of; but that one is valid
-/// anyway, so it does not hang on whether there is a majority.
+/// Resolves credentials to a user. An unknown simple token may have just been issued by another member, so
+/// this member catches up before rejecting it. It also tries to catch up before accepting a JWT with a
+/// newer auth revision, but accepts that token even without a quorum.
 ///
 /// # Errors
-/// `InvalidAuthToken`, and those of catching up.
+/// `InvalidAuthToken`, and those of a linearizable read.
 pub async fn identify(member: &Member, credentials: &Credentials) -> Result<Access, Error> {
     if let Some(access) = without_token(credentials) {
         return Ok(access);
@@ -101,7 +100,7 @@ pub async fn identify(member: &Member, credentials: &Credentials) -> Result<Acce
     }
 }
 
-/// As [`identify`], with what this member knows now.
+/// As [`identify`], using local state only.
 ///
 /// # Errors
 /// `InvalidAuthToken`.

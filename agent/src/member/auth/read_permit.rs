@@ -1,4 +1,4 @@
-//! The right to answer a read.
+//! Permission to return the result of a read.
 
 use api::Error;
 use store::{AuthInfo, Store};
@@ -6,12 +6,12 @@ use store::{AuthInfo, Store};
 use super::access::Access;
 use crate::member::Member;
 
-/// The right to answer a read. A read may take a while, and users and roles may change meanwhile:
-/// so it is asked for before, and confirmed before the answer leaves.
+/// Permission to return the result of a read. Users and roles may change during a long read, so the
+/// permission is checked before the read and confirmed before the response is sent.
 pub struct Permit<Q> {
     access: Access,
     question: Q,
-    /// How things stood when it was asked for.
+    /// The auth state at the first check.
     asked_at: AuthVersion,
 }
 
@@ -25,10 +25,10 @@ where
         Ok(Self { access: access.clone(), question, asked_at })
     }
 
-    /// Asks again if anything has changed since.
+    /// Repeats the check if the auth state has changed since the first one.
     ///
     /// # Errors
-    /// `InvalidAuthToken`; what the question answers now.
+    /// `InvalidAuthToken`, or the error of the repeated check.
     pub fn confirm(&self, member: &Member) -> Result<(), Error> {
         if now(member) == self.asked_at {
             return Ok(());
@@ -37,12 +37,12 @@ where
     }
 }
 
-/// What an answer depends on, by its numbers.
+/// Identifies the auth state that a permission check depends on.
 #[derive(PartialEq, Eq)]
 struct AuthVersion {
     is_enabled: bool,
     revision: u64,
-    /// Tokens become void on this member a moment after the revision has moved.
+    /// Tracked separately because tokens are revoked shortly after the revision advances.
     revocations: u64,
 }
 

@@ -1,13 +1,13 @@
-//! What a method asks of its caller before its message is looked at.
+//! The role that each method requires, regardless of the request message.
 
 use transport::rpc::method::Method;
 
-/// What a caller must be.
+/// The role that a client must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RequiredRole {
-    /// No role: also who has no valid token may call.
+    /// No role and no valid token are required.
     Public,
-    /// That depends on the message: keys, leases, names in it. The handler asks.
+    /// Depends on the keys, leases or names in the message; the handler checks.
     PerMessage,
     /// A user that exists.
     AnyUser,
@@ -24,7 +24,7 @@ impl RequiredRole {
             | Method::HealthCheck
             | Method::HealthList
             | Method::HealthWatch => Self::Public,
-            // A stream without a valid token is opened; its watchers are refused one by one.
+            // A stream opens without a valid token; each create request is rejected separately.
             Method::Watch => Self::Public,
             Method::Range
             | Method::RangeStream

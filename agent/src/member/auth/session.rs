@@ -1,9 +1,9 @@
-//! What the tokens of a user have in common: the moment at which all of them become void.
+//! Sessions: state shared by all tokens of a user, so that they can be revoked together.
 //!
-//! A token can end alone, because nobody has used it or its time is up; what was begun with it goes
-//! on. It is void when its user is deleted or has another password, when authentication is switched
-//! off, or when users have changed in what a snapshot skips: then whatever was begun with it ends
-//! too, however late this member comes to know (docs/decisions/0011).
+//! A single token expires when it is idle or its TTL ends; requests started with it continue. All tokens of
+//! a user are revoked ("void") when the user is deleted, the password changes, authentication is disabled,
+//! or a snapshot skips over auth changes. Requests started with them then end too, however late this member
+//! learns of the revocation (docs/decisions/0011).
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -11,11 +11,10 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::RwLock;
 
-/// Entries that nobody holds any more, beside as many as there are in use, before they are cleared
-/// away.
+/// Unreferenced entries tolerated, on top of one per live entry, before they are purged.
 const UNUSED_MAX: usize = 1024;
 
-/// A user that has proved itself, until its tokens become void.
+/// An authenticated user, valid until the user's tokens are revoked.
 #[derive(Debug)]
 pub struct Session {
     user: Arc<str>,
@@ -23,12 +22,12 @@ pub struct Session {
 }
 
 impl Session {
-    /// Who it is.
+    /// The user name.
     pub fn user(&self) -> &Arc<str> {
         &self.user
     }
 
-    /// Whether the tokens of this user that were known then are worth nothing any more.
+    /// Whether this session, and with it all of its tokens, has been revoked.
     pub fn is_void(&self) -> bool {
         self.is_void.load(Ordering::Acquire)
     }
@@ -41,7 +40,7 @@ impl Session {
 /// The sessions that tokens and streams on this member hold.
 #[derive(Debug, Default)]
 pub struct Sessions {
-    /// Written when somebody logs in for the first time; bounded by who holds them.
+    /// Write-locked on a user's first login. Its size is bounded by the live sessions.
     held: RwLock<Held>,
     endings: AtomicU64,
 }
@@ -49,12 +48,12 @@ pub struct Sessions {
 #[derive(Debug, Default)]
 struct Held {
     of_users: HashMap<Arc<str>, Weak<Session>>,
-    /// Entries at which the unused ones are cleared away.
+    /// The map size that triggers the next purge of unreferenced entries.
     full_at: usize,
 }
 
 impl Sessions {
-    /// That of a user, as of now.
+    /// Returns the current session of `user`, creating one if needed.
     pub fn of(&self, user: &str) -> Arc<Session> {
         if let Some(session) = self.held.read().of_users.get(user).and_then(Weak::upgrade) {
             return session;
@@ -62,7 +61,7 @@ impl Sessions {
         self.held.write().enter(user)
     }
 
-    /// The tokens of one user are void, or of all for `None`.
+    /// Revokes the session of `user`, or all sessions for `None`.
     pub fn end(&self, user: Option<&str>) {
         let mut held = self.held.write();
         match user {
@@ -70,11 +69,11 @@ impl Sessions {
             None => held.of_users.drain().for_each(|(_, session)| end(&session)),
         }
         drop(held);
-        // After the marks: who sees the number sees them.
+        // Incremented after the sessions are marked, so a reader that sees the count also sees the marks.
         self.endings.fetch_add(1, Ordering::Release);
     }
 
-    /// How often tokens became void.
+    /// The number of revocations so far.
     pub fn endings(&self) -> u64 {
         self.endings.load(Ordering::Acquire)
     }

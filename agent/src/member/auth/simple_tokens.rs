@@ -1,4 +1,4 @@
-//! Simple tokens: random words every member knows from the log, and forgets when nobody uses them.
+//! Simple tokens: random strings that are replicated through the raft log and expire when idle.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,45 +13,43 @@ use super::session::Session;
 /// Letters of a token, as in etcd.
 const LETTERS: usize = 16;
 
-/// Tokens held at the same time; the one that would end first makes room for the next. A client
-/// that loses its token this way authenticates again.
+/// Maximum number of tokens. Those closest to expiry are evicted, and their clients authenticate again.
 const TOKENS_MAX: usize = 65_536;
 
-/// One in this many is given up at once when the table is full, so that a full table is not
-/// searched for every new token.
+/// A full table evicts one token in this many at once, to avoid a scan for every new token.
 const EVICTED_FRACTION: usize = 16;
 
 /// The tokens this member knows.
 pub struct SimpleTokens {
     ttl_ms: u64,
     started: Instant,
-    /// Written when somebody logs in; read by every call.
+    /// Write-locked on login; read-locked by every request.
     held: RwLock<HashMap<Box<str>, Held>>,
 }
 
 struct Held {
     session: Arc<Session>,
-    /// Moves on with every use.
+    /// Expiry time, extended on every use.
     ends_ms: AtomicU64,
 }
 
 impl SimpleTokens {
-    /// Tokens that end when they were not used for `ttl`.
+    /// Creates a table whose tokens expire after being idle for `ttl`.
     pub fn new(ttl: Duration) -> Self {
         Self { ttl_ms: ttl.as_millis() as u64, started: Instant::now(), held: RwLock::default() }
     }
 
-    /// Takes a token that the log brought.
+    /// Adds a token from an applied log entry.
     pub fn insert(&self, token: &str, session: Arc<Session>) {
         self.insert_at(token, session, self.now_ms());
     }
 
-    /// Whose token it is, if it has not ended; from now on it has its full time again.
+    /// Returns the session of an unexpired token and resets the token's TTL.
     pub fn session(&self, token: &str) -> Option<Arc<Session>> {
         self.session_at(token, self.now_ms())
     }
 
-    /// Forgets the tokens that have become void.
+    /// Removes revoked tokens.
     pub fn forget_void(&self) {
         self.held.write().retain(|_, held| !held.session.is_void());
     }
@@ -75,13 +73,13 @@ impl SimpleTokens {
         Some(found.session.clone())
     }
 
-    /// Milliseconds on a clock that never goes back.
+    /// Milliseconds on the monotonic clock.
     fn now_ms(&self) -> u64 {
         self.started.elapsed().as_millis() as u64
     }
 }
 
-/// Drops what has ended, and if that is nothing, those that would end first.
+/// Drops expired tokens or, if there are none, the tokens closest to expiry.
 fn make_room(held: &mut HashMap<Box<str>, Held>, now_ms: u64) {
     held.retain(|_, held| held.ends_ms.load(Ordering::Relaxed) > now_ms);
     if held.len() < TOKENS_MAX {
@@ -95,7 +93,7 @@ fn make_room(held: &mut HashMap<Box<str>, Held>, now_ms: u64) {
     tracing::warn!(tokens = TOKENS_MAX, "too many tokens; those unused the longest are void");
 }
 
-/// A new token: letters nobody can guess, and a number as etcd's tokens have.
+/// Generates a token in etcd's format: random letters, a dot and `number`.
 pub fn draw(number: u64) -> String {
     let mut random = rand::rng();
     let letter = |_| {
@@ -106,7 +104,7 @@ pub fn draw(number: u64) -> String {
     format!("{letters}.{number}")
 }
 
-/// Whether this could be a token of ours at all.
+/// Whether `token` has the format of a simple token.
 pub fn is_well_formed(token: &str) -> bool {
     token.split_once('.').is_some_and(|(letters, number)| {
         letters.len() == LETTERS

@@ -1,4 +1,4 @@
-//! The deadlines of all leases, while this member leads.
+//! Tracks lease deadlines while this member is the leader.
 
 mod checkpoints;
 
@@ -17,7 +17,7 @@ use self::checkpoints::ClockReading;
 pub struct Lessor {
     /// Held for map operations only, never across a wait.
     state: Mutex<State>,
-    /// Rings when the first deadline may have become earlier, or the role changed.
+    /// Notified when the earliest deadline may have moved forward, or when the role changes.
     changed: Notify,
     /// Held from deciding on a checkpoint entry until it is applied, so that the log has them in that order.
     writing: tokio::sync::Mutex<()>,
@@ -37,7 +37,7 @@ struct State {
     leads_in: Option<u64>,
     /// Leases with a deadline here.
     count: usize,
-    /// No lease ends before this.
+    /// No lease expires before this time.
     wake_ms: Option<u64>,
     /// The lease clock when this member took over.
     clock: ClockReading,
@@ -52,10 +52,10 @@ pub struct Renewed {
     pub uncleared_in: Option<u64>,
 }
 
-/// With more leases than this the next deadline is not looked up: something is due all the time.
+/// With more leases than this, expiry is polled instead of searching for the next deadline.
 const LOOKED_UP_MAX: usize = 1000;
 
-/// Time between two looks then, and before a revocation that was lost is tried again.
+/// The polling interval, and the delay before a lost revocation is retried.
 const LOOK_EVERY_MS: u64 = 500;
 
 impl State {
@@ -63,7 +63,7 @@ impl State {
         self.wake_ms = Some(self.wake_ms.map_or(deadline_ms, |wake| wake.min(deadline_ms)));
     }
 
-    /// Nothing is due now: when will it be?
+    /// Computes the next wake-up time when no lease is due now.
     fn look_ahead(&mut self, now_ms: u64) {
         self.wake_ms = match self.count {
             0 => None,
@@ -146,7 +146,7 @@ impl Lessor {
         *self.state.lock() = State::default();
     }
 
-    /// This member no longer leads in that term: what it has taken over since stays.
+    /// Demotes only if this member still leads in `term`, so that a later term's state is kept.
     pub fn demote_from(&self, term: u64) {
         let mut state = self.state.lock();
         if state.leads_in == Some(term) {
@@ -203,7 +203,7 @@ impl Lessor {
         Ok(Renewed { ttls_s: ttls, uncleared_in: state.leads_in.filter(|_| is_stale) })
     }
 
-    /// Gives leases from [`take_expired`](Self::take_expired) their full time again, instead of their end.
+    /// Resets the TTL of leases from [`take_expired`](Self::take_expired) instead of revoking them.
     pub fn reprieve(&self, ids: &[LeaseId], store: &SharedStore) {
         let now_ms = self.now_ms();
         let mut state = self.state.lock();
@@ -232,7 +232,7 @@ impl Lessor {
         Ok(state.lessor.remaining_ms(id, now_ms))
     }
 
-    /// Every lease, the one that expires first before the others.
+    /// All leases, earliest expiry first.
     ///
     /// # Errors
     /// `NotPrimaryLessor` when this member does not lead.
@@ -244,7 +244,7 @@ impl Lessor {
         Ok(state.lessor.sorted_by_expiry())
     }
 
-    /// Leases whose time is up, at most `max`, and the term in which this member may say so.
+    /// Returns at most `max` expired leases, and the leader term in which they may be revoked.
     pub fn take_expired(&self, max: usize) -> Option<(u64, Vec<LeaseId>)> {
         let now_ms = self.now_ms();
         let mut state = self.state.lock();
@@ -257,7 +257,7 @@ impl Lessor {
         (!expired.is_empty()).then_some((term, expired))
     }
 
-    /// Waits for the next deadline; without one, for a lease.
+    /// Waits until the next deadline. If there is none, first waits for a lease to be granted.
     pub async fn next_deadline(&self) {
         loop {
             let changed = self.changed.notified();
@@ -287,7 +287,7 @@ impl Lessor {
         }
     }
 
-    /// Milliseconds on a clock that never goes back.
+    /// Milliseconds on the monotonic clock.
     fn now_ms(&self) -> u64 {
         self.started.elapsed().as_millis() as u64
     }
@@ -342,8 +342,8 @@ mod tests {
         Change::Lease { id, ttl_s }
     }
 
-    /// Leadership that was lost and won again while a revocation waited emptied the new lessor: no lease
-    /// ended any more, and no keep-alive was taken, until the next change of leader.
+    /// Regression: losing and regaining leadership during a pending revocation cleared the new lessor, so
+    /// leases neither expired nor renewed until the next leader change.
     #[test]
     fn an_end_that_comes_late_leaves_the_book_of_the_next_term() {
         let lessor = leading();

@@ -18,8 +18,8 @@ const CHUNK_BYTES: usize = 16 << 10;
 /// gRPC's prefix before every answer: one byte "not compressed", four bytes length.
 const PREFIX_BYTES: usize = 5;
 
-/// Watchers of the member's own: what a client's stream would be told, without a client. Nobody is
-/// asked for permission here. Ends its watchers when dropped.
+/// An internal watch stream without a client. It checks no permissions, and cancels its watchers when
+/// dropped.
 pub struct Follower {
     hub: Arc<Hub>,
     source: Arc<dyn WatchSource>,
@@ -40,7 +40,7 @@ impl Follower {
         self.hub.create(self.id, &request, self.source.as_ref());
     }
 
-    /// What happens next: events, or the end of a watcher whose past was compacted.
+    /// Returns the next response with events, or the cancellation of a compacted watcher.
     ///
     /// # Errors
     /// `Stopped` when the member stops.

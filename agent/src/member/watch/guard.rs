@@ -1,32 +1,31 @@
-//! Who may watch what.
+//! Permission checks for watch streams.
 
 use api::Error;
 
-/// What a stream asks before it begins to watch, and again whenever users or roles have changed.
+/// The checks that a stream runs before creating a watcher, and again whenever users or roles change.
 pub trait Permissions: Send {
     /// Whether the caller may watch the keys of a create request.
     ///
     /// # Errors
-    /// What the client is told.
+    /// The error to report to the client.
     fn may_watch(&mut self, key: &[u8], range_end: &[u8]) -> Result<(), Error>;
 
-    /// Whether it still may. What proved who it is may have expired since, which does not matter, but
-    /// must not have become void.
+    /// Whether an existing watcher may continue. An expired token is accepted; a revoked one is not.
     ///
     /// # Errors
-    /// What the client is told.
+    /// The error to report to the client.
     fn may_still_watch(&self, key: &[u8], range_end: &[u8]) -> Result<(), Error>;
 
-    /// Another number whenever the answer may be another one than before; cheap, for it is asked
-    /// before anything is sent.
+    /// A number that changes whenever the permissions may have changed. Must be cheap: it is read before
+    /// every send.
     fn version(&self) -> u64;
 }
 
-/// The permissions of a stream, and what it has been told so far.
+/// The permissions of a stream, and the version at which they were last checked.
 pub struct Guard {
     /// `None` lets everything pass.
     permissions: Option<Box<dyn Permissions>>,
-    /// At which everything that is watched was permitted.
+    /// The permissions version at which all watchers were last checked.
     version: u64,
 }
 
@@ -36,13 +35,13 @@ impl Guard {
         Self { permissions: None, version: 0 }
     }
 
-    /// Asks these permissions.
+    /// Enforces `permissions`.
     pub fn new(permissions: Box<dyn Permissions>) -> Self {
         Self { version: permissions.version(), permissions: Some(permissions) }
     }
 
-    /// Why the caller may not watch these keys, as the Go client wants to read it: the rendering of
-    /// a whole status.
+    /// Why the client may not watch these keys, formatted as a full gRPC status, which the Go client
+    /// expects.
     pub(super) fn refusal(&mut self, key: &[u8], range_end: &[u8]) -> Option<String> {
         self.permissions.as_mut()?.may_watch(key, range_end).err().map(rendered)
     }
@@ -52,7 +51,7 @@ impl Guard {
         self.permissions.as_ref()?.may_still_watch(key, range_end).err().map(rendered)
     }
 
-    /// Whether what is watched has to be asked for again; true once for every change.
+    /// Whether the watchers' permissions must be rechecked. Returns true once per change.
     pub(super) fn has_changed(&mut self) -> bool {
         let Some(permissions) = &self.permissions else { return false };
         let version = permissions.version();

@@ -16,16 +16,15 @@ use super::source::WatchSource;
 /// milliseconds.
 const REVISIONS_PER_HOLD: i64 = 64;
 
-/// A stream that asked to be told is ended after this many election timeouts without a leader
-/// (etcd's interceptor).
+/// A stream that requires a leader is closed after this many election timeouts without one, as in etcd.
 const ELECTION_TIMEOUTS_MAX: u32 = 3;
 
-/// The operator's choices that matter for watching.
+/// Watch settings.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     /// Bounds of outboxes and responses.
     pub limits: Limits,
-    /// How often an idle watcher that asked for it is told the revision; at least 100 ms.
+    /// Interval of progress notifications to idle watchers that requested them; at least 100 ms.
     pub progress_interval: Duration,
     /// The election timeout.
     pub election_timeout: Duration,
@@ -33,7 +32,7 @@ pub struct Options {
     pub request_bytes_max: usize,
 }
 
-/// Everybody who watches, behind one lock; see [`store::watch::Hub`].
+/// All watchers, behind one lock; see [`store::watch::Hub`].
 #[derive(Debug)]
 pub struct Hub {
     inbox: Inbox,
@@ -116,7 +115,7 @@ impl Hub {
         let created = state.create(stream, request, current, source.past().compact_revision());
         self.unwatch_if_idle(&state);
         drop(state);
-        // It may start in the past.
+        // The new watcher may need to catch up from history.
         self.inbox.bell.notify_one();
         created
     }
@@ -146,7 +145,7 @@ impl Hub {
 
     pub(super) fn request_bookmark(&self, stream: StreamId, source: &dyn WatchSource) {
         let mut state = self.state.lock();
-        // Rows applied before somebody watched are covered by `create`; all others pass the hub.
+        // Rows applied while there was no watcher are covered by `create`; all others pass through the hub.
         state.request_bookmark(stream, source.header().revision);
     }
 
@@ -180,7 +179,7 @@ impl Hub {
             }
             busy |= self.catch_up(source).await?;
             if busy {
-                // The connections that were woken want the thread too.
+                // Let the connections that were just woken run.
                 tokio::task::yield_now().await;
             } else {
                 self.inbox.bell.notified().await;
@@ -188,7 +187,7 @@ impl Hub {
         }
     }
 
-    /// One turn; false when nobody can go on.
+    /// Runs one round of catch-up from history. Returns false if no watcher can make progress.
     async fn catch_up(&self, source: &Arc<dyn WatchSource>) -> Result<bool, HistoryError> {
         let compacted = source.past().compact_revision();
         let Some(turn) = self.state.lock().plan(compacted) else { return Ok(false) };
@@ -229,7 +228,7 @@ async fn read(turn: CatchUp, source: &Arc<dyn WatchSource>) -> Result<Replay, Hi
     reading.await.unwrap_or_else(|error| Err(HistoryError::Io(error.to_string())))
 }
 
-/// Parts rows into pieces of whole revisions.
+/// Splits rows into batches of whole revisions.
 fn slices(rows: &[Row]) -> impl Iterator<Item = &[Row]> {
     let number = |row: &Row| row.revision.main / REVISIONS_PER_HOLD;
     rows.chunk_by(move |a, b| number(a) == number(b))

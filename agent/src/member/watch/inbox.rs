@@ -1,4 +1,4 @@
-//! What was applied and not yet offered to watchers.
+//! Applied rows that have not been dispatched to watchers yet.
 
 use parking_lot::Mutex;
 use store::{Change, Previous, Row};
@@ -33,7 +33,7 @@ struct Queue {
 #[derive(Debug)]
 pub(super) struct Applied {
     pub(super) rows: Vec<Row>,
-    /// Instead of rows: the revision the store has reached.
+    /// Set instead of `rows` if rows were dropped: the revision that the store has reached.
     pub(super) lost_up_to: Option<i64>,
     pub(super) stopped: bool,
 }
@@ -63,7 +63,7 @@ impl Inbox {
         }
     }
 
-    /// The store went to `current` without rows.
+    /// Records that the store jumped to revision `current` without individual rows.
     pub(super) fn skip(&self, current: i64) {
         let mut queue = self.queue.lock();
         queue.position = queue.position.max(current);
@@ -73,7 +73,7 @@ impl Inbox {
         }
     }
 
-    /// Takes everything.
+    /// Removes and returns everything queued.
     pub(super) fn take(&self) -> Applied {
         let mut queue = self.queue.lock();
         queue.bytes = 0;
@@ -85,15 +85,14 @@ impl Inbox {
         }
     }
 
-    /// Somebody watches from now on. Returns the revision up to which rows were not kept, if
-    /// nobody did before.
+    /// Starts keeping rows. For the first watcher, returns the revision up to which rows were not kept.
     pub(super) fn watch(&self) -> Option<i64> {
         let mut queue = self.queue.lock();
         let first = !std::mem::replace(&mut queue.watched, true);
         first.then_some(queue.position)
     }
 
-    /// Nobody watches any more.
+    /// Stops keeping rows because the last watcher is gone.
     pub(super) fn unwatch(&self) {
         let mut queue = self.queue.lock();
         queue.watched = false;

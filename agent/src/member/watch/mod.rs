@@ -6,14 +6,13 @@
 //! client <-- HTTP/2 <-- WatchStream (a response body, polled by the connection) <-+
 //! ```
 //!
-//! Applying a command only appends its rows to the inbox; matching is done by the hub task, so that
-//! a put is not answered later the more watchers there are. A [`WatchStream`] is at once the reader
-//! of its client's requests and the body of the response: it has no task of its own, and it is
-//! polled only while the connection can take more, so a slow client is slowed down and costs
-//! nothing but its outbox.
+//! Applying a command only appends its rows to the inbox. The hub task does the matching, so put latency
+//! does not grow with the number of watchers. A [`WatchStream`] both reads the client's requests and is the
+//! response body. It has no task of its own and is polled only while the connection can send, so a slow
+//! client gets backpressure and costs only its outbox.
 //!
-//! Nothing ticks: the hub task sleeps until rows arrive, a watcher starts in the past or an outbox
-//! that was full has room.
+//! There is no polling: the hub task sleeps until rows arrive, a watcher starts at a past revision, or a
+//! full outbox drains.
 
 mod follower;
 mod guard;

@@ -15,7 +15,7 @@ use super::hub::Hub;
 use super::source::WatchSource;
 use super::stream::WatchStream;
 
-/// Metadata by which a client asks to be told when there is no leader.
+/// Metadata key with which a client requires a leader.
 const NEEDS_LEADER: &str = "hasleader";
 
 /// Opens streams on the hub.
@@ -30,8 +30,8 @@ impl NamedService for WatchService {
 }
 
 impl WatchService {
-    /// Serves the watchers of `hub`, whose task must be running ([`Hub::run`]). Made once the
-    /// source's store is loaded, before the first call: what the hub did not see lies in history.
+    /// Serves the watchers of `hub`, whose task must be running ([`Hub::run`]). Call it after the store is
+    /// loaded and before the first request: earlier rows are read from history.
     pub fn new(hub: Arc<Hub>, source: Arc<dyn WatchSource>) -> Self {
         hub.replaced(source.header().revision);
         Self { hub, source }
@@ -69,7 +69,7 @@ impl WatchService {
     /// every watcher.
     ///
     /// # Errors
-    /// `NoLeader` when the client asked to be told and there is none.
+    /// `NoLeader` if the client requires a leader and there is none.
     pub fn open<B>(&self, headers: &HeaderMap, guard: Guard, body: B) -> Result<WatchStream, Error>
     where
         B: Body<Data = Bytes> + Send + 'static,

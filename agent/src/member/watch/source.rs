@@ -15,10 +15,10 @@ use store::{
 
 /// The member, as the watch service sees it.
 pub trait WatchSource: Send + Sync + 'static {
-    /// What lies behind the watchers that catch up.
+    /// The history that lagging watchers catch up from.
     fn past(&self) -> &dyn Past;
 
-    /// Who answers, with the store's current revision and the current term.
+    /// A response header with the store's current revision and the current term.
     fn header(&self) -> ResponseHeader;
 
     /// Whether a leader is known.
@@ -59,7 +59,7 @@ impl Past for StorePast {
         self.store.wait_for_replacement()?;
         match loaded {
             Ok(record) => Ok(Some(record)),
-            // Compaction may run between the event and this; what it removed nobody can expect.
+            // A compaction may have removed the row since the event; that is not an error.
             Err(HistoryError::Missing(_)) if revision.main <= self.compact_revision() => Ok(None),
             Err(error) => Err(error),
         }

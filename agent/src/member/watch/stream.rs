@@ -26,8 +26,8 @@ use super::source::WatchSource;
 const CHUNK_BYTES: usize = 64 << 10;
 /// Requests carried out before the connection gets its turn again.
 const REQUESTS_PER_POLL: usize = 64;
-/// The progress interval is longer by up to this fraction of itself, drawn once per stream, so that
-/// a thousand idle streams are not told in the same instant.
+/// Each stream lengthens its progress interval by a random amount of up to one part in this many, so that
+/// idle streams are not all notified at once.
 const JITTER_FRACTION: u32 = 10;
 
 /// Body of the response to `Watch`; closes its watchers when dropped.
@@ -129,8 +129,8 @@ impl WatchStream {
         }
     }
 
-    /// Ends the watchers whose permission is gone. Asked when there is something to send and before
-    /// it is: a change that was applied before what is ready is seen here.
+    /// Cancels watchers that have lost their permission. Called once events are ready and before they are
+    /// sent, so it sees every auth change applied before those events.
     fn ask_again(&mut self) {
         if self.guard.has_changed() {
             let reason = |key: &[u8], range_end: &[u8]| self.guard.revocation(key, range_end);
@@ -198,9 +198,9 @@ impl Progress {
     }
 }
 
-/// What the client is told when its requests end in an error: a message it should not have sent is
-/// named, a stream that broke off is confirmed in etcd's words. (A stream the client has reset does
-/// not come here: tonic ends its requests without an error, and the connection drops the body.)
+/// Maps an error on the request stream to the final status: an invalid message keeps its error, and a
+/// broken stream gets etcd's text. (A client reset does not get here: tonic ends the request stream without
+/// an error, and the connection drops the body.)
 fn end_of_requests(status: Status) -> Status {
     match status.code() {
         Code::Internal | Code::OutOfRange | Code::ResourceExhausted | Code::Unimplemented => status,

@@ -1,4 +1,4 @@
-//! `--restore-from`: a store of backups, by way of `quoratectl`, which alone speaks to object stores.
+//! `--restore-from`: accesses a backup store by running `quoratectl`, which has the object store clients.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -41,7 +41,7 @@ impl Backups for BackupStore {
 }
 
 impl BackupStore {
-    /// The program beside this one, else that on the path.
+    /// Runs the `quoratectl` next to this executable, or else the one in `PATH`.
     fn command(&self, verb: &str) -> Command {
         let beside = std::env::current_exe().ok().map(|own| own.with_file_name(PROGRAM));
         let mut command =

@@ -1,4 +1,4 @@
-//! `--other-peers-client-urls`: members tell at their client ports where their peer ports are.
+//! `--other-peers-client-urls`: discovers peer URLs by querying other members' client ports.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,19 +13,19 @@ use crate::roles::recover::endpoints;
 use crate::roles::web_client::WebClient;
 use crate::routes::http::members::{PATH, PEER_URLS};
 
-/// A member that does not serve yet lets its clients wait.
+/// Request timeout. A member that is not serving yet accepts connections but does not respond.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
 pub struct ClientSeeds {
     client: WebClient,
-    /// Each with the peer URLs that it told last.
+    /// Each client URL, with the peer URLs that it last returned.
     asked: Vec<(Url, Mutex<Vec<String>>)>,
 }
 
 impl ClientSeeds {
-    /// `None` without such URLs.
+    /// Returns `None` if the flag is not set.
     pub fn open(config: &Config) -> anyhow::Result<Option<Self>> {
         let urls = &config.boot.other_peers_client_urls;
         if urls.is_empty() {
@@ -38,7 +38,8 @@ impl ClientSeeds {
         }))
     }
 
-    /// Asks them whenever the running member has no leader: all the others may have moved.
+    /// Refreshes the seeds while the running member has no leader: the other members may all have new
+    /// addresses.
     pub async fn follow(&self, lifecycle: &Lifecycle) {
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
@@ -48,7 +49,7 @@ impl ClientSeeds {
         }
     }
 
-    /// Asks all of them once.
+    /// Queries every client URL once.
     pub async fn refresh(&self) {
         let asking = self.asked.iter().map(|(url, told)| self.ask(url, told));
         join_all(asking).await;

@@ -1,7 +1,7 @@
-//! `quorate boot`: a member that operates itself, made to be process 1 of a container.
+//! `quorate boot`: a member in self-healing mode, designed to be PID 1 of a container.
 //!
-//! What is to become of a data directory is decided in `raft::join`. This role tells it what the
-//! surroundings say, and turns refusals into exit codes.
+//! `raft::join` decides what to do with the data directory. This role supplies it with information from the
+//! platform, and maps its errors to exit codes.
 
 mod backups;
 mod client_seeds;
@@ -26,10 +26,10 @@ use crate::config::{Config, ProxyMode};
 const EXIT_DATA: u8 = 65;
 const EXIT_IO: u8 = 74;
 const EXIT_LOCKED: u8 = 75;
-/// The exit code for settings that cannot be right.
+/// The exit code for invalid settings.
 pub const EXIT_SETTINGS: u8 = 78;
 
-/// Runs a member until it is told to stop, or refuses in one line.
+/// Runs a member until it is stopped, or prints one line that says why it cannot run.
 pub fn run(config: Config) -> ExitCode {
     if config.proxy.mode != ProxyMode::Off {
         return member::run(config);
@@ -43,7 +43,7 @@ pub fn run(config: Config) -> ExitCode {
     if status == ExitCode::SUCCESS { status } else { code.into() }
 }
 
-/// Runs a discovery service, with the token that its surroundings name.
+/// Runs a discovery service. In a deis/etcd pod, also creates the configured token.
 pub fn run_discovery(config: Config) -> ExitCode {
     if let Err(error) = deis::make_token(&config) {
         eprintln!("quorate: {error:#}");
@@ -53,8 +53,8 @@ pub fn run_discovery(config: Config) -> ExitCode {
 }
 
 fn exit_code(error: &anyhow::Error, config: &Config) -> u8 {
-    // Whatever comes before the member's own look at the directory may have stumbled over it: a second process
-    // finds its ports taken, too.
+    // An error from before the member opened the data directory may still be caused by that directory: a
+    // second process, for example, fails on its ports first.
     let of_directory = || {
         let found = storage::DataDir::inspect(&config.data_dir, config.wal_dir.as_deref());
         found.err().map_or(StartFault::Settings, |error| (&error).into())

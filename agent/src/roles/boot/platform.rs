@@ -1,5 +1,5 @@
-//! What `quorate boot` learns from outside the cluster: from Kubernetes and from a discovery service.
-//! When one of them does not answer, what it would have said is unknown; nothing follows from that.
+//! Information that `quorate boot` gets from Kubernetes and from a discovery service. If a source does not
+//! respond, its information is treated as unknown and triggers no action.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,32 +19,32 @@ use crate::config::{Config, Discovery, FoundingMember, Url, WitnessPlace};
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::roles::discovery_token::Token;
 
-/// The time between two looks, before it is scaled, and at least.
+/// The polling interval before time scaling, and its lower bound.
 const POLL_EVERY: Duration = Duration::from_secs(5);
 const POLL_EVERY_MIN: Duration = Duration::from_millis(400);
 
-/// How much of a pod's grace period the question why it is stopped may take.
+/// How much of the pod's grace period may be spent asking Kubernetes why the pod is being stopped.
 const STOP_QUESTION_MAX: Duration = Duration::from_secs(2);
 
-/// The surroundings of one member.
+/// The deployment environment of one member.
 pub struct Platform {
     own: FoundingMember,
     timers: Timers,
     witness: Option<Arc<dyn Witness>>,
     token: Option<Token>,
     workload: Option<Workload>,
-    /// The StatefulSet names the founders.
+    /// The StatefulSet determines the initial members.
     founds_by_workload: bool,
     /// `--cluster-size`.
     size: Option<usize>,
-    /// The peer URL of a Service before the members.
+    /// The peer URL of a Kubernetes Service in front of the members.
     service: Option<String>,
     /// Never held across a wait.
     learned: Mutex<Learned>,
     facts: watch::Sender<raft::Platform>,
 }
 
-/// The last answers. Old seeds do no harm and are kept; old facts would, and are not.
+/// The latest responses. Stale seeds are harmless and kept; stale pod facts are dangerous and discarded.
 #[derive(Default)]
 struct Learned {
     pod_seeds: Vec<Url>,
@@ -54,10 +54,10 @@ struct Learned {
 }
 
 impl Platform {
-    /// Asks nobody yet. Blocks.
+    /// Sets up the sources without contacting them. Blocks.
     ///
     /// # Errors
-    /// One line, when the settings name what this process cannot have.
+    /// One line, if the settings name a source that is not available to this process.
     pub fn open(config: &Config) -> anyhow::Result<Arc<Self>> {
         let (boot, variables) = (&config.boot, Variables::of_process());
         let own = FoundingMember {
@@ -75,7 +75,7 @@ impl Platform {
             Some(set) => {
                 Some(workload(set).map_err(|line| anyhow!("--kubernetes-statefulset: {line}"))?)
             }
-            // Its pods do without the API server, only slower.
+            // deis/etcd pods also work without the API server, only more slowly.
             None if is_deis => workload(Owner::Labels(deis::SELECTOR)).ok(),
             None => None,
         };
@@ -113,20 +113,21 @@ impl Platform {
         self.service.iter().cloned().chain(others.map(Url::to_string)).collect()
     }
 
-    /// Who is wanted and who is there, kept fresh by [`Platform::follow`].
+    /// The desired and the existing members, kept up to date by [`Platform::follow`].
     pub fn facts(&self) -> watch::Receiver<raft::Platform> {
         self.facts.subscribe()
     }
 
-    /// Tries once to learn the founders, which may be others; `None` when the settings list them.
+    /// Tries once to determine the initial members, which may not include this one; `None` if the settings
+    /// list them.
     ///
     /// # Errors
-    /// One line that says what is waited for. The member may still join a cluster by the seeds.
+    /// One line that says what is still missing. The member may still join a cluster through the seeds.
     pub async fn founders(&self) -> Result<Option<Vec<FoundingMember>>, String> {
         match (&self.token, &self.workload) {
             (Some(token), workload) => {
                 if let Some(workload) = workload {
-                    // Without an answer every registration counts.
+                    // If the API server does not respond, every registration counts.
                     let _ = self.observe(workload).await;
                 }
                 self.read_token(token).await?;
@@ -140,7 +141,8 @@ impl Platform {
         }
     }
 
-    /// Whether the StatefulSet was scaled in past this pod. Without an answer it was not.
+    /// Whether a scale-in has removed this pod from the StatefulSet. False if the API server does not
+    /// respond.
     pub async fn is_going_for_good(&self) -> bool {
         let Some(workload) = &self.workload else { return false };
         let Ok(Ok(Some(set))) = timeout(STOP_QUESTION_MAX, workload.stateful_set()).await else {
@@ -177,7 +179,8 @@ impl Platform {
         }
     }
 
-    /// A member that serves needs no seeds, and the size of a token does not change.
+    /// Polls the token until the member serves and the size is known. A serving member needs no seeds, and
+    /// the size never changes.
     async fn follow_token(&self, lifecycle: &Lifecycle) {
         let Some(token) = &self.token else { return };
         loop {

@@ -1,5 +1,5 @@
-//! Founders by a discovery token, one try at a time: unlike a plain member, one that operates itself
-//! looks for a running cluster in between, and a place that a vanished pod took is free again.
+//! Determines the initial members from a discovery token, one attempt at a time. Unlike a plain member, a
+//! self-healing one looks for a running cluster between attempts, and reuses the slot of a vanished pod.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::config::FoundingMember;
 use crate::roles::discovery_token::{Node, Token};
 use crate::routes::v2::registry::FORMED;
 
-/// Who has registered, the earliest first. What is no member is left out.
+/// The registered members, earliest first. Entries that do not parse are skipped.
 pub async fn registered(token: &Token) -> Result<Vec<FoundingMember>, String> {
     let directory = token.get("").await?.unwrap_or_default();
     let mut keys: Vec<Node> = directory.into_registrations().collect();
@@ -15,8 +15,8 @@ pub async fn registered(token: &Token) -> Result<Vec<FoundingMember>, String> {
     Ok(keys.iter().flat_map(|key| FoundingMember::parse_list(&key.value)).flatten().collect())
 }
 
-/// Registers `own` while there is room, and gives the founders once all have. `pods` are the names
-/// that exist, where that is known.
+/// Registers `own` if a slot is free, and returns the initial members once all have registered. `pods`
+/// holds the names of the existing pods, if known.
 ///
 /// # Errors
 /// One line that says what is waited for.
@@ -41,25 +41,26 @@ pub async fn founders(
     }
 }
 
-/// Whether its pod is among `pods`, or those are not known.
+/// Whether the member's pod is among `pods`, or the pods are unknown.
 pub fn may_exist(member: &FoundingMember, pods: Option<&BTreeSet<String>>) -> bool {
     pods.is_none_or(|pods| pods.contains(&member.name))
 }
 
-/// With the key and the value that etcd writes.
+/// Registers `own`, with the same key and value as etcd.
 async fn register(token: &Token, own: &FoundingMember) -> Result<(), String> {
     let urls: Vec<String> = own.peer_urls.iter().map(ToString::to_string).collect();
     let parts: Vec<String> = urls.iter().map(|url| format!("{}={url}", own.name)).collect();
     let (key, value) = (format!("/{}", raft::founder_id(&urls, token.url())), parts.join(","));
     if !token.create(&key, &value).await? {
-        // Another name has had this address before.
+        // The key is taken: a member with another name registered this address earlier.
         let named = raft::founder_id(&parts, token.url());
         token.create(&format!("/{named}"), &value).await?;
     }
     Ok(())
 }
 
-/// The first `size`, by name. One that comes with the name or the address of another takes its place.
+/// The first `size` registrations, sorted by name. A later one with the same name or address takes the
+/// earlier one's slot.
 fn choose(
     registered: Vec<FoundingMember>,
     size: usize,

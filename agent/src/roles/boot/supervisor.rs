@@ -1,4 +1,4 @@
-//! Tells a member that is joining who the founders and the seeds are, as they become known.
+//! Supplies a joining member with the initial members and seeds as they become known.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::roles::member::discovery::{self, CompleteCluster};
 use crate::roles::member::joining::{self, Joined};
 use crate::roles::member::{Supervisor, settings};
 
-/// The pause between two looks, unscaled, and at least.
+/// The polling interval before time scaling, and its lower bound.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 const LOOK_EVERY_MIN: Duration = Duration::from_millis(300);
 
@@ -35,9 +35,9 @@ pub struct Boot {
 struct Founders {
     members: Vec<(String, Vec<String>)>,
     token: String,
-    /// Why this member founds nothing with them.
+    /// Why this member must not bootstrap a cluster with these members.
     fault: Option<String>,
-    /// Their peer URLs, or those of founders whose names are not known.
+    /// Peer URLs of the other initial members, including any whose names are unknown.
     seeds: Vec<String>,
 }
 
@@ -61,7 +61,7 @@ impl Founders {
 }
 
 impl Boot {
-    /// Asks nobody yet.
+    /// Sets up the supervisor without any network request.
     pub fn open(config: &Config) -> anyhow::Result<Self> {
         let founders = match config.founding_members.len() > 1 {
             true => Founders::of(config),
@@ -115,7 +115,7 @@ impl Boot {
                 Err(error) if matches!(error.downcast_ref(), Some(StartError::Outdated)) => {}
                 outcome => return outcome,
             }
-            // A recovery comes before the first round.
+            // A recovery from quorum loss runs before the first join round, so it must not be repeated.
             if let Some(join) = &mut raft.join {
                 join.finding.take_if(|finding| *finding == Finding::QuorumLost);
             }
@@ -139,7 +139,7 @@ impl Boot {
     async fn find_founders(&self, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Founders {
         let mut config = self.config.clone();
         match config.discovery.clone() {
-            // It must not register as a founder.
+            // A member with data must not register as an initial member.
             Some(Discovery::Registry { .. }) if has_data => {
                 return Founders::unknown(&config, HAD_DATA);
             }
@@ -160,7 +160,8 @@ impl Boot {
         Founders::of(&config)
     }
 
-    /// Members that only know of one another would each found a cluster of one.
+    /// Whether this member may only join. Members with nothing but seeds would each bootstrap their own
+    /// cluster.
     fn is_mere_joiner(&self) -> bool {
         let (boot, join) = (&self.config.boot, &self.config.join);
         let has_seeds = join.iter().any(|seeds| !seeds.urls.is_empty() || seeds.file.is_some());
@@ -171,7 +172,7 @@ impl Boot {
 
 const HAD_DATA: &str = "it has been a member before";
 
-/// By the keys of another cluster or the records of a domain, as a plain member finds them.
+/// Finds the initial members through v3 discovery keys or SRV records, as a plain member does.
 async fn discovered(mut config: Config, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Founders {
     if has_data {
         let seeds = discovery::find_members(&config).await.unwrap_or_default();
@@ -202,7 +203,7 @@ impl Supervisor for Boot {
         lifecycle: &'a Arc<Lifecycle>,
     ) -> BoxFuture<'a, anyhow::Result<Joined>> {
         self.complete(raft);
-        // What keeps the directory from being looked at, joining reports.
+        // If the data directory cannot be inspected, the join reports the error.
         let has_data = discovery::has_data(&self.config).unwrap_or(true);
         Box::pin(async move {
             tokio::select! {

@@ -12,7 +12,7 @@ use transport::listener::{bind, bind_one_family};
 use transport::socket::Listening;
 use transport::unix_socket::{self, Purpose};
 
-/// A socket for clients may be used by whoever the process's umask lets, as etcd has it.
+/// The client unix socket. As in etcd, the process's umask determines who may connect.
 pub const CLIENTS: Purpose = Purpose {
     name: "the client socket",
     flag: "unix:// URL in --listen-client-urls",
@@ -20,12 +20,11 @@ pub const CLIENTS: Purpose = Purpose {
     backlog: 1024,
 };
 
-/// As that, for the other members.
+/// The peer unix socket, with the same permissions as [`CLIENTS`].
 pub const PEERS: Purpose =
     Purpose { name: "the peer socket", flag: "unix:// URL in --listen-peer-urls", ..CLIENTS };
 
-/// A socket that is bound, and the URLs it was bound for: one, or the same place with and without
-/// TLS.
+/// A bound socket and its URLs: one URL, or the same address with and without TLS.
 #[derive(Debug)]
 pub struct Bound<'a> {
     /// The socket.
@@ -34,7 +33,7 @@ pub struct Bound<'a> {
 }
 
 impl Bound<'_> {
-    /// What it lets in, as its URLs say; `port` is its name in metrics.
+    /// The socket's accept policy, derived from its URLs; `port` is its name in metrics.
     ///
     /// # Errors
     /// When TLS is to be spoken and there is no certificate.
@@ -43,7 +42,7 @@ impl Bound<'_> {
     }
 }
 
-/// Opens a socket for every place that is named; `purpose` is what files are for.
+/// Opens one socket per distinct address in `urls`; `purpose` applies to unix sockets.
 ///
 /// # Errors
 /// One line that names the URL and what is wrong with it.
@@ -88,8 +87,7 @@ enum Endpoint<'a> {
     File(&'a Path),
 }
 
-/// The places that are named, each once, with the URLs that name it. Port 0 is a new place for
-/// every URL, unless both name one socket.
+/// Groups `urls` by distinct endpoint. Each URL with port 0 gets its own, unless two URLs share a socket.
 async fn endpoints(urls: &[Url]) -> anyhow::Result<Vec<(Endpoint<'_>, Vec<&Url>)>> {
     let mut endpoints: Vec<(Endpoint<'_>, Vec<&Url>)> = Vec::new();
     for url in urls {
@@ -114,7 +112,7 @@ async fn resolve(url: &Url) -> anyhow::Result<SocketAddr> {
         .await
         .with_context(|| format!("cannot listen on {url}: its host is not known here"))?
         .collect();
-    // "localhost" is where clients look for 127.0.0.1 first.
+    // Prefer IPv4: for "localhost", clients try 127.0.0.1 first.
     let best = found.iter().find(|address| address.is_ipv4()).or(found.first());
     best.copied().with_context(|| format!("cannot listen on {url}: its host has no address"))
 }

@@ -1,5 +1,5 @@
-//! `quorate check`: whether a member could start with its settings. What a start opens is opened the
-//! same way and closed again; nothing stays behind.
+//! `quorate check`: tests whether a member could start with its settings. It opens and closes the same
+//! resources as a real start, and leaves nothing behind.
 
 use std::io;
 use std::path::Path;
@@ -17,18 +17,18 @@ use crate::member::auth::Authenticator;
 use crate::process::mlock;
 use transport::threads;
 
-/// The directory, at the root of a machine, container or tree of its own, that is emptied when the machine
-/// starts; what is below it is made by who starts the services.
+/// The name of the runtime directory (`/run`, also within a container or another root). It is emptied at
+/// boot, and the service manager creates its subdirectories.
 const MADE_FOR_SERVICES: &str = "run";
 
-/// The variable by which the charm leaves addresses and sockets to the start: a hook asks about the settings
-/// alone, at any moment, and a member that is just ending may have its ports still.
+/// Setting this variable to `false` skips the socket checks. The charm does so: a hook checks only the
+/// settings, at any time, and a stopping member may still hold its ports.
 const SOCKETS: &str = "QUORATE_CHECK_SOCKETS";
 
-/// As [`super::check`], for what is no certificate.
+/// As [`super::check`], without the certificate checks.
 ///
 /// # Errors
-/// The line that a start would end with.
+/// The error that a real start would fail with.
 pub fn all_but_certificates(config: &Config) -> anyhow::Result<Vec<String>> {
     Log::check(&config.log)?;
     if config.memory_lock {
@@ -61,7 +61,7 @@ fn is_running(config: &Config) -> anyhow::Result<bool> {
     }
 }
 
-/// Opens every socket as a start does. While a member runs, its own are in use, and that is no fault.
+/// Opens every socket as a real start does. If a member is running, "address in use" is not an error.
 async fn check_sockets(config: &Config, is_running: bool) -> anyhow::Result<Vec<String>> {
     let urls = &config.urls;
     let lists = [
@@ -71,7 +71,7 @@ async fn check_sockets(config: &Config, is_running: bool) -> anyhow::Result<Vec<
         (PEERS, &urls.listen_peer),
     ];
     let mut notes = Vec::new();
-    // They stay open to the end: two lists may name the same place.
+    // Keep the sockets open until the end, to detect two lists that name the same address.
     let mut opened = Vec::new();
     for (purpose, list) in lists {
         let is_here =
@@ -97,7 +97,7 @@ async fn check_sockets(config: &Config, is_running: bool) -> anyhow::Result<Vec<
     Ok(notes)
 }
 
-/// Whether the directory of a socket has to be there by now.
+/// Whether to test this socket now. False if its directory is only created at service start.
 fn is_due(path: &Path, config: &Config, notes: &mut Vec<String>) -> bool {
     let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
     let Some(directory) = directory.filter(|directory| !directory.exists()) else { return true };

@@ -1,4 +1,4 @@
-//! A start on the data directory of an etcd: it becomes one of ours first, and etcd's data are kept.
+//! Imports an etcd data directory at startup. etcd's own files are kept.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -9,11 +9,10 @@ use super::settings::texts;
 use crate::config::Config;
 use crate::member::lifecycle::{Lifecycle, State};
 
-/// Imports what an etcd has left in the data directory, if one has. Dropping the future leaves it to the
-/// next start.
+/// Imports the data directory if it is etcd's. If the future is dropped, the next start does the import.
 ///
 /// # Errors
-/// When there is something that cannot be imported; it is as it was then.
+/// If etcd's data cannot be imported; the directory is then unchanged.
 pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
     let path = config.data_dir.clone();
     let is_resumed = tokio::task::spawn_blocking(move || EtcdDir::resume(&path)).await?;
@@ -41,8 +40,8 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
     Ok(())
 }
 
-/// What a start will do about data of an etcd in the data directory, in a line for a person; `None` when there
-/// are none. Changes nothing.
+/// Describes what a start would do with etcd data in the data directory; `None` if there is none.
+/// Read-only.
 ///
 /// # Errors
 /// As [`import`].
@@ -57,7 +56,7 @@ pub fn outlook(config: &Config) -> anyhow::Result<Option<String>> {
     Ok(found.map(|found| format!("{data_dir} holds {found}: a start imports it")))
 }
 
-/// What an etcd has left in the data directory. Reads its log, and changes nothing.
+/// Detects etcd data in the data directory by reading its WAL. Read-only.
 ///
 /// # Errors
 /// When it cannot be imported.
@@ -67,7 +66,7 @@ fn find(config: &Config) -> anyhow::Result<Option<EtcdDir>> {
 }
 
 const DOING: &str = "cannot import the data of etcd";
-/// Most directories that cannot even be looked at have nothing of etcd in them.
+/// A neutral error prefix, because most unreadable directories have nothing to do with etcd.
 const STARTING: &str = "cannot start";
 
 /// Seconds since 1970; a clock before that counts as 1970.

@@ -1,4 +1,4 @@
-//! Getting a place in a cluster, as far as the process has a part in it: saying how it goes.
+//! Runs `raft::join` and reports its progress in the process state.
 
 use anyhow::Context;
 use raft::JoinProgress;
@@ -6,20 +6,19 @@ use tokio::sync::watch;
 
 use crate::member::lifecycle::{Lifecycle, State};
 
-/// What joining came to.
+/// The outcome of joining.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Joined {
     /// The data directory belongs to a member: it can start.
     Ready,
-    /// The member that the data directory belonged to has left, and nothing says to come back.
+    /// The data directory's member has left the cluster and is not configured to rejoin.
     Left,
 }
 
-/// Brings the data directory to where the node can start. Dropping the future ends it at once;
-/// the next start goes on where it was.
+/// Prepares the data directory so that the node can start. Cancel safe: the next start resumes the work.
 ///
 /// # Errors
-/// What a person has to do something about, in one line.
+/// One line that describes what the operator must fix.
 pub async fn join(config: &raft::Config, lifecycle: &Lifecycle) -> anyhow::Result<Joined> {
     let operates_itself = config.join.is_some();
     let (progress, seen) = watch::channel(JoinProgress::Inspecting);
@@ -34,7 +33,7 @@ pub async fn join(config: &raft::Config, lifecycle: &Lifecycle) -> anyhow::Resul
     Ok(if is_left { Joined::Left } else { Joined::Ready })
 }
 
-/// Says what happens until joining ends, and whether it ended with nothing to join.
+/// Reports progress until joining ends. Returns whether it ended because the member has left.
 async fn follow(
     mut seen: watch::Receiver<JoinProgress>,
     lifecycle: &Lifecycle,

@@ -1,4 +1,4 @@
-//! Everything a member listens on, open and with what each lets in.
+//! Opens all of a member's listeners with their accept policies.
 
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
@@ -13,11 +13,10 @@ use crate::member::certificates::Certificates;
 use transport::listener::{Listener, Port};
 use transport::socket::Listening;
 
-/// Mode of a data directory that is made here, as of one that the member makes.
+/// The mode of a new data directory, the same as when the member creates it.
 const PRIVATE: u32 = 0o700;
 
-/// Makes the data directory when a unix socket is to be in it: before the first start it may not be
-/// there, and sockets come first.
+/// Creates the data directory if a unix socket is to be in it, because sockets are opened before storage.
 ///
 /// # Errors
 /// One line that names the directory.
@@ -36,16 +35,17 @@ pub fn make_their_directory(config: &Config) -> anyhow::Result<()> {
 /// The open sockets of a member.
 #[derive(Debug)]
 pub struct Sockets {
-    /// For clients, with what is served there; those that were configured first come first.
+    /// Client listeners with their port kinds, in configuration order.
     pub clients: Vec<(Port, Listener)>,
     /// For the other members.
     pub peers: Vec<PeerListener>,
-    /// What is shown and trusted on them.
+    /// The TLS certificates and trusted CAs of these listeners.
     pub certificates: Arc<Certificates>,
 }
 
 impl Sockets {
-    /// Opens them all, and then the certificates: nothing is written before every address is ours.
+    /// Binds all sockets and then loads the certificates, so that nothing is written until every bind
+    /// succeeded.
     ///
     /// # Errors
     /// One line that names the URL, or the flag and its file.

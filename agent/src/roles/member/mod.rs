@@ -1,4 +1,4 @@
-//! The life of the process: start the parts in order, wait for a reason to end, stop them in order.
+//! The member process: starts the components in order, waits for a reason to stop, and stops them in order.
 
 pub(super) mod bind;
 mod check;
@@ -49,13 +49,13 @@ use transport::threads::{self, ConnectionThreads};
 /// Threads that serve clients, at least: one may be busy with a long answer.
 const THREADS_MIN: usize = 2;
 
-/// How much of its grace period a member that goes for good spends on leaving; after that the leader removes it.
+/// How much of its grace period a scaled-in member spends on leaving. If that fails, the leader removes it.
 const LEAVE_MAX: Duration = Duration::from_secs(20);
 
-/// Looks for everything that would stop a start. Returns what would not, but should be known.
+/// Checks for anything that would make a start fail, and returns non-fatal warnings.
 ///
 /// # Errors
-/// The line that a start would end with.
+/// The error that a real start would fail with.
 pub fn check(config: &Config) -> anyhow::Result<Vec<String>> {
     Certificates::check(&config.certificates)?;
     let notes = check::all_but_certificates(config)?;
@@ -84,7 +84,7 @@ pub fn run(config: Config) -> ExitCode {
     })
 }
 
-/// Runs `life` with its log open, and begins the process again when that is what it has ended for.
+/// Runs `life` with logging set up, and re-executes the process if it ends with a [`Restart`].
 pub(super) fn restarting(config: &Config, life: impl FnOnce() -> anyhow::Result<()>) -> ExitCode {
     let (began, mut restart) = (Instant::now(), None);
     let status = logged::run(&config.log, || {
@@ -105,12 +105,12 @@ pub(super) fn run_logged(
     }
     let runtime = threads::runtime().context("cannot start the threads of the member")?;
     let outcome = runtime.block_on(live(config, supervisor));
-    // What still runs then belongs to connections that did not end in time.
+    // Any remaining tasks belong to connections that did not close in time.
     runtime.shutdown_background();
     outcome
 }
 
-/// The admin socket is there from the first moment to the last.
+/// Runs the member, with the admin socket open for the whole life of the process.
 async fn live(config: Config, supervisor: Option<Arc<dyn Supervisor>>) -> anyhow::Result<()> {
     for warning in config.warnings.iter().chain(&peer_trust::warning(&config)) {
         tracing::warn!("{warning}");
@@ -197,7 +197,7 @@ async fn serve_and_leave(
     }
 }
 
-/// The member did not start.
+/// Handles a failed start: restarts, exits, or waits for a signal.
 async fn refuse(
     error: anyhow::Error,
     config: &Config,
@@ -209,7 +209,7 @@ async fn refuse(
         return Err(restart.into());
     }
     lifecycle.enter(State::Refused, format!("{error:#}"));
-    // A supervisor's restart cannot mend a mixed-up directory, so only the first such start exits.
+    // A restart by the supervisor cannot fix a wrong data directory, so only the first such start exits.
     let is_repeated = || {
         error.downcast_ref().is_some_and(StartError::is_wrong_directory)
             && storage::DataDir::note_refusal(&config.data_dir)
@@ -223,18 +223,18 @@ async fn refuse(
     Err(error)
 }
 
-/// The member cannot go on. Its state cannot be trusted to be flushed in order: the log has it.
+/// Handles a fatal stop. State is not flushed, because it cannot be trusted; the raft log has every write.
 fn end_with(reason: &StopReason, config: &Config) -> anyhow::Result<()> {
     if let Some(restart) = config.join.as_ref().and(Restart::after_end(reason, config.boot.is_on)) {
         return Err(restart.into());
     }
     match reason {
-        // As etcd ends: there is no use in starting it again.
+        // Exit successfully, as etcd does: restarting a removed member is pointless.
         StopReason::Removed if config.join.is_none() => {
             tracing::warn!("{reason}");
             Ok(())
         }
-        // To be started again: then it asks the cluster for a place.
+        // Exit with an error: after the restart, the member sends a new join request.
         StopReason::Superseded | StopReason::RolledBack => bail!("{reason}"),
         _ => {
             let reason = format!(
@@ -253,13 +253,13 @@ async fn leave_for_good(running: &Running) {
     }
 }
 
-/// Whether the member of the data directory is none any more.
+/// Whether the data directory's member was removed or has left.
 fn is_gone(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(StartError::Removed | StartError::Left))
 }
 
-/// The member has left: the process only says so, until it is stopped. Ending by itself would make
-/// the service manager start it again, and it would come back.
+/// After leaving the cluster, only reports that state until stopped. If the process exited, the service
+/// manager would restart it and it would rejoin.
 async fn idle(
     lifecycle: &Lifecycle,
     mut leave_requests: mpsc::Receiver<LeaveRequest>,

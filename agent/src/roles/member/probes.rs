@@ -32,7 +32,8 @@ pub struct Probes {
 }
 
 impl Probes {
-    /// Shares the sockets, which stay open for the member. Only a member that joins by itself does.
+    /// Serves probes on duplicates of the metrics sockets, which stay open for the member. Does nothing
+    /// unless the member joins by itself.
     ///
     /// # Errors
     /// When the process has no descriptor left.
@@ -58,7 +59,7 @@ impl Probes {
         Ok(probes)
     }
 
-    /// Opens the sockets anew, after the member; `None` when they are what it failed at.
+    /// Reopens the sockets after the member has stopped; `None` if they cannot be opened.
     pub async fn reopen(config: &Config, lifecycle: &Arc<Lifecycle>) -> Option<Self> {
         for _ in (0..REOPEN_TRIES_MAX).filter(|_| config.boot.is_on) {
             if let Ok(sockets) = Sockets::open(config).await {
@@ -71,7 +72,7 @@ impl Probes {
 }
 
 impl Drop for Probes {
-    /// Connections that are kept alive would never see the member.
+    /// Closes keep-alive connections, which would otherwise never reach the real member.
     fn drop(&mut self) {
         self.stop.send_replace(true);
     }

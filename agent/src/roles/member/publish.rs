@@ -1,4 +1,4 @@
-//! A member tells the others its name and where clients reach it.
+//! Publishes this member's name and client URLs through the raft log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::member::Member;
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
-/// Publishes until it succeeds: without a quorum nobody could read it anyway.
+/// Retries until it succeeds: without a quorum, nobody could read the entry anyway.
 pub async fn publish(member: Arc<Member>, name: String, client_urls: Vec<String>) {
     let attributes = MemberAttributes { member: member.node.member_id(), name, client_urls };
     let mut pause = PAUSE_MIN;

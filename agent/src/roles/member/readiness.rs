@@ -24,8 +24,9 @@ const FLUSH_MAX: Duration = Duration::from_secs(2);
 /// The kind of the operator wait of a member that has neither data nor a leader.
 const NO_DATA: &str = "no_data";
 
-/// Returns true when `publishing` is done: it went through the log, so everything before it is applied here.
-/// Returns false when the member cannot catch up and serves what it has; `publishing` goes on then.
+/// Returns true when `publishing` completes: its entry went through the log, so all earlier entries are
+/// applied here. Returns false if the member cannot catch up and serves its local data; `publishing` then
+/// continues.
 pub async fn wait(member: &Member, publishing: impl Future<Output = ()>) -> bool {
     let node = &member.node;
     let is_first_start = !has_caught_up_once(node);

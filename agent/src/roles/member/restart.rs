@@ -1,5 +1,5 @@
-//! Beginning again as the same process: `exec` ends every thread, file and lock of the member that was, and
-//! keeps the process id. What was found goes along in the environment, so the data directory is not touched.
+//! Restarts in place: `exec` releases all threads, files and locks of the old member and keeps the process
+//! ID. The reason is passed in the environment, so nothing is written to the data directory.
 
 use std::env;
 use std::os::unix::process::CommandExt;
@@ -12,12 +12,12 @@ use thiserror::Error;
 const FINDING: &str = "QUORATE_RESTART_FINDING";
 const COUNT: &str = "QUORATE_RESTART_COUNT";
 
-/// The pause before the second restart in a row, unscaled; it doubles. A life as long as the longest pause
-/// ends the row.
+/// The delay before the second consecutive restart, before time scaling. It doubles each time, and resets
+/// once the process has run for the maximum delay.
 const PAUSE_FIRST: Duration = Duration::from_secs(10);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 
-/// The member has ended in a way that another look at its directory mends.
+/// An error that a restart can fix, by inspecting the data directory again.
 #[derive(Debug, Error)]
 #[error("{reason}")]
 pub struct Restart {
@@ -26,7 +26,7 @@ pub struct Restart {
 }
 
 impl Restart {
-    /// Of a member that could not start.
+    /// The restart for a failed start, if one would help.
     pub fn after_start(error: &anyhow::Error, is_boot: bool) -> Option<Self> {
         let error: &StartError = error.downcast_ref()?;
         let is_final = matches!(error, StartError::Refused { .. });
@@ -35,7 +35,8 @@ impl Restart {
         is_due.then(|| Self { reason: error.to_string(), is_finding })
     }
 
-    /// Of a member that could not go on. Without `boot` the service manager restarts one that was removed.
+    /// The restart for a fatal stop, if one would help. Without `boot`, the service manager restarts a
+    /// removed member.
     pub fn after_end(reason: &StopReason, is_boot: bool) -> Option<Self> {
         let (is_due, is_finding) = match reason {
             StopReason::QuorumLost | StopReason::Corrupt(_) => (true, true),
@@ -52,7 +53,7 @@ impl Restart {
         Self { reason: "the member was stopped for a recovery".to_owned(), is_finding: false }
     }
 
-    /// Returns only when the program cannot be run.
+    /// Re-executes the program. Returns only if `exec` fails.
     pub fn exec(self, lived: Duration, timers: Timers) -> ExitCode {
         let before = if lived < timers.scaled(PAUSE_MAX) + pause(timers) { count() } else { 0 };
         let mut args = env::args_os();
@@ -69,7 +70,7 @@ impl Restart {
     }
 }
 
-/// What this process found before it began again.
+/// The problem that this process detected before it restarted itself.
 pub fn finding() -> Option<Finding> {
     let reason = env::var(FINDING).ok().filter(|reason| !reason.is_empty())?;
     // The variable holds text: the process that set it may have been another release.
@@ -77,7 +78,7 @@ pub fn finding() -> Option<Finding> {
     Some(if is_quorum_lost { Finding::QuorumLost } else { Finding::Corrupt(reason) })
 }
 
-/// How long to wait before looking again.
+/// The backoff delay before this start.
 pub fn pause(timers: Timers) -> Duration {
     let Some(doublings) = count().checked_sub(2) else { return Duration::ZERO };
     timers.scaled(PAUSE_FIRST.saturating_mul(2u32.saturating_pow(doublings)).min(PAUSE_MAX))

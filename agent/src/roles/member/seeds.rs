@@ -1,4 +1,4 @@
-//! Where a member that has no place in a cluster yet asks for one.
+//! Seeds: the peer URLs to which a joining member sends its join request.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,16 +8,16 @@ use raft::SeedSource;
 
 use crate::config::{JoinSeeds, Url, read_text};
 
-/// A longer file is a mistake.
+/// Maximum size of the seeds file.
 const FILE_BYTES_MAX: u64 = 64 << 10;
 
-/// Seeds asked in one round; the ones after that are left out.
+/// Maximum number of seeds per round; the rest are ignored.
 const SEEDS_MAX: usize = 64;
 
-/// The seeds of the flag and those that stand in the file at the time of asking.
+/// Returns a source of the seeds from the flag and from the file, which is reread on every call.
 ///
-/// A file that is not there yet, or has a bad line, keeps nobody from joining: it may be written
-/// any moment. It is complained about once for each thing that is wrong.
+/// A missing file or a bad line does not prevent joining, since the file may be written at any time. Each
+/// distinct problem is logged once.
 pub fn source(seeds: &JoinSeeds) -> SeedSource {
     let urls: Vec<String> = seeds.urls.iter().map(|url| url.as_str().to_owned()).collect();
     let file = seeds.file.clone().map(SeedsFile::new);
@@ -43,7 +43,7 @@ pub fn complaint(seeds: &JoinSeeds) -> Option<String> {
 
 struct SeedsFile {
     path: PathBuf,
-    /// What was wrong last time.
+    /// The last problem logged.
     complaint: Mutex<Option<String>>,
 }
 
@@ -66,9 +66,8 @@ impl SeedsFile {
     }
 }
 
-/// Peer URLs, one per line or with commas, semicolons or blanks between them, in quotes perhaps; what
-/// follows a `#` is nothing. What is wrong with the first bad one comes second; the good ones count all
-/// the same.
+/// Parses peer URLs separated by newlines, commas, semicolons or whitespace, optionally quoted; `#` starts
+/// a comment. Returns the valid URLs and the error for the first invalid one.
 fn parse(text: &str) -> (Vec<String>, Option<String>) {
     let mut urls = Vec::new();
     let mut complaint = None;

@@ -1,4 +1,4 @@
-//! While the member serves: what ends that.
+//! Waits for the event that makes a running member stop serving.
 
 use raft::StopReason;
 use tokio::sync::mpsc;
@@ -9,17 +9,17 @@ use crate::process::signals::Signals;
 
 /// Why the member serves no longer.
 pub enum End {
-    /// Somebody stops the process.
+    /// The process received a stop signal.
     Signal(&'static str),
-    /// It cannot go on.
+    /// The member hit a fatal error.
     Fatal(StopReason),
-    /// It has left the cluster; who wanted that waits for an answer.
+    /// The member has left the cluster; the requester still waits for the response.
     Left(LeaveRequest),
     /// An operator has confirmed a recovery from quorum loss.
     Recover(RecoveryRequest),
 }
 
-/// Waits for the end; leaving the cluster is tried as often as it is ordered.
+/// Waits until the member has to stop. Keeps serving after a failed leave request.
 pub async fn serve(
     running: &Running,
     lifecycle: &Lifecycle,
@@ -36,7 +36,7 @@ pub async fn serve(
         };
         lifecycle.enter(State::Leaving, "");
         let outcome = tokio::select! {
-            // A member that has left may report all kinds of things: this one counts.
+            // Leaving can trigger fatal errors as a side effect, so its outcome takes precedence.
             biased;
             outcome = running.leave() => outcome,
             signal = signals.next() => return End::Signal(signal),

@@ -1,4 +1,4 @@
-//! What the parts need of the configuration, in their own words.
+//! Converts the configuration into each component's settings.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::config::{ClusterState, Config, Quota, Url};
 use crate::member::{http_rules, watch};
 use transport::http2;
 
-/// Log kept for members that lag, whatever the number of entries.
+/// Maximum bytes of raft log kept for lagging members, regardless of the number of entries.
 const LOG_BYTES_MAX: u64 = 512 << 20;
 
 /// For "never" where a duration is wanted: longer than any process lives.
@@ -31,7 +31,7 @@ pub fn limits(config: &Config) -> Limits {
     }
 }
 
-/// What connections of clients may do.
+/// HTTP/2 settings of client connections.
 pub fn http2(config: &Config) -> http2::Settings {
     http2::Settings {
         streams_max: config.limits.concurrent_streams_max,
@@ -41,7 +41,7 @@ pub fn http2(config: &Config) -> http2::Settings {
     }
 }
 
-/// What HTTP requests meet.
+/// HTTP settings of the client port.
 pub fn web(config: &Config) -> http_rules::Rules {
     let web = &config.web;
     let access = http_rules::Access::new(&web.origins, &web.hosts);
@@ -126,7 +126,7 @@ pub fn timers(config: &Config) -> raft::Timers {
     raft::Timers::new(config.boot.dead_after, config.boot.scaled_second.as_secs_f64())
 }
 
-/// URLs as their owners wrote them.
+/// URLs as strings, in their configured spelling.
 pub fn texts(urls: &[Url]) -> Vec<String> {
     urls.iter().map(|url| url.as_str().to_owned()).collect()
 }

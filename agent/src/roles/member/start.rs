@@ -36,10 +36,10 @@ use crate::services::watch::MemberSource;
 use transport::listener::{Acceptor, DRAIN_MAX, Listener, Port};
 use transport::threads::ConnectionThreads;
 
-/// Connections that were cut off have this long to let go of the member.
+/// How long closed connections get to release their reference to the member.
 const LET_GO_MAX: Duration = Duration::from_millis(500);
 
-/// Log lines that other tools wait for have etcd's words.
+/// etcd's exact log text, which other tools wait for.
 const READY: &str = "ready to serve client requests";
 
 /// A member that serves.
@@ -52,7 +52,7 @@ pub struct Running {
     addresses: Vec<SocketAddr>,
 }
 
-/// What starting came to.
+/// The outcome of a start.
 pub enum Started {
     /// The member serves.
     Serving(Running),
@@ -60,9 +60,8 @@ pub enum Started {
     Left,
 }
 
-/// Starts a member whose client connections are served by `threads`; first gets it a place in a
-/// cluster when it is to join by itself. Dropping the future before that is through leaves the data
-/// directory as a crash would: in order.
+/// Starts a member whose client connections run on `threads`, joining a cluster first if so configured.
+/// Dropping the future midway leaves the data directory consistent, as a crash would.
 ///
 /// # Errors
 /// One line that says what is wrong and what to do.
@@ -187,7 +186,7 @@ fn spawn_duties(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) 
     tasks.spawn(cluster_version::run_monitor(member.clone(), config.downgrade_check));
 }
 
-/// The files are looked at every few seconds anyway; whoever has replaced them may not want to wait.
+/// Reloads the certificates on SIGHUP, without waiting for the periodic check.
 async fn look_on_hangup(certificates: Arc<Certificates>) {
     let Ok(mut hangups) = signals::hangups() else { return };
     while hangups.recv().await.is_some() {
@@ -196,7 +195,7 @@ async fn look_on_hangup(certificates: Arc<Certificates>) {
     }
 }
 
-/// What the member answers so far.
+/// Which ports are being served so far.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Open {
     Nothing,
@@ -204,8 +203,8 @@ enum Open {
     All,
 }
 
-/// Serves a socket from when the member may serve clients; those that connect earlier wait. Metrics and
-/// health wait only for the end of a quarantine.
+/// Serves a socket once the member may serve clients; earlier connections wait. Metrics and health wait
+/// only for the end of a quarantine.
 async fn accept(
     acceptor: Acceptor<Routes>,
     listener: Listener,
@@ -213,13 +212,13 @@ async fn accept(
     mut opened: watch::Receiver<Open>,
 ) {
     let needed = if port == Port::Metrics { Open::Metrics } else { Open::All };
-    // The other end is gone when the member stops before.
+    // The sender is dropped if the member stops first.
     if opened.wait_for(|open| *open >= needed).await.is_ok() {
         acceptor.run(listener, port).await;
     }
 }
 
-/// Tells the others who this member is, and opens the ports for clients when that is applied here.
+/// Publishes this member's name and URLs, and opens the client ports once that entry is applied locally.
 async fn announce(
     member: Arc<Member>,
     lifecycle: Arc<Lifecycle>,
@@ -250,7 +249,7 @@ async fn announce(
     drop(stop);
     open();
     if !is_ready {
-        // With as much time as it takes: to be started anew would not bring the others back.
+        // No start timeout: a restart would not bring the other members back.
         systemd::while_starting(publishing).await;
     }
     lifecycle.serves();
@@ -258,7 +257,7 @@ async fn announce(
 }
 
 impl Running {
-    /// Where clients are served; the system has chosen the ports that were left open.
+    /// The client listen addresses, with the actual port where port 0 was configured.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
     }
@@ -275,20 +274,20 @@ impl Running {
         reason.ok().flatten().unwrap_or_else(ended)
     }
 
-    /// Gives this member's place in the cluster up; afterwards there is nothing left but to stop.
+    /// Leaves the cluster. Afterwards the member can only be stopped.
     ///
     /// # Errors
-    /// When the cluster does not let it go; the member serves on then.
+    /// If the member cannot leave; it then keeps serving.
     pub async fn leave(&self) -> Result<(), LeaveError> {
         self.member.node.leave().await?;
-        // Clients are sent elsewhere first: what they ask from here on can only end unanswered.
+        // Turn clients away first: no request could complete from here on.
         self.member.stop.send_replace(true);
         self.member.node.shutdown().await;
         Ok(())
     }
 
-    /// Stops in order: no new requests, those in progress are answered, leadership is handed over,
-    /// everything applied is on disk and closed.
+    /// Shuts down gracefully: stops accepting requests, drains those in progress, transfers leadership, and
+    /// flushes and closes storage.
     pub async fn stop(mut self) {
         self.lifecycle.set_member(None);
         self.member.stop.send_replace(true);

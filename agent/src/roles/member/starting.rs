@@ -1,5 +1,5 @@
-//! The start, on a thread of its own: it reads all data at one go, and meanwhile signals are heard and the
-//! service manager is told that it works.
+//! Runs the startup on its own thread. Loading the data blocks, and meanwhile the process must handle
+//! signals and report progress to the service manager.
 
 use std::future::Future;
 use std::time::Duration;
@@ -12,18 +12,18 @@ use tokio::task::JoinHandle;
 use super::start::Started;
 use crate::process::systemd;
 
-/// How long a start that is given up may take to notice.
+/// How long to wait for a cancelled startup to stop.
 const NOTICE_MAX: Duration = Duration::from_millis(500);
 
 /// A start under way.
 pub struct Starting {
-    /// Dropped to give it up.
+    /// Dropping this cancels the startup.
     go_on: oneshot::Sender<()>,
     thread: JoinHandle<Option<anyhow::Result<Started>>>,
 }
 
 impl Starting {
-    /// Begins it.
+    /// Runs `start` on a blocking thread.
     pub fn begin(start: impl Future<Output = anyhow::Result<Started>> + Send + 'static) -> Self {
         let (go_on, given_up) = oneshot::channel();
         let handle = Handle::current();
@@ -36,7 +36,7 @@ impl Starting {
         Self { go_on, thread: tokio::task::spawn_blocking(move || handle.block_on(start)) }
     }
 
-    /// What it comes to.
+    /// Waits for the startup's result.
     ///
     /// # Errors
     /// Those of the start.
@@ -45,11 +45,11 @@ impl Starting {
         ended.context("the start ended early")?.context("the start was given up")?
     }
 
-    /// Ends it. What is on disk stands by itself.
+    /// Cancels the startup. The data on disk stays consistent.
     pub async fn give_up(self) {
         drop(self.go_on);
         if tokio::time::timeout(NOTICE_MAX, self.thread).await.is_err() {
-            // It reads data and hears nothing; the runtime must not be gone when it comes back.
+            // The thread is busy loading data. Exit now, so that it never resumes without a runtime.
             std::process::exit(0);
         }
     }

@@ -1,4 +1,4 @@
-//! Where a role that runs a member has a say in its life.
+//! Hooks through which a role such as `boot` controls a member's lifecycle.
 
 use std::sync::Arc;
 
@@ -7,12 +7,12 @@ use futures::future::BoxFuture;
 use super::joining::Joined;
 use crate::member::lifecycle::Lifecycle;
 
-/// Knows the surroundings of a member.
+/// Connects a member to its deployment platform.
 pub trait Supervisor: Send + Sync {
     /// Runs beside the member for as long as the process lives.
     fn attend(&self, lifecycle: Arc<Lifecycle>) -> BoxFuture<'static, ()>;
 
-    /// Completes `raft`, and brings the data directory to where the node can start.
+    /// Completes the raft configuration, and prepares the data directory so that the node can start.
     fn join<'a>(
         &'a self,
         raft: &'a mut raft::Config,

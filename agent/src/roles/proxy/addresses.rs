@@ -3,7 +3,7 @@
 /// Host and port of an endpoint.
 ///
 /// # Errors
-/// What is wrong with it, as a clause that fits behind a colon.
+/// The problem, as a clause that can follow a colon.
 pub fn host_and_port(endpoint: &str) -> Result<String, String> {
     let address = endpoint.split_once("://").map_or(endpoint, |(_, address)| address);
     let address = address.split('/').next().unwrap_or_default();
@@ -16,10 +16,10 @@ pub fn host_and_port(endpoint: &str) -> Result<String, String> {
     }
 }
 
-/// A list of them, separated by commas.
+/// Parses a list of endpoints, skipping empty ones.
 ///
 /// # Errors
-/// As for the first one that is wrong, and when there is none.
+/// The error of the first invalid endpoint, or that the list is empty.
 pub fn list(endpoints: &[String]) -> Result<Vec<String>, String> {
     let named = endpoints.iter().map(|endpoint| endpoint.trim());
     let named: Vec<&str> = named.filter(|endpoint| !endpoint.is_empty()).collect();

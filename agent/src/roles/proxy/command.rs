@@ -1,4 +1,4 @@
-//! What the proxies with a command of their own read alike from the words after its name.
+//! Command-line parsing shared by the proxy subcommands.
 
 use clap::error::ErrorKind;
 use clap::{ArgAction, Args, Parser};
@@ -6,7 +6,7 @@ use client::dns;
 
 use crate::config::{ConfigError, boolean, usage_error};
 
-/// What the line of a proxy comes to.
+/// The result of parsing a proxy's command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Parsed<T> {
     /// Print this and stop.
@@ -16,7 +16,7 @@ pub enum Parsed<T> {
 }
 
 impl<T> Parsed<T> {
-    /// What remains to be done with what was read.
+    /// Applies `next` to the parsed options; help passes through unchanged.
     ///
     /// # Errors
     /// Those of `next`.
@@ -31,7 +31,7 @@ impl<T> Parsed<T> {
     }
 }
 
-/// Reads the words after `program`. As in etcd, none at all ask for help.
+/// Parses the arguments after `program`. As in etcd, no arguments print the help.
 ///
 /// # Errors
 /// One line that says what is wrong with them.
@@ -83,10 +83,10 @@ pub struct Discovery {
 }
 
 impl Discovery {
-    /// The members that are found; those that were named when no domain was.
+    /// The members from the SRV records, or `named` if no domain is configured.
     ///
     /// # Errors
-    /// When the domain has none.
+    /// If the domain has no usable records.
     pub(super) async fn members(&self, named: Vec<String>) -> anyhow::Result<Vec<String>> {
         if self.discovery_srv.is_empty() {
             return Ok(named);

@@ -1,4 +1,4 @@
-//! Passes a request on to one member after the other, until one answers.
+//! Forwards a request to the members in turn until one responds.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ const ATTEMPTS_MAX: usize = 16;
 /// the proxy reads itself.
 const BODY_BYTES_MAX: usize = 16 << 20;
 
-/// What concerns one connection and not the request (RFC 9110, section 7.6.1).
+/// Hop-by-hop headers (RFC 9110, section 7.6.1).
 const OF_CONNECTION: [HeaderName; 8] = [
     CONNECTION,
     HeaderName::from_static("keep-alive"),
@@ -46,7 +46,7 @@ const OF_CONNECTION: [HeaderName; 8] = [
     UPGRADE,
 ];
 
-/// Passes a call on; its messages go both ways as they come.
+/// Forwards a gRPC call, streaming its messages in both directions.
 pub async fn call(
     members: &Arc<Members<Upstream>>,
     request: Request<RequestBody>,
@@ -90,10 +90,10 @@ async fn call_leader(
     last
 }
 
-/// As [`call`], for what the proxy looks into.
+/// As [`call`], for responses that the proxy decodes itself.
 ///
 /// # Errors
-/// Why there is no answer.
+/// The reason why no member responded.
 pub async fn open(
     members: &Arc<Members<Upstream>>,
     mut request: Request<RequestBody>,
@@ -112,7 +112,7 @@ pub async fn open(
     Err(nobody(members))
 }
 
-/// A call of the proxy itself, in the name of a client.
+/// Builds a gRPC request that the proxy sends with a client's credentials.
 pub fn request(
     path: &'static str,
     mut identity: HeaderMap,
@@ -178,7 +178,7 @@ async fn exchange<T: Message + Default>(
     }
 }
 
-/// Passes a plain request on. One that reads is repeated when a member goes away with it.
+/// Forwards a plain HTTP request. A read-only one is retried if the member's connection is lost.
 pub async fn fetch(
     members: &Arc<Members<Upstream>>,
     request: Request<Incoming>,
@@ -190,7 +190,7 @@ pub async fn fetch(
     };
     let body: Bytes = body.to_bytes();
     strip(&mut head.headers);
-    // As long as it was, however it came.
+    // The length is set again from the buffered body, whatever the original framing.
     head.headers.remove(CONTENT_LENGTH);
     head.version = Version::HTTP_11;
     head.uri = origin(&head.uri);
@@ -215,7 +215,7 @@ pub async fn fetch(
     refusal(StatusCode::SERVICE_UNAVAILABLE, &nobody(members))
 }
 
-/// The target as a request line has it, without the host. One that was sent with a host may have no path.
+/// The request target in origin form (path and query). An absolute URI may have no path.
 fn origin(uri: &Uri) -> Uri {
     let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
     format!("{}{query}", uri.path()).parse().unwrap_or_default()

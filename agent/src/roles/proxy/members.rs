@@ -1,4 +1,5 @@
-//! The members behind a proxy: taken in turn, left out when they fail, and taken back.
+//! The members behind a proxy: used round robin, skipped after a failure, and reactivated when they
+//! recover.
 
 use std::fmt::Display;
 use std::io;
@@ -9,34 +10,34 @@ use parking_lot::Mutex;
 
 use super::rotation::Rotation;
 
-/// What a proxy knows a member by.
+/// A member, as an upstream endpoint of a proxy.
 pub trait Endpoint: Send + Sync + 'static {
-    /// Its address, for people.
+    /// The address, for logs and errors.
     fn address(&self) -> &str;
 
-    /// Asks a member that was left out whether it is there.
+    /// Probes whether a deactivated member is reachable again.
     ///
     /// # Errors
-    /// When it is not; it is left out for as long again.
+    /// If it is not; it is then skipped for another retry delay.
     fn answers(&self) -> impl Future<Output = io::Result<()>> + Send;
 }
 
-/// The members and whose turn it is.
+/// The members of a proxy and their round-robin state.
 #[derive(Debug)]
 pub struct Members<E> {
-    /// Held for as long as it takes to choose.
+    /// Held only while choosing a member.
     rotation: Mutex<Rotation<E>>,
     retry_delay: Duration,
 }
 
 impl<E: Endpoint> Members<E> {
-    /// All of them take part; one that fails is left alone for `retry_delay`.
+    /// All endpoints start active. One that fails is skipped for `retry_delay`.
     pub fn new(endpoints: impl IntoIterator<Item = E>, retry_delay: Duration) -> Arc<Self> {
         let rotation = Rotation::new(endpoints.into_iter().map(Arc::new));
         Arc::new(Self { rotation: Mutex::new(rotation), retry_delay })
     }
 
-    /// The next one that takes part; none while all have failed.
+    /// The next active member; `None` while all have failed.
     pub fn next(&self) -> Option<Arc<E>> {
         self.rotation.lock().next()
     }
@@ -62,7 +63,7 @@ impl<E: Endpoint> Members<E> {
         self.rotation.lock().all().map(|member| member.address().to_owned()).collect()
     }
 
-    /// Leaves out one that has failed until it answers again.
+    /// Deactivates a failed member until a probe succeeds.
     pub fn leave_out(self: &Arc<Self>, member: Arc<E>, error: &dyn Display) {
         let left = {
             let mut rotation = self.rotation.lock();
@@ -72,7 +73,7 @@ impl<E: Endpoint> Members<E> {
             rotation.count()
         };
         let (address, interval) = (member.address(), self.retry_delay);
-        // Other tools wait for etcd's words.
+        // etcd's exact log text, which other tools wait for.
         tracing::warn!(address, ?interval, left, %error, "deactivated endpoint");
         tokio::spawn(Self::retry(Arc::downgrade(self), interval, member));
     }

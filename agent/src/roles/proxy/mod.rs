@@ -1,7 +1,6 @@
-//! Processes that stand before the members of a cluster and are none themselves.
+//! Proxies: processes that forward client traffic to a cluster without being members.
 //!
-//! They keep nothing that cannot be asked for again, so that any number of them can be started and
-//! stopped at will.
+//! They are stateless, so any number of them can be started and stopped at any time.
 
 mod addresses;
 mod command;

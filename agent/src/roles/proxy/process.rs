@@ -1,4 +1,4 @@
-//! The life of a proxy: its log, its threads, and the signals that end it.
+//! The proxy process: logging, the runtime and signal handling.
 
 use std::io;
 use std::process::ExitCode;
@@ -11,13 +11,14 @@ use crate::process::signals::Signals;
 use crate::process::systemd;
 use crate::roles::logged;
 
-/// Lines from this level on, as JSON on standard error: what etcd's proxies do.
+/// Logs JSON to stderr from `level` upwards, as etcd's proxies do.
 pub fn log(level: LogLevel) -> LogConfig {
     let outputs = vec![LogOutput::Stderr];
     LogConfig { level, format: LogFormat::Json, outputs, rotation: None }
 }
 
-/// Runs what `start` gives until somebody stops the process. Clients are served once that is there.
+/// Runs the future that `start` returns until the process gets a stop signal. The proxy is ready once
+/// `start` has returned.
 pub fn run<P: Future<Output = ()>>(
     log: &LogConfig,
     runtime: fn() -> io::Result<Runtime>,
@@ -26,7 +27,7 @@ pub fn run<P: Future<Output = ()>>(
     logged::run(log, || run_logged(runtime, start))
 }
 
-/// As [`run`], where the log is open already.
+/// As [`run`], with logging already set up.
 ///
 /// # Errors
 /// When it cannot start.

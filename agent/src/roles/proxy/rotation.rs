@@ -1,8 +1,8 @@
-//! Whose turn it is among the members.
+//! Round-robin selection of endpoints.
 
 use std::sync::Arc;
 
-/// Endpoints that are taken in turn. One that fails is left out until it is taken back.
+/// Endpoints in round-robin order. A deactivated one is skipped until it is reactivated.
 #[derive(Debug)]
 pub struct Rotation<T> {
     places: Vec<Place<T>>,
@@ -16,13 +16,13 @@ struct Place<T> {
 }
 
 impl<T> Rotation<T> {
-    /// All of them take part.
+    /// All endpoints start active.
     pub fn new(endpoints: impl IntoIterator<Item = Arc<T>>) -> Self {
         let place = |endpoint| Place { endpoint, is_left_out: false };
         Self { places: endpoints.into_iter().map(place).collect(), turn: 0 }
     }
 
-    /// The next one that takes part, if any does.
+    /// The next active endpoint, if there is one.
     pub fn next(&mut self) -> Option<Arc<T>> {
         for _ in 0..self.places.len() {
             let place = &self.places[self.turn % self.places.len()];
@@ -34,7 +34,7 @@ impl<T> Rotation<T> {
         None
     }
 
-    /// All of them, those that are left out too.
+    /// All endpoints, including deactivated ones.
     pub fn all(&self) -> impl Iterator<Item = &Arc<T>> {
         self.places.iter().map(|place| &place.endpoint)
     }
@@ -49,17 +49,17 @@ impl<T> Rotation<T> {
         self.places = endpoints.into_iter().map(place).collect();
     }
 
-    /// Leaves one out. False when it was out already.
+    /// Deactivates an endpoint. Returns false if it was already inactive.
     pub fn leave_out(&mut self, endpoint: &Arc<T>) -> bool {
         self.set(endpoint, true)
     }
 
-    /// Takes one back. False when it took part already.
+    /// Reactivates an endpoint. Returns false if it was already active.
     pub fn take_back(&mut self, endpoint: &Arc<T>) -> bool {
         self.set(endpoint, false)
     }
 
-    /// How many take part.
+    /// The number of active endpoints.
     pub fn count(&self) -> usize {
         self.places.iter().filter(|place| !place.is_left_out).count()
     }

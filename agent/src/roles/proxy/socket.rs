@@ -1,4 +1,4 @@
-//! Sockets to clients and to members, each told when the other end is gone.
+//! TCP sockets to clients and members, with keepalive to detect dead peers.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -13,11 +13,10 @@ use transport::listener::bind;
 /// A member that takes longer to accept a connection has failed.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 
-/// How long a connection is silent before the other end is asked whether it is there, and how long
-/// between two such questions, as in etcd.
+/// The idle time before the first TCP keepalive probe, and the interval between probes, as in etcd.
 const KEEPALIVE: Duration = Duration::from_secs(15);
 
-/// Questions without an answer that end a connection.
+/// Unanswered keepalive probes after which a connection is closed.
 const KEEPALIVE_QUESTIONS: u32 = 9;
 
 /// Listens at `host:port`; without a host on all addresses of the machine.
@@ -49,7 +48,7 @@ pub async fn connect(address: &str) -> io::Result<TcpStream> {
     Ok(stream)
 }
 
-/// Has small pieces sent at once, and a connection end whose other end is gone without a word.
+/// Enables `TCP_NODELAY` and TCP keepalive.
 ///
 /// # Errors
 /// When the connection has ended.

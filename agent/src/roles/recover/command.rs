@@ -1,4 +1,4 @@
-//! `quorate recover` as it is typed: its own flags, among those that the member is started with.
+//! Command-line parsing for `quorate recover`, whose own flags are mixed with the member's flags.
 
 use clap::error::ErrorKind;
 use clap::{ArgAction, CommandFactory, Parser};
@@ -8,25 +8,25 @@ use crate::config::{ConfigError, usage_error};
 
 const PROGRAM: &str = "quorate recover";
 
-/// What is to be done beside what the member's own settings say.
+/// The options of a recovery, in addition to the member's settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
-    /// Nobody is asked.
+    /// `--yes`: do not ask for confirmation.
     pub is_agreed: bool,
-    /// Only tell.
+    /// `--dry-run`: only print the plan.
     pub is_trial: bool,
-    /// Client URLs that are asked whether the cluster lives.
+    /// Client URLs to check for a surviving quorum.
     pub endpoints: Vec<String>,
-    /// How far the revision leaps; 0 keeps it, and the history.
+    /// How far to raise the revision; 0 keeps the revision and the history.
     pub revisions_skipped: i64,
 }
 
-/// What the words come to.
+/// The result of parsing the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Parsed {
     /// Print this and stop.
     Help(String),
-    /// Do this with a member of these flags.
+    /// Recover with these options and these member flags.
     Recover(Options, Vec<String>),
 }
 
@@ -69,16 +69,16 @@ their certificates. Nothing is deleted: the old data stay beside the new ones.
   quorate recover --data-dir /var/lib/quorate --dry-run
   quorate recover --config-file /etc/quorate/quorate.yaml";
 
-/// What there is to type, for the pages that are made from it.
+/// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(crate) fn definition() -> clap::Command {
     Flags::command()
 }
 
-/// Reads the words after `recover`.
+/// Parses the arguments after `recover`.
 ///
 /// # Errors
-/// A line that says what is wrong with its own flags; the others are not looked at.
+/// One line about an invalid recovery flag. The member's flags are not checked here.
 pub fn parse(args: &[String]) -> Result<Parsed, ConfigError> {
     let (own, flags) = split(args);
     let words = std::iter::once(PROGRAM.to_owned()).chain(own);
@@ -99,7 +99,7 @@ pub fn parse(args: &[String]) -> Result<Parsed, ConfigError> {
     }
 }
 
-/// The words that are its own, and the others. As everywhere, one dash is as good as two.
+/// Splits the arguments into recovery flags and member flags. Flags may have one dash or two.
 fn split(args: &[String]) -> (Vec<String>, Vec<String>) {
     let command = Flags::command();
     let (mut own, mut others) = (Vec::new(), Vec::new());

@@ -1,4 +1,4 @@
-//! Asking client URLs whether a majority of the cluster lives.
+//! Checks through client URLs whether the cluster still has a quorum.
 
 use std::time::{Duration, Instant};
 
@@ -11,16 +11,15 @@ use crate::roles::web_client::WebClient;
 /// The header that has a cluster's id.
 const CLUSTER_ID: &str = "x-etcd-cluster-id";
 
-/// A majority that has just lost its leader gets this many election timeouts to find the next, and is asked
-/// this often.
+/// How many election timeouts a quorum gets to elect a new leader, and the polling interval meanwhile.
 const ELECTIONS_MAX: u32 = 5;
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
 /// How long the last answer may take: a frozen process accepts connections.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
-/// The first of the endpoints that answers for a majority of the cluster, if one does; why the others do
-/// not is told to `note`.
+/// Returns the first endpoint that belongs to `cluster` and has a quorum, if any. The reason for rejecting
+/// each other endpoint is passed to `note`.
 pub async fn living(
     config: &Config,
     endpoints: &[String],
@@ -58,7 +57,7 @@ async fn look(
         Some(Ok(id)) if id != cluster => return Err(format!("belongs to another cluster, {id:x}")),
         _ => {}
     }
-    // Alarms aside, it is healthy when a read that everybody agrees on succeeds.
+    // With alarms excluded, `/health` succeeds exactly when a linearizable read does.
     let url = format!("{url}/health?exclude=NOSPACE&exclude=CORRUPT");
     loop {
         let health = client.ask(&Method::GET, &url, None).await?;
@@ -73,7 +72,7 @@ async fn look(
     }
 }
 
-/// What the member shows to clients is good for a client as well, as a rule.
+/// Uses the member's server certificate as a client certificate, which usually works.
 pub fn files(config: &Config) -> ClientFiles {
     let Some(side) = &config.certificates.client else { return ClientFiles::default() };
     let pair = match &side.shown {
@@ -106,7 +105,7 @@ mod tests {
         look(&client, &url, 1, Instant::now() + patience).await
     }
 
-    /// It was taken for lost, and a second cluster made beside it.
+    /// Regression: a quorum in the middle of an election was taken as lost, which created a second cluster.
     #[tokio::test]
     async fn a_majority_in_an_election_lives() {
         assert_eq!(look_for(Duration::from_secs(60)).await, Ok(()));

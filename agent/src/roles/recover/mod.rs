@@ -1,7 +1,7 @@
-//! `quorate recover`: the way out when a majority of the members is lost for good.
+//! `quorate recover`: offline recovery from permanent quorum loss.
 //!
-//! It says what the survivor has, what may be lost and what it will do, and does it after a yes. What it
-//! does is `raft::Survivor`'s.
+//! It prints the surviving member's state, the possible data loss and the plan, and proceeds after
+//! confirmation. `raft::Survivor` does the actual work.
 
 mod command;
 pub(super) mod endpoints;
@@ -68,7 +68,7 @@ fn recover(config: &Config, options: &Options) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Refuses where nothing is lost, or another way leads further.
+/// Rejects the recovery if the quorum is not lost, or if another remedy is better.
 fn check(situation: &Situation, is_answered: bool) -> anyhow::Result<()> {
     match situation {
         Situation::Alone | Situation::Lost => Ok(()),
@@ -107,7 +107,7 @@ async fn check_endpoints(
     }
 }
 
-/// Waits for a person's yes.
+/// Asks the operator for confirmation.
 fn ask() -> anyhow::Result<()> {
     if !io::stdin().is_terminal() {
         bail!("nothing was changed: give --yes where nobody can be asked");
@@ -121,7 +121,7 @@ fn ask() -> anyhow::Result<()> {
     }
 }
 
-/// A reader who has seen enough closes the pipe; that is no failure.
+/// Prints to stdout and ignores a closed pipe, as when the output goes to `head`.
 fn tell(text: &str) {
     let mut stdout = io::stdout();
     let _ = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());

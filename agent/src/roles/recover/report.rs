@@ -1,4 +1,4 @@
-//! What a person reads before and after a recovery.
+//! The text shown to the operator before and after a recovery.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -71,7 +71,7 @@ pub fn plan(found: &Findings, options: &Options, data_dir: &Path) -> String {
     )
 }
 
-/// What has been done, and what is next.
+/// The result of the recovery and the next steps.
 pub fn done(recovered: &Recovered) -> String {
     format!(
         "\nThis member is the only one of cluster {:016x} now, at revision {} (it was {}).\nIts old data are \
@@ -83,7 +83,7 @@ pub fn done(recovered: &Recovered) -> String {
     )
 }
 
-/// What is left for a person to do.
+/// The operator's next steps.
 pub const NEXT: &str = "\
 Start this member as before. Once it serves, start the others as before too, one by one or at once: they\n\
 join by themselves and catch up. Some end first and say so; start those again, if nothing else does.\n";

@@ -1,12 +1,12 @@
-//! Paths with superfluous slashes, as `http://member:2379/` and `/metrics` put together make them: the
-//! client is sent to the path that was meant, as by Go's library.
+//! Redirects paths with extra slashes to their clean form, as Go's HTTP library does. Joining
+//! `http://member:2379/` and `/metrics` produces such a path.
 
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode, Uri};
 
 use transport::rpc::response_body::Answer;
 
-/// The same without empty parts, `.` and `..`; `None` when there are none.
+/// The path without empty, `.` and `..` segments; `None` if it is already clean.
 pub fn path(path: &str) -> Option<String> {
     let relative = path.strip_prefix('/')?;
     let directories = relative.rsplit_once('/').map(|(directories, _)| directories);

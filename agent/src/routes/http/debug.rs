@@ -11,7 +11,7 @@ use transport::rpc::response_body::Answer;
 /// The path.
 pub const VARS: &str = "/debug/vars";
 
-/// Stands for what nobody else should read.
+/// The placeholder for a secret value.
 const HIDDEN: &str = "***";
 
 #[derive(Serialize)]
@@ -22,7 +22,7 @@ struct Vars {
     raft_status: RaftStatus,
 }
 
-/// With etcd's names; ids are hexadecimal.
+/// Uses etcd's field names; IDs are hexadecimal.
 #[derive(Serialize)]
 struct RaftStatus {
     id: String,
@@ -64,7 +64,7 @@ fn raft_status(member: &Member) -> RaftStatus {
     }
 }
 
-/// As etcd has it, the whole of it: 2^64 - 1 where there is no limit.
+/// The soft file descriptor limit. As in etcd, 2^64 - 1 means unlimited.
 fn descriptors_max() -> u64 {
     rustix::process::getrlimit(rustix::process::Resource::Nofile).current.unwrap_or(u64::MAX)
 }

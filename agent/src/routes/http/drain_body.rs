@@ -1,4 +1,4 @@
-//! Requests that are answered without their bodies.
+//! Drains request bodies that the handler does not read.
 
 use std::time::Duration;
 
@@ -7,22 +7,21 @@ use http::{Request, Version};
 use http_body::Body;
 use http_body_util::BodyExt;
 
-/// A longer body is not read to its end: its sender is told to stop.
+/// Draining stops after this many bytes.
 const BODY_BYTES_MAX: usize = 64 * 1024;
 
-/// Nor is one that does not come.
+/// Draining stops after this time.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Lets the rest of a request arrive before it is answered. Over HTTP/2 an answer that overtakes the
-/// body ends the stream for both sides; the standard allows it (RFC 9113, section 8.1), but curl 7.88
-/// then reports a broken stream and shows nothing of the answer. Over HTTP/1 the answer is read
-/// whatever became of the body, and a client may wait to be asked for it.
+/// Drains the request body before the response is sent. Over HTTP/2, an early response ends the stream in
+/// both directions. RFC 9113, section 8.1, allows that, but curl 7.88 then reports a broken stream and
+/// shows no response. HTTP/1 needs no draining, and its clients may wait for `100 Continue`.
 pub async fn arrive<B>(request: &mut Request<B>)
 where
     B: Body + Unpin,
 {
     if request.version() == Version::HTTP_2 && !request.body().is_end_stream() {
-        // Late or not, the answer is the same.
+        // A timeout does not change the response.
         let _ = tokio::time::timeout(ARRIVAL_TIMEOUT, drop_all(request.body_mut())).await;
     }
 }

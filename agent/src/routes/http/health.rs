@@ -1,4 +1,4 @@
-//! `/health`: one answer for load balancers, as old as etcd.
+//! `/health`: etcd's original health check, used by load balancers.
 
 use std::time::Duration;
 
@@ -44,7 +44,7 @@ async fn await_promotion(member: &Member) {
             tokio::time::sleep(PROMOTION_CHECK_EVERY).await;
         }
     };
-    // Past the limit it is as healthy as any learner.
+    // After the timeout, report it as healthy, like any learner.
     let _ = tokio::time::timeout(PROMOTION_WAIT_MAX, promoted).await;
 }
 

@@ -1,9 +1,9 @@
 //! `/members`: where etcd's HTTP proxy (`etcd --proxy on`) finds the members.
 //!
-//! etcd has this page at its peer port, and so have we. Under TLS that port lets members in only, so
-//! that a proxy is told client addresses and finds the page here. It asks the `peerURLs` of one answer
-//! for the next one, and keeps them over a restart: here they are the client addresses, where it is
-//! let in.
+//! etcd serves this page on its peer port, and so does Quorate. With TLS that port accepts only members, so
+//! a proxy is configured with client URLs and finds the page here. The proxy sends its next query to the
+//! `peerURLs` of the response and keeps them across restarts, so this page puts the client URLs in that
+//! field.
 
 use http::header::HeaderName;
 use http::{HeaderValue, Response, StatusCode};
@@ -19,7 +19,7 @@ pub const PATH: &str = "/members";
 
 const CLUSTER_ID: HeaderName = HeaderName::from_static("x-etcd-cluster-id");
 
-/// The header with the real peer URLs, for a newcomer that was told only client URLs.
+/// The header with the real peer URLs, for a joining member that knows only client URLs.
 pub const PEER_URLS: HeaderName = HeaderName::from_static("x-quorate-peer-urls");
 
 /// A member with etcd's names.
@@ -49,7 +49,7 @@ pub fn answer(member: &Member) -> Response<Answer> {
     response
 }
 
-/// One that has not started yet is left out: nobody can ask it for anything.
+/// Omits members that have not started yet and so have no client URLs.
 fn list(members: &[MemberInfo]) -> String {
     let reached = members.iter().filter(|member| !member.client_urls.is_empty());
     let listed = reached.map(|member| Listed {

@@ -1,5 +1,5 @@
-//! What a member says over plain HTTP: the JSON form of its API, health, version and metrics, with
-//! etcd's paths and shapes; and a page for people, `/status/`.
+//! Plain HTTP endpoints with etcd's paths and formats: the JSON gateway, health, version and metrics. Also
+//! the `/status/` page.
 
 mod clean_path;
 mod debug;
@@ -24,7 +24,7 @@ use crate::routes::{json, v2};
 use transport::rpc::caller::Connection;
 use transport::rpc::response_body::Answer;
 
-/// Answers an HTTP request on the client port, where web pages may come from anywhere.
+/// Handles an HTTP request on the client port, applying the CORS and host rules.
 pub async fn handle_client(
     member: &Arc<Member>,
     connection: &Connection,
@@ -46,7 +46,7 @@ pub async fn handle_client(
     let mut allowed = http::HeaderMap::new();
     rules.access.allow(request.headers(), &mut allowed);
     let mut response = match *request.method() {
-        // What a browser asks before the request proper: any path will do.
+        // A CORS preflight request, accepted for any path.
         Method::OPTIONS => Response::new(Answer::Empty),
         _ if is_for_gateway => Box::pin(json::serve(member, connection, request)).await,
         _ if is_for_v2 => Box::pin(v2::serve(member, connection, request)).await,
@@ -58,13 +58,13 @@ pub async fn handle_client(
     response
 }
 
-/// The answer to a request that is not served, whatever it asks for.
+/// The error response for a request that must be rejected regardless of what it asks for.
 fn refusal(
     member: &Member,
     connection: &Connection,
     request: &Request<Incoming>,
 ) -> Option<Response<Answer>> {
-    // A name that was made to point at us has no certificate for itself.
+    // TLS prevents DNS rebinding: the attacker's host name would not match our certificate.
     let foreign = if connection.is_secure { None } else { member.web.access.foreign_host(request) };
     if let Some(host) = foreign {
         return Some(misdirected(&host));
@@ -76,8 +76,9 @@ fn refusal(
 const CERTIFICATE_UNUSED: &str = "requests to the JSON gateway are not made in the name of a \
      certificate: send a token, or a certificate without a common name";
 
-/// Whoever asks the gateway with a certificate that names a user expects to be that user, and is
-/// not: a proxy would lend its own name to everybody.
+/// Whether a gateway request comes with a certificate that names a user. The client would expect to act as
+/// that user, but the gateway ignores the name: otherwise a proxy would lend its identity to all its
+/// clients.
 fn lends_its_certificate(member: &Member, connection: &Connection, path: &str) -> bool {
     connection.common_name.as_deref().is_some_and(|name| !name.is_empty())
         && member.web.gateway

@@ -11,19 +11,19 @@ use crate::member::Member;
 use crate::member::fault;
 use transport::rpc::response_body::Answer;
 
-/// One thing that can be wrong.
+/// One health check. Each variant describes how it fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Check {
     /// The alarm CORRUPT is on.
     DataCorruption,
     /// This member cannot read its own store.
     SerializableRead,
-    /// The cluster does not answer.
+    /// A linearizable read fails.
     LinearizableRead,
     /// A learner is not ready: it serves few requests.
     NonLearner,
-    /// The disk of a follower that operates itself is full. A leader stays ready: it only leads on when
-    /// nobody has room, and somebody has to take the reads and deletions.
+    /// The disk of a self-healing follower is full. A leader stays ready: it keeps leadership only if all
+    /// disks are full, and some member has to serve reads and deletions.
     DiskSpace,
 }
 
@@ -47,7 +47,7 @@ impl Check {
         }
     }
 
-    /// A plain member has etcd's checks and no others.
+    /// A member that is not self-healing has only etcd's checks.
     fn applies_to(self, member: &Member) -> bool {
         self != Self::DiskSpace || member.node.operates_itself()
     }
@@ -97,7 +97,7 @@ pub fn find(path: &str) -> Option<Probe> {
     Some(Probe { checks: &probe.checks[at..=at], ..probe })
 }
 
-/// Runs the checks that are not excluded. Failures are always told in full, success on request.
+/// Runs the checks that are not excluded. Details are always listed on failure, and on request otherwise.
 pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Response<Answer> {
     let mut lines = String::new();
     let mut healthy = true;
@@ -121,7 +121,7 @@ pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Respons
     }
 }
 
-/// A range of one key may be as long as it is.
+/// Read limits for a single key.
 const ONE_KEY: store::Quick = store::Quick { rows_max: 1, bytes_max: 0 };
 
 /// Reads at most one key, which shows that reads work.

@@ -1,4 +1,4 @@
-//! Answers in the form Go's HTTP library gives them, which scripts have come to rely on.
+//! HTTP responses in the format of Go's HTTP library, which scripts rely on.
 
 use http::header::{ALLOW, CONTENT_LENGTH, CONTENT_TYPE, HeaderName};
 use http::{HeaderValue, Response, StatusCode};
@@ -21,14 +21,14 @@ pub fn text(status: StatusCode, body: impl Into<String>) -> Response<Answer> {
     with(status, TEXT, body.into())
 }
 
-/// An error: one line that browsers must not take for anything else.
+/// A one-line plain text error, with content sniffing disabled.
 pub fn error(status: StatusCode, line: &str) -> Response<Answer> {
     let mut response = text(status, format!("{line}\n"));
     response.headers_mut().insert(NO_SNIFF, HeaderValue::from_static("nosniff"));
     response
 }
 
-/// The answer to HEAD: what GET is answered, and of its body the length alone.
+/// Turns a GET response into a HEAD response, keeping `Content-Length`.
 pub fn without_body(mut response: Response<Answer>) -> Response<Answer> {
     if let Answer::Full(body) = std::mem::replace(response.body_mut(), Answer::Empty) {
         response.headers_mut().insert(CONTENT_LENGTH, body.len().into());

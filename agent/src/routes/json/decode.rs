@@ -1,10 +1,9 @@
 //! From JSON to protobuf, in one pass: no tree of the request is ever built.
 //!
-//! serde_json reads the syntax, the tables of the schema say what each field must be. The rules are
-//! those of protobuf's JSON mapping as grpc-gateway applies it: names in both
-//! spellings, unknown names ignored, `null` is not there, 64-bit numbers also as text, bytes in
-//! either base64, enums by name or number and unknown names ignored, no field and no group of
-//! alternatives twice.
+//! serde_json parses the syntax, and the schema tables give each field's type. The rules are protobuf's
+//! JSON mapping as grpc-gateway applies it: both spellings of a name are accepted, unknown names are
+//! ignored, `null` means absent, 64-bit numbers may be strings, bytes use either base64 alphabet, and enums
+//! go by name or number, with unknown names ignored. A field or oneof may be set only once.
 
 use std::fmt;
 
@@ -22,8 +21,7 @@ pub struct DecodeError(String);
 /// Reads one message from the first JSON value of the text; what follows is not looked at, as Go's
 /// decoder has it. Text without any value is an empty message.
 ///
-/// The nesting of what is understood is bounded by serde_json (128 levels), what is ignored takes
-/// no stack.
+/// serde_json limits the nesting of known fields to 128 levels; ignored fields use no stack.
 ///
 /// # Errors
 /// With line and column, when it is not such a message.
@@ -189,7 +187,7 @@ impl<'de> DeserializeSeed<'de> for ValueSeed<'_> {
 }
 
 impl ValueSeed<'_> {
-    /// The length goes before what it measures, so it is put there afterwards.
+    /// Encodes a nested message, then inserts its length prefix in front of it.
     fn message<'de, D: Deserializer<'de>>(
         self,
         message: &'static Message,

@@ -1,4 +1,4 @@
-//! From protobuf to JSON, piece by piece: an answer of any size costs itself and one piece.
+//! Converts protobuf to JSON incrementally: a response of any size needs memory for itself and one chunk.
 //!
 //! The rules are etcd's: field names of the .proto files, 64-bit numbers as
 //! text, bytes as standard base64, names of enums, and nothing for fields that hold zero.
@@ -17,7 +17,7 @@ pub const PIECE_BYTES: usize = 64 << 10;
 /// stop at a hundred.
 const DEPTH_MAX: usize = 256;
 
-/// What is not the message it should be. Only a mistake of ours makes such an answer.
+/// The bytes do not match the message schema, which can only be a bug in this program.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the answer cannot be written as JSON: {0}")]
 pub struct EncodeError(&'static str);
@@ -145,7 +145,7 @@ fn varint(rest: &mut &[u8]) -> Result<u64, EncodeError> {
     decode_varint(rest).map_err(|_| EncodeError("a broken number"))
 }
 
-/// Zero says something in a list, and as the member of a group that was chosen.
+/// Zero values are written in repeated fields and for the selected field of a oneof.
 fn is_always_written(field: &Field) -> bool {
     field.repeated || field.oneof.is_some()
 }

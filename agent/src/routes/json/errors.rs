@@ -1,6 +1,5 @@
-//! Errors in the gateway's form: gRPC's code and text as JSON, under the HTTP status that goes with
-//! the code. The form has changed with etcd's releases, and clients of each read
-//! other fields, so all of them are there.
+//! Gateway errors: the gRPC code and text as JSON, with the matching HTTP status. The format has changed
+//! between etcd releases, so the fields of all of them are included.
 
 use http::header::CONTENT_TYPE;
 use http::{HeaderValue, Response, StatusCode};
@@ -16,7 +15,7 @@ pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
 /// A failed call.
 #[derive(Serialize)]
 struct ErrorBody<'a> {
-    /// The text once more, where clients of releases before 3.6 look for it.
+    /// A copy of `message`, for clients of releases before 3.6.
     error: &'a str,
     code: i32,
     message: &'a str,
@@ -42,7 +41,7 @@ struct StreamError<'a> {
     code: i32,
     message: &'a str,
     details: [(); 0],
-    /// These three are what it was before 3.6.
+    /// The last three fields are the format before etcd 3.6.
     grpc_code: i32,
     http_code: u16,
     http_status: &'a str,

@@ -1,4 +1,4 @@
-//! What an HTTP request says beside its body, as gRPC metadata.
+//! Converts HTTP headers to gRPC metadata.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::errors;
 use transport::rpc::metadata;
 use transport::rpc::status::Failure;
 
-/// Headers that are metadata by their own wish; the prefix is taken off.
+/// Headers with this prefix become metadata, with the prefix removed.
 const PREFIX: &str = "grpc-metadata-";
 
 /// How long the client will wait; gRPC has the header too.

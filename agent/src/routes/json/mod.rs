@@ -1,8 +1,8 @@
 //! The JSON gateway: etcd's API as JSON over HTTP under `/v3/` (docs/gateway.md).
 //!
-//! A request is turned into the protobuf message it stands for and given to the code that serves
-//! gRPC; the answer is turned back while it is sent. So there is one implementation of every call,
-//! one place that checks who may do what, and no connection to ourselves.
+//! A request is converted to protobuf and passed to the gRPC handlers, and the response is converted back
+//! as it is sent. So each call has one implementation and one permission check, and no loopback connection
+//! is needed.
 //!
 //! - [`routes`]: which path is which call
 //! - [`decode`], [`scalar`]: JSON to protobuf
@@ -39,12 +39,12 @@ use transport::rpc::response_body::Answer;
 /// What all paths start with; clients of etcd 3.3 know the second, which etcd still takes.
 const PREFIXES: [&str; 2] = ["/v3/", "/v3beta/"];
 
-/// What a path asks the gateway for; `None` when it is not for the gateway.
+/// The path after the gateway prefix; `None` if it is not a gateway path.
 pub fn asked(path: &str) -> Option<&str> {
     PREFIXES.iter().find_map(|prefix| path.strip_prefix(prefix))
 }
 
-/// Answers a request that asks for a call of the gateway, or for none that there is.
+/// Handles a request under the gateway prefix, including unknown paths.
 pub async fn serve(
     member: &Arc<Member>,
     connection: &Connection,
@@ -62,7 +62,7 @@ pub async fn serve(
         return errors::method_not_allowed();
     }
     let (head, body) = request.into_parts();
-    // By no release: what a client says of itself is for gRPC's clients.
+    // Counted without a version: only gRPC clients report theirs.
     member.metrics.client_versions.request(method.kind(), None);
     match method.kind() {
         Kind::Unary => unary::serve(member, connection, method, call, &head.headers, body).await,

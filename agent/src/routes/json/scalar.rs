@@ -6,17 +6,17 @@ use base64::alphabet::{Alphabet, STANDARD, URL_SAFE};
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use serde_json::Number;
 
-/// A value that is not what the field holds.
+/// A JSON value that does not fit the field's type.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Unsuitable;
 
 /// The number as it stands on the wire.
 pub type Result = std::result::Result<u64, Unsuitable>;
 
-/// Whole numbers up to here are exact in a double; beyond, what was written is not known any more.
+/// Integers up to this are exact in a double; larger ones may have been rounded.
 const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 
-/// As errors name it.
+/// Describes the expected value, for error messages.
 pub fn expected(kind: Kind) -> &'static str {
     match kind {
         Kind::Bool => "true or false",
@@ -90,8 +90,8 @@ pub fn number_in_text(kind: Kind, text: &str) -> Result {
     number(kind, &parsed)
 }
 
-/// The name of an enum; `None` for one that this release does not know, which says nothing: so does
-/// protobuf's mapping where unknown fields are ignored.
+/// The number for an enum name. `None` for an unknown name, which protobuf's JSON mapping ignores like an
+/// unknown field.
 pub fn named(names: &Enum, name: &str) -> Option<u64> {
     names.number_of(name).map(|number| number as i64 as u64)
 }

@@ -57,14 +57,14 @@ where
 pub enum Refused {
     /// The first request cannot be read.
     Request(Failure),
-    /// The call itself says so.
+    /// The call itself failed.
     Call(Failure),
 }
 
-/// Opens the call and leaves it to the lines to read the requests that follow the first one.
+/// Opens the call. The returned [`Lines`] reads the requests after the first one.
 ///
 /// # Errors
-/// What the client is told instead.
+/// The error to return to the client.
 pub async fn open<B>(
     member: &Arc<Member>,
     connection: &Connection,
@@ -87,7 +87,7 @@ where
     let metadata = headers::of(headers);
     let caller = Caller { connection, headers: &metadata, entry: Entry::Gateway };
     let mut lines = Lines::new(call.response, pump);
-    // Some calls wait for their request before they open, so the pump runs beside.
+    // Some calls read their request before they open, so poll the pump concurrently.
     let opening = grpc::open(member, method, &caller, RequestBody::Made(receiver));
     let mut opening = std::pin::pin!(opening);
     let opened = std::future::poll_fn(|context| {
@@ -116,7 +116,7 @@ where
             if calls.send(framed(&encoded)).await.is_err() {
                 return;
             }
-            // What cannot be read ends the requests, not the stream: so does grpc-gateway.
+            // As in grpc-gateway, an invalid request ends the request stream but not the response stream.
             message = match &mut requests {
                 Some(requests) => requests.first().await.ok().flatten(),
                 None => None,
@@ -134,7 +134,7 @@ fn framed(message: &[u8]) -> Bytes {
     frame.freeze()
 }
 
-/// The status is that of the first line, so it is waited for.
+/// Waits for the first line, which determines the HTTP status.
 async fn respond(mut lines: Lines) -> Response<Answer> {
     match std::future::poll_fn(|context| lines.poll_line(context)).await {
         Some(Ok(first)) => {
@@ -146,8 +146,8 @@ async fn respond(mut lines: Lines) -> Response<Answer> {
     }
 }
 
-/// The answers of a call, line by line; reads the client's requests meanwhile. Nothing is read from
-/// the call before the client has taken what was read before.
+/// A call's responses as JSON lines; polling it also reads the client's requests. It applies backpressure:
+/// the next response is read only after the client has taken the previous one.
 pub struct Lines {
     schema: &'static Message,
     /// `None` at the end of the requests.
@@ -168,8 +168,8 @@ impl Lines {
 
     /// The next line, whole; a failure is the last item.
     ///
-    /// There are clients that take a chunk of the body, or a message of a socket, for an answer: what
-    /// is returned here becomes one of these, so it is never a part and never two of them.
+    /// Some clients treat each body chunk or WebSocket message as one response. Each returned item becomes
+    /// one chunk or message, so it is always exactly one line.
     pub fn poll_line(
         &mut self,
         context: &mut Context<'_>,

@@ -82,7 +82,7 @@ pub fn with_body(body: Answer) -> Response<Answer> {
     response
 }
 
-/// What the client is told when an answer of ours is broken.
+/// The client's error for a response that cannot be converted to JSON.
 pub fn unwritable(error: &EncodeError) -> Failure {
     Failure::new(Code::Internal, error.to_string())
 }
@@ -119,7 +119,7 @@ impl Body for Pieces {
             match encoder.piece(&mut piece) {
                 Ok(true) => {}
                 Ok(false) => self.encoder = None,
-                // The headers have gone: all that is left is to break off.
+                // The headers are already sent, so the response can only be aborted.
                 Err(error) => return Poll::Ready(Some(Err(Status::internal(error.to_string())))),
             }
         }

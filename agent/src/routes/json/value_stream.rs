@@ -11,15 +11,15 @@ use tonic::Code;
 use super::{decode, errors};
 use transport::rpc::status::Failure;
 
-/// How long the rest of a value may take once its first byte has come, and the whole of the first
-/// one of a request; a client that stops in the middle holds nothing longer than this.
+/// Timeout for the rest of a value after its first byte, and for the whole first value of a request. It
+/// bounds how long a stalled client holds resources.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// JSON takes more room than the message it stands for: four thirds for bytes, and the names.
+/// JSON is larger than the protobuf message: base64 adds a third, plus the field names.
 const JSON_BYTES_PER_BYTE: usize = 2;
 
-/// Of a value that is too long, this much more is read and dropped, so that a client that sends
-/// first and reads then gets its answer instead of a broken connection.
+/// After an oversized value, up to this many bytes are discarded, so that a client that writes before
+/// reading gets the error instead of a broken connection.
 const DROPPED_BYTES_MAX: usize = 64 << 20;
 
 /// The longest JSON of a message of that many bytes.
@@ -34,7 +34,7 @@ pub struct Requests<B> {
     message_bytes_max: usize,
     unread: BytesMut,
     scan: Scan,
-    /// Something has to come soon.
+    /// The first message must arrive within the timeout.
     is_urgent: bool,
 }
 
@@ -48,7 +48,8 @@ where
         Self { body, message, message_bytes_max, unread, scan, is_urgent: false }
     }
 
-    /// Does not wait long for the first message: who holds one of few places says what it wants.
+    /// Applies the timeout to the first message too, for clients that hold a scarce resource such as a
+    /// WebSocket.
     pub fn urgent(self) -> Self {
         Self { is_urgent: true, ..self }
     }
@@ -184,8 +185,8 @@ struct Scan {
 impl Scan {
     /// The end of the value that starts with the first of the bytes seen so far.
     ///
-    /// What is no object and no list has no end of its own that could be waited for: it cannot be a
-    /// message, so it ends at once.
+    /// A value that is neither an object nor an array cannot be a message, so it ends at once instead of
+    /// waiting for more input.
     fn end(&mut self, bytes: &[u8]) -> Option<usize> {
         while let Some(byte) = bytes.get(self.at) {
             self.at += 1;
@@ -277,7 +278,7 @@ mod tests {
         assert_eq!(failure.code, Code::ResourceExhausted);
         let text = "grpc: received message larger than max (more than 200 of JSON vs. 100)";
         assert_eq!(failure.text, text);
-        // One that came whole is judged by the message it stands for, as gRPC judges it.
+        // A value that arrived complete is checked by its protobuf size, as in gRPC.
         let failure = requests(1000).only().await.unwrap_err();
         assert_eq!(failure.text, "grpc: received message larger than max (306 vs. 100)");
     }
@@ -298,7 +299,7 @@ mod tests {
         assert_eq!(requests.only().await.unwrap_err().code, Code::DeadlineExceeded);
     }
 
-    /// A WebSocket that never said what it wanted held its place for ever.
+    /// Regression: a WebSocket that never sent a request held its permit forever.
     #[tokio::test(start_paused = true)]
     async fn the_first_message_of_an_urgent_stream_comes_soon_and_others_when_they_like() {
         const HOUR: Duration = Duration::from_secs(3600);

@@ -56,7 +56,7 @@ pub fn is_asked_for<B>(request: &Request<B>) -> bool {
     has(UPGRADE, "websocket") && has(CONNECTION, "upgrade")
 }
 
-/// Agrees, and serves the stream once the connection has changed over.
+/// Accepts the WebSocket handshake and serves the stream after the upgrade.
 pub fn serve(
     member: &Arc<Member>,
     connection: &Connection,
@@ -129,7 +129,7 @@ struct Stream {
 }
 
 impl Stream {
-    /// Until the call or the client ends it; a little longer than the member at most.
+    /// Serves the stream until the call or the client ends it, or until shortly after the member stops.
     async fn run(self, upgraded: Upgraded, _permit: OwnedSemaphorePermit) {
         let mut stop = self.member.stop.subscribe();
         let stopped = async {
@@ -141,7 +141,7 @@ impl Stream {
         let config = WebSocketConfig::default()
             .max_message_size(Some(message_bytes_max))
             .max_frame_size(Some(message_bytes_max))
-            // A message is written when it is given: nothing waits beside it.
+            // No write buffering: each message is sent at once.
             .write_buffer_size(0);
         let io = TokioIo::new(upgraded);
         let socket = WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await;
@@ -169,15 +169,15 @@ impl Stream {
             Err(Refused::Request(failure) | Refused::Call(failure)) => Some(failure),
         };
         if let Some(failure) = last {
-            // It closes next, whether that was taken or not.
+            // The socket is closed next, whether or not this send succeeds.
             let _ = writer.send(text(&errors::line(&failure))).await;
         }
         writer.close().await;
     }
 }
 
-/// Hands messages on; returns when the client has closed or does not answer. A call that takes no
-/// more of them does not end the socket: it still answers.
+/// Forwards the client's messages until it closes or stops responding. The socket stays open when the call
+/// accepts no more requests, because it may still respond.
 async fn read(mut reader: Reader<Io>, messages: mpsc::Sender<Bytes>) {
     while let Some(message) = reader.next().await {
         let is_request = message.is_text() || message.is_binary();

@@ -1,8 +1,7 @@
-//! Whether somebody is still there at the other end of a WebSocket.
+//! Detects dead WebSocket clients.
 //!
-//! There are places for few of them, and a client that was cut off without a word would hold one for
-//! as long as it has nothing to say. So whoever is silent is pinged, and given up when it does not
-//! answer or takes nothing of what is sent.
+//! The number of WebSockets is limited, and a silently disconnected client would hold one for as long as
+//! its stream is idle. So idle clients are pinged, and dropped if they do not respond or stop reading.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -19,8 +18,8 @@ use tokio_tungstenite::tungstenite::Message;
 /// A client is pinged when it has been sent nothing for this long.
 const PING_INTERVAL: Duration = Duration::from_secs(30);
 
-/// How long it has to say anything after a ping. Minutes, as libraries without a thread of their own
-/// answer only when their user wants the next message; places are kept from no one for longer.
+/// How long a client may take to send anything after a ping. It is minutes because libraries without their
+/// own thread reply only when the application reads the next message.
 const PONG_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// How long it may take to read one message.
@@ -36,7 +35,7 @@ where
     (Writer { sink, pings }, Reader { source, pinged })
 }
 
-/// What goes out.
+/// The sending half.
 pub struct Writer<S> {
     sink: SplitSink<WebSocketStream<S>, Message>,
     pings: watch::Sender<()>,
@@ -63,14 +62,14 @@ where
         }
     }
 
-    /// Says that nothing follows.
+    /// Sends the close frame.
     pub async fn close(&mut self) {
-        // Who does not take this either is cut off.
+        // If the close frame times out too, the connection is dropped.
         let _ = timeout(TAKING_TIMEOUT, self.sink.close()).await;
     }
 }
 
-/// What comes in.
+/// The receiving half.
 pub struct Reader<S> {
     source: SplitStream<WebSocketStream<S>>,
     pinged: watch::Receiver<()>,
@@ -83,7 +82,7 @@ where
     /// The next message, answers to pings among them; `None` when the client has gone or does not
     /// answer.
     pub async fn next(&mut self) -> Option<Message> {
-        // Of a ping before this, the answer may have been read already.
+        // Ignore earlier pings, whose pongs may already have been read.
         self.pinged.mark_unchanged();
         tokio::select! {
             biased;
@@ -131,7 +130,7 @@ mod tests {
         }
     }
 
-    /// 1024 of them held all places for ever.
+    /// Regression: 1024 dead clients held all WebSocket permits forever.
     #[tokio::test(start_paused = true)]
     async fn a_client_stays_as_long_as_it_answers_pings_and_is_given_up_when_it_does_not() {
         const ANSWERED: u32 = 10;

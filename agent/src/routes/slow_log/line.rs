@@ -1,4 +1,4 @@
-//! The line.
+//! The log line for a slow request.
 
 use std::time::Duration;
 
@@ -24,8 +24,8 @@ pub(super) struct Request {
 }
 
 impl Request {
-    /// Logs it, if it took too long and others have not filled this second already. etcd's names of
-    /// fields, where it has them; sizes only, for keys are nobody else's business.
+    /// Logs the request if it was slow, subject to a rate limit. Uses etcd's field names where they exist,
+    /// and logs only sizes, never keys.
     pub(super) fn report_if_slow(&self, member: &Member) {
         let warn_after = member.limits.slow_request;
         let is_meant = self.method.waits_for_others();
@@ -36,8 +36,8 @@ impl Request {
         let Some(unsaid) = member.slow_lines.admit() else { return };
         let (spent, metrics) = (&self.spent, &member.metrics);
         let rest_ms = ms(self.took.saturating_sub(spent.total()));
-        // What the disk and the applying of others did meanwhile: waiting for a majority is waiting
-        // for these, here or on another member.
+        // Includes recent disk and apply times: waiting for a quorum means waiting for these, here or on
+        // another member.
         tracing::warn!(
             method = self.method.name(),
             "response type" = %format_args!("/{}/{}", self.method.service(), self.method.name()),

@@ -1,9 +1,9 @@
-//! Requests that took too long: one line each that says where the time went.
+//! Logs each slow request with a breakdown of its time by stage.
 //!
-//! While a request is worked on, the places it passes note what the time since the last place was
-//! spent on ([`request_stages::passed`]). That costs a read of the coarse clock, which is a few milliseconds
-//! inaccurate and some nanoseconds cheap; a line is only ever about hundreds of milliseconds. The
-//! notes are looked at when the request was slow, and nothing of what it contains is written down.
+//! Each stage of a request records the time since the previous one ([`request_stages::passed`]). That costs
+//! one read of the coarse clock, which takes nanoseconds; its error of a few milliseconds is irrelevant for
+//! requests that take hundreds. The timings are used only for slow requests, and request contents are never
+//! logged.
 
 mod line;
 
@@ -17,10 +17,10 @@ use crate::services::reply::Message;
 use transport::rpc::method::Method;
 use transport::rpc::status::Failure;
 
-/// Carries a unary call out: counts it, and says so when it took too long.
+/// Runs a unary call, records its metrics, and logs it if it was slow.
 ///
 /// # Errors
-/// The call's own.
+/// The error of `call`.
 pub async fn watched<M: Message>(
     member: &Member,
     method: Method,

@@ -1,4 +1,4 @@
-//! Answers of the v2 API, with the headers that tell where tree and log stand.
+//! v2 API responses, with the headers for the v2 index and the raft state.
 
 use http::header::{ALLOW, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
@@ -17,7 +17,7 @@ const RAFT_TERM: HeaderName = HeaderName::from_static("x-raft-term");
 /// Those above, those of CORS, length and date.
 const HEADERS_MAX: usize = 10;
 
-/// Something about keys: the tree's index, and where the log stands.
+/// A keys API response, with the v2 index and the raft index and term.
 pub fn of_keys(
     member: &Member,
     status: StatusCode,
@@ -33,7 +33,7 @@ pub fn of_keys(
     response
 }
 
-/// What went wrong with keys.
+/// An error response of the keys API.
 pub fn of_error(member: &Member, error: &Error) -> Response<Answer> {
     let status = StatusCode::from_u16(error.code.http_status()).expect("the table has statuses");
     let body = Answer::Full(json::error(error).into());
@@ -42,7 +42,7 @@ pub fn of_error(member: &Member, error: &Error) -> Response<Answer> {
     response
 }
 
-/// JSON from this cluster.
+/// A JSON response with the cluster ID header.
 pub fn with_json(member: &Member, status: StatusCode, body: Answer) -> Response<Answer> {
     let mut response = of_json(status, body);
     name_cluster(member, response.headers_mut());
@@ -61,12 +61,12 @@ pub fn of_json(status: StatusCode, body: Answer) -> Response<Answer> {
     response
 }
 
-/// Says that it is JSON also where there is none, as etcd does for users and roles.
+/// Sets the JSON content type even on an empty body, as etcd does for users and roles.
 pub fn set_json(response: &mut Response<Answer>) {
     response.headers_mut().insert(CONTENT_TYPE, JSON);
 }
 
-/// What went wrong with anything but keys.
+/// The error body of every v2 API other than keys.
 pub fn message(text: &str) -> Answer {
     Answer::Full(serde_json::json!({ "message": text }).to_string().into())
 }

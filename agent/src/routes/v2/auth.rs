@@ -1,4 +1,4 @@
-//! `/v2/auth`: users, roles, and whether they count.
+//! `/v2/auth`: users, roles, and enabling or disabling authentication.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::services::v2::{Permission, Principal};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
 
-/// A request names a user or a role with some patterns.
+/// Maximum request body size; a body holds one user or role.
 const BODY_BYTES_MAX: usize = 64 * 1024;
 
 /// Where a path leads.
@@ -39,7 +39,7 @@ impl Page {
             None | Some("") => Some(all),
             Some(name) => {
                 let name = percent::decode(name.as_bytes(), percent::Plus::Plus).ok()?;
-                // What is no part of a path names nobody.
+                // Reject names that are not a single path segment.
                 (!matches!(name.as_str(), "." | "..") && !name.contains('/')).then(|| kind(name))
             }
         };
@@ -73,7 +73,7 @@ impl Listed {
     }
 }
 
-/// All users; etcd has no empty list.
+/// All users. As in etcd, no users is `null`, not an empty list.
 #[derive(Serialize)]
 struct Users {
     users: Option<Vec<Listed>>,
@@ -148,7 +148,7 @@ async fn admit_root(
     Ok(root)
 }
 
-/// The answer to who may not do that.
+/// The response to a request without the required permission.
 pub fn unauthorized() -> Response<Answer> {
     answer::of_json(StatusCode::UNAUTHORIZED, answer::message("Insufficient credentials"))
 }
@@ -207,7 +207,8 @@ async fn change(
     }
 }
 
-/// With roles it is a new user, with a password alone one or the other; etcd says 201 only then.
+/// Creates or updates a user. A body with roles creates one; a body with only a password does either. The
+/// flag selects status 201, which etcd returns only in the password-only case.
 async fn put_user(
     member: &Arc<Member>,
     root: &Principal,

@@ -1,4 +1,4 @@
-//! The body that a client waits for: one event, or one after the other.
+//! The response body of a v2 watch: one event, or a stream of events.
 
 use futures::stream;
 use http_body::Frame as BodyFrame;

@@ -1,4 +1,4 @@
-//! What a client says beside the path: a form in the body, a query, or both.
+//! The parameters of a v2 request: a form in the body, a query string, or both.
 
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, Method, Request};
@@ -28,7 +28,7 @@ impl Form {
     /// that counts, and only with the type of a form.
     ///
     /// # Errors
-    /// In the words of Go's library.
+    /// The error text of Go's HTTP library.
     pub async fn of(
         request: &mut Request<Incoming>,
         value_bytes_max: usize,

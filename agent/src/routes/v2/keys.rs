@@ -26,7 +26,7 @@ const ALLOWED: &str = "HEAD,GET,PUT,POST,DELETE";
 pub enum Puts {
     /// What it asks for.
     AsAsked,
-    /// Create a node where nothing is, whatever it asks for.
+    /// Only create a new node, regardless of the request's parameters.
     Create,
 }
 

@@ -1,4 +1,4 @@
-//! The header `Authorization: Basic`, and the certificate that counts where there is none.
+//! v2 credentials: the `Authorization: Basic` header or, without it, the client certificate.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -11,7 +11,7 @@ use transport::rpc::caller::Connection;
 
 const BASIC: &str = "basic ";
 
-/// Reads who makes a request.
+/// Extracts the credentials of a request.
 pub fn of(connection: &Connection, headers: &HeaderMap) -> BasicLogin {
     let Some(header) = headers.get(AUTHORIZATION) else {
         return match &connection.common_name {

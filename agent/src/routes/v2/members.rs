@@ -1,4 +1,4 @@
-//! `/v2/members`: who belongs to the cluster, and changing it.
+//! `/v2/members`: lists and changes the membership.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ const ALLOWED: &str = "GET,POST,DELETE,PUT";
 
 const JSON: &str = "application/json";
 
-/// A request names a few addresses.
+/// Maximum request body size; a body holds a few URLs.
 const BODY_BYTES_MAX: usize = 64 * 1024;
 
 /// A member with etcd's names.
@@ -58,7 +58,7 @@ struct Asked {
     peer_urls: Option<Vec<String>>,
 }
 
-/// Status and text of a refusal.
+/// The status and text of an error response.
 type Refusal = (StatusCode, String);
 
 /// Answers a request for members; `place` is what follows `/v2/members`.

@@ -1,6 +1,6 @@
-//! The v2 API over HTTP: which path is served by whom, and in which form it answers.
+//! Routing for the v2 HTTP API.
 //!
-//! The forms are those of etcd 3.4, down to the order in which it finds fault with parameters.
+//! Responses match etcd 3.4, down to the order in which parameters are validated.
 
 mod answer;
 mod auth;
@@ -34,11 +34,11 @@ const KEYS: &str = "/v2/keys";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Place<'a> {
     Keys,
-    /// With what follows.
+    /// Holds the rest of the path.
     Members(&'a str),
     Machines,
     Stats(Page),
-    /// Users and roles; with what follows.
+    /// Users and roles; holds the rest of the path.
     Auth(&'a str),
 }
 

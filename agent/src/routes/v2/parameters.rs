@@ -1,4 +1,4 @@
-//! The parameters of a request for keys, and what is wrong with them.
+//! Parses and validates the parameters of a v2 keys request.
 
 use http::Method;
 use store::v2::{Error, ErrorCode, Expected, Index, Moment, New, Path, Write};
@@ -6,7 +6,7 @@ use store::v2::{Error, ErrorCode, Expected, Index, Moment, New, Path, Write};
 use super::form::Form;
 use crate::services::v2::Read;
 
-/// All there are. Those that mean nothing to a method are read and left.
+/// All parameters. Those that do not apply to the method are parsed and ignored.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Parameters {
     value: String,
@@ -18,7 +18,7 @@ pub struct Parameters {
     recursive: bool,
     quorum: bool,
     wait: bool,
-    /// Go on waiting after it.
+    /// Keep watching after the first event.
     pub stream: bool,
     /// The first event to wait for.
     pub wait_index: Option<Index>,
@@ -27,7 +27,7 @@ pub struct Parameters {
 }
 
 impl Parameters {
-    /// Reads them in etcd's order, which decides what is complained of first.
+    /// Parses the parameters in etcd's order, which determines the first error reported.
     ///
     /// # Errors
     /// `IndexNotANumber`, `InvalidField`, `PrevValueRequired`, `TtlNotANumber`, `ValueOnRefresh`,
@@ -82,17 +82,17 @@ impl Parameters {
         }
     }
 
-    /// A PUT has to make something new, whatever it says.
+    /// Makes a PUT create-only, regardless of `prevExist`.
     pub fn demand_creation(&mut self) {
         self.prev_exist = Some(false);
     }
 
-    /// Whether a GET waits. One that asks for a quorum reads, whatever else it asks for.
+    /// Whether a GET is a watch. `quorum=true` takes precedence and makes it a read.
     pub fn waits(&self) -> bool {
         self.wait && !self.quorum
     }
 
-    /// Whether the watch is to hear of what happens below.
+    /// Whether a watch includes descendants.
     pub fn is_recursive(&self) -> bool {
         self.recursive
     }
@@ -103,7 +103,7 @@ impl Parameters {
         Read { path, recursive: self.recursive, quorum }
     }
 
-    /// What another method writes.
+    /// The write for a PUT, POST or DELETE request.
     pub fn into_write(self, method: &Method, path: Path, now: Moment) -> Write {
         if method == Method::DELETE {
             return Write::delete(path, self.expected, self.dir, self.recursive);
@@ -121,7 +121,7 @@ impl Parameters {
     }
 }
 
-/// A request that is refused without a look at the tree.
+/// An error for a request that is rejected without reading the store.
 pub fn wrong(code: ErrorCode, cause: &str) -> Error {
     Error::new(code, cause, Index(0))
 }
@@ -138,13 +138,13 @@ fn flag(form: &Form, name: &str) -> Result<bool, Error> {
     form.get(name).map_or(Ok(false), |text| truth(text).ok_or_else(cause))
 }
 
-/// As [`flag`]; etcd leaves out the quotes where absence means something else than `false`.
+/// As [`flag`], for a flag whose absence differs from `false`. etcd's error text has no quotes for these.
 fn bare_flag(form: &Form, name: &str) -> Result<Option<bool>, Error> {
     let cause = || wrong(ErrorCode::InvalidField, &format!("invalid value for {name}"));
     form.get(name).map(|text| truth(text).ok_or_else(cause)).transpose()
 }
 
-/// What Go takes for a truth value.
+/// Parses a boolean as Go's `strconv.ParseBool` does.
 fn truth(text: &str) -> Option<bool> {
     match text {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Some(true),

@@ -9,10 +9,10 @@ pub enum Plus {
     Space,
 }
 
-/// The text behind the encoding; what is no UTF-8 is replaced, as etcd's answers replace it.
+/// Percent-decodes text. Invalid UTF-8 is replaced, as in etcd's responses.
 ///
 /// # Errors
-/// In the words of Go's library, with the piece that is wrong.
+/// The error text of Go's library, which includes the invalid escape.
 pub fn decode(encoded: &[u8], plus: Plus) -> Result<String, String> {
     let is_encoded = encoded.contains(&b'%') || (plus == Plus::Space && encoded.contains(&b'+'));
     if !is_encoded && let Ok(text) = str::from_utf8(encoded) {

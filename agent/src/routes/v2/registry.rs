@@ -1,8 +1,7 @@
-//! What a discovery service answers beside the v2 API: `/new` gives a token, and at `/TOKEN` the founders of
-//! one cluster find one another.
+//! The discovery service's endpoints: `/new` creates a token, and a cluster's initial members register
+//! under `/TOKEN`.
 //!
-//! A token knows its cluster for as long as it is there: who has registered stays registered, so that a token
-//! that was used cannot bring a second cluster together.
+//! Registrations stay for the lifetime of the token, so a used token cannot bootstrap a second cluster.
 
 use std::sync::Arc;
 
@@ -24,7 +23,7 @@ use crate::services::v2::{self, Permission, Principal};
 use transport::rpc::caller::{Caller, Connection, Entry};
 use transport::rpc::response_body::Answer;
 
-/// Where tokens are kept: where etcd's users put those that they make by hand.
+/// Where tokens are stored: the same path that etcd users choose for manually created tokens.
 const REGISTRY: &str = "/_etcd/registry";
 
 const NEW: &str = "/new";
@@ -32,19 +31,19 @@ const NEW: &str = "/new";
 /// Digits of a token.
 const TOKEN_DIGITS: usize = 32;
 
-/// Founders of a cluster when nobody says how many.
+/// The default number of initial members.
 const SIZE_DEFAULT: u32 = 3;
 
-/// More are a mistake.
+/// The maximum number of initial members.
 const SIZE_MAX: u32 = 99;
 
-/// A token that is older is forgotten, and nobody founds a cluster with it any more.
+/// The TTL of a token. An expired token can no longer bootstrap a cluster.
 const LIFETIME_S: u64 = 7 * 24 * 3600;
 
 /// Below a token: the record of its cluster, for members that take the service as their witness.
 pub const FORMED: &str = "/_config/formed";
 
-/// What registers reads and creates; nothing is taken back, and only [`FORMED`] is changed.
+/// Clients may only read and create keys. Nothing can be deleted, and only [`FORMED`] can be updated.
 const METHODS: [Method; 3] = [Method::HEAD, Method::GET, Method::PUT];
 const ALLOWED: &str = "HEAD,GET,PUT";
 
@@ -74,8 +73,8 @@ pub async fn serve(
         drain_body::arrive(&mut request).await;
         return answer::method_not_allowed(ALLOWED);
     }
-    // A cluster outlives its token, and this service's disk: its leader writes the record again. That
-    // brings no size back, so nobody founds by it.
+    // A cluster can outlive its token and this service's disk, and its leader then rewrites the record.
+    // That does not restore the token's size, so it cannot enable a new bootstrap.
     let is_record = request.uri().path()[1 + TOKEN_DIGITS..] == *FORMED;
     if !is_record && let Err(error) = check_known(member, &token).await {
         drain_body::arrive(&mut request).await;
@@ -84,12 +83,12 @@ pub async fn serve(
     if let Some(uri) = as_keys(request.uri()) {
         *request.uri_mut() = uri;
     }
-    // Whatever a client asks for, it takes nobody's place.
+    // Registrations are create-only, so that no client can overwrite another's.
     let puts = if is_record { Puts::AsAsked } else { Puts::Create };
     keys::serve(member, connection, request, puts).await
 }
 
-/// Gives a new token, and says how many founders it is for.
+/// Handles `/new`: creates a token for the requested number of initial members.
 async fn new(
     member: &Arc<Member>,
     connection: &Connection,
@@ -101,7 +100,7 @@ async fn new(
     };
     let caller = Caller { connection, headers: request.headers(), entry: Entry::Gateway };
     match register(member, &caller, size).await {
-        // Without an end of line: what is read here is given to --discovery as it is.
+        // No trailing newline: the body is passed to --discovery as is.
         Ok(token) => reply::text(StatusCode::OK, format!("{}/{token}", base(connection, request))),
         Err(error) => answer::of_error(member, &error),
     }
@@ -120,7 +119,7 @@ fn size(query: &str) -> Result<u32, String> {
     }
 }
 
-/// Scheme and host as the client has them.
+/// The scheme and host that the client used.
 fn base<B>(connection: &Connection, request: &Request<B>) -> String {
     let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
     let host = host.or_else(|| request.uri().authority().map(Authority::as_str));
@@ -143,8 +142,8 @@ async fn register(member: &Arc<Member>, caller: &Caller<'_>, size: u32) -> Resul
     Ok(token)
 }
 
-/// Nobody registers under a token that was never given out, or has been forgotten. One that was given out a
-/// moment ago by another member counts.
+/// Rejects an unknown or expired token. The read is linearizable, so a token just created through another
+/// member is found.
 async fn check_known(member: &Arc<Member>, token: &str) -> Result<(), Error> {
     member.read_index().await?;
     let directory = Path::parse(&format!("{REGISTRY}/{token}"))?;
@@ -156,7 +155,7 @@ async fn check_known(member: &Arc<Member>, token: &str) -> Result<(), Error> {
     }
 }
 
-/// The same for the v2 key that is meant.
+/// Maps a token URI to the URI of the v2 key that stores it.
 fn as_keys(uri: &Uri) -> Option<Uri> {
     let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
     format!("{KEYS}{REGISTRY}{}{query}", uri.path()).parse().ok()

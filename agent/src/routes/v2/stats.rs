@@ -140,7 +140,7 @@ fn answered(stats: &PeerStats) -> u64 {
     stats.round_trips.buckets.iter().map(|(_, count)| count).sum()
 }
 
-/// Only sums and buckets are kept, so all but the average is as exact as these.
+/// Only a sum and histogram buckets are kept, so all values but the average have bucket precision.
 fn latency(stats: &PeerStats) -> Latency {
     let count = answered(stats).max(1) as f64;
     let average_s = stats.round_trips.sum_s / count;

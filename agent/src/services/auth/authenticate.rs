@@ -17,7 +17,7 @@ use transport::rpc::status::Failure;
 /// this often.
 const ATTEMPTS_MAX: usize = 5;
 
-/// Unmapped in etcd.
+/// etcd's text, returned with gRPC code `Unknown`.
 const NO_PASSWORD: &str = "auth: authentication failed, password was given for no password user";
 
 /// Answers an `AuthenticateRequest`.
@@ -56,7 +56,7 @@ async fn compare(member: &Member, user: &str, password: &Password) -> Result<u64
     if passwords.is_right(user, hash.as_deref(), password.clone()).await? {
         return Ok(revision);
     }
-    // At debug: anybody can cause as many of these as they like.
+    // Debug level, because any client can trigger this at will.
     tracing::debug!(user, "refused a password");
     Err(Error::AuthFailed)
 }
@@ -76,8 +76,8 @@ fn look_up(member: &Member, name: &str) -> Result<Stored, Error> {
     })
 }
 
-/// A simple token goes through the log so that every member accepts it; a signed one needs no
-/// telling.
+/// Issues a token. A simple token is replicated through the log so that every member accepts it; a JWT is
+/// not.
 async fn token(member: &Member, user: &str, revision: u64) -> Result<String, Error> {
     let applied = member.node.status().applied_index;
     match member.authenticator.issue(user, revision, applied)? {
@@ -89,7 +89,7 @@ async fn token(member: &Member, user: &str, revision: u64) -> Result<String, Err
                 simple_token: token.clone(),
                 checked_revision: revision,
             };
-            // It is the password that has proved who this is, no earlier token.
+            // Proposed without a user: the password authenticated this request, not an earlier token.
             member.node.propose_op_of_client(None, Op::Auth(op)).await?;
             Ok(token.0)
         }

@@ -20,10 +20,10 @@ pub(super) fn check_name(name: &str) -> Result<(), Error> {
     if name.len() > NAME_BYTES_MAX { Err(Error::RequestTooLarge) } else { Ok(()) }
 }
 
-/// Proposes a change and returns the header of its answer, which is all most answers hold.
+/// Proposes an auth change and returns the response header, which is all that most responses contain.
 ///
 /// # Errors
-/// What applying it answers, and those of a proposal.
+/// The error from applying the change, and those of a proposal.
 pub(super) async fn propose(
     member: &Member,
     access: &Access,

@@ -1,6 +1,6 @@
 //! The Auth service: users, roles, and logging in.
 //!
-//! What is read needs no entry in the log, other than in etcd: a read index makes it as current.
+//! Unlike in etcd, reads do not go through the log: a read index makes them linearizable.
 
 mod authenticate;
 mod change;

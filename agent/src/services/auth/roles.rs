@@ -31,7 +31,7 @@ pub async fn add(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, 
     Ok(Frame::encode(&AuthRoleAddResponse { header }))
 }
 
-/// Answers an `AuthRoleGetRequest`: to who has the root role, and to who has this one.
+/// Handles an `AuthRoleGetRequest`. The user needs the root role or the requested role.
 ///
 /// # Errors
 /// `RoleNotFound`, `PermissionDenied`, and those of a linearizable read.

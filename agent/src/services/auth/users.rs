@@ -21,7 +21,7 @@ use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Unmapped in etcd, which says so of a hash that is no base64.
+/// etcd's text (gRPC code `Unknown`) for a hash that is not valid base64.
 const NO_HASH: &str = "auth: authentication failed, password was given for no password user";
 
 /// Answers an `AuthUserAddRequest`. As in etcd a hash that the client has made does not count here.
@@ -48,7 +48,7 @@ pub async fn add(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, 
     Ok(Frame::encode(&AuthUserAddResponse { header }))
 }
 
-/// Answers an `AuthUserGetRequest`: to who has the root role, and to the user itself.
+/// Handles an `AuthUserGetRequest`. Allowed for the root role and for the requested user.
 ///
 /// # Errors
 /// `UserNotFound`, `PermissionDenied`, and those of a linearizable read.

@@ -1,4 +1,4 @@
-//! MemberAdd: a voter or a learner comes in, before its process starts.
+//! MemberAdd: adds a voter or learner before its process starts.
 
 use api::Error;
 use api::etcdserverpb::{MemberAddRequest, MemberAddResponse};

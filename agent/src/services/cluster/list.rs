@@ -1,4 +1,4 @@
-//! MemberList: from here, or as everybody agrees.
+//! MemberList, serializable or linearizable.
 
 use api::etcdserverpb::{MemberListRequest, MemberListResponse};
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! The Cluster service: who belongs to the cluster, and changing it.
+//! The Cluster service: lists and changes the membership.
 //!
 //! Headers of this service carry no revision, as in etcd.
 

@@ -30,7 +30,7 @@ pub async fn remove(member: &Member, access: &Access, raw: Bytes) -> Result<Fram
 pub async fn remove_member(member: &Member, access: &Access, id: MemberId) -> Result<(), Error> {
     access.check_root(member).await?;
     member.node.member_remove(id).await?;
-    // One that removed itself is told nothing more, and answers before it ends.
+    // A member that removed itself receives no more entries and must respond before it exits.
     if id.0 != member.id() {
         settle(member).await;
     }

@@ -1,4 +1,4 @@
-//! Members as they stand on the wire.
+//! Converts members to their protobuf messages.
 
 use api::etcdserverpb::Member as MemberMessage;
 use raft::MemberInfo;

@@ -1,4 +1,4 @@
-//! What a client changed through a member, that member must know.
+//! Waits until a membership change is applied on the member that received the request.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ const SETTLE_MAX: Duration = Duration::from_secs(1);
 /// may be an entry behind. etcd answers once the member asked has applied it, and `etcdctl member
 /// add` relies on that: it lists the members right afterwards, without a linearizable read.
 pub async fn settle(member: &Member) {
-    // The change is made, whatever happens here: the client is told so.
+    // The change is committed either way, so the client gets a success response.
     let settled = tokio::time::timeout(SETTLE_MAX, member.node.read_index()).await;
     if !matches!(settled, Ok(Ok(()))) {
         tracing::info!("a membership change was made and is not known to be applied here yet");

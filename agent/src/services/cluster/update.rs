@@ -1,4 +1,4 @@
-//! MemberUpdate: a member is reached elsewhere.
+//! MemberUpdate: changes a member's peer URLs.
 
 use api::Error;
 use api::etcdserverpb::{MemberUpdateRequest, MemberUpdateResponse};
@@ -22,7 +22,7 @@ pub async fn update(member: &Member, access: &Access, raw: Bytes) -> Result<Fram
     Ok(Frame::encode(&MemberUpdateResponse { header, members }))
 }
 
-/// Changes where a member is reached by the others.
+/// Changes a member's peer URLs.
 ///
 /// # Errors
 /// As [`update`], and `PermissionDenied` without the root role.
@@ -34,7 +34,7 @@ pub async fn update_member(
 ) -> Result<(), Error> {
     access.check_root(member).await?;
     let peer_urls = match urls::checked(peer_urls) {
-        // What is said of an unknown member comes first.
+        // `MemberNotFound` takes precedence over invalid URLs.
         Err(_) if members(member).iter().all(|known| known.id != id.0) => {
             return Err(Error::MemberNotFound);
         }

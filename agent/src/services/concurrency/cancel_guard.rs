@@ -1,5 +1,5 @@
-//! Removes a waiter's key when its call ends without what it wanted: its client has gone, its time was
-//! up, something failed. Nobody may be kept waiting by a key that nobody holds.
+//! Removes a waiter's key when its request ends unsuccessfully (disconnect, timeout or error), so that an
+//! abandoned key does not block other waiters.
 
 use api::Error;
 use bytes::Bytes;
@@ -12,13 +12,13 @@ use tonic::Code;
 use super::requests::deletion;
 use crate::services::kv;
 
-/// Dropped before [`Self::disarm`], it has the key removed.
+/// Removes the key when dropped, unless [`Self::disarm`] was called.
 pub(super) struct CancelGuard {
     node: Node,
-    /// Where the removal runs; noted here, because a drop may come when nothing runs any more.
+    /// The runtime for the removal, captured early because the drop may happen outside of a runtime.
     runtime: Handle,
     key: Bytes,
-    /// Made for this call: it goes too, and takes the key with it.
+    /// A lease granted just for this request. Revoking it also deletes the key.
     own_lease: Option<i64>,
     key_state: KeyState,
 }
@@ -26,12 +26,12 @@ pub(super) struct CancelGuard {
 enum KeyState {
     /// There is no key, as far as this call is concerned.
     Absent,
-    /// The command that makes it is on its way and cannot be called back: it is carried to its end
-    /// by a task of its own, and what it came to is looked at when the key is to go.
+    /// The command that creates the key is in flight and cannot be cancelled. A separate task completes it,
+    /// and the removal waits for its outcome.
     Creating(JoinHandle<Outcome>),
     /// The key was created at this revision.
     Created(i64),
-    /// Nobody knows whether the key was made.
+    /// It is unknown whether the key was created.
     Unknown,
 }
 
@@ -77,8 +77,8 @@ impl Drop for CancelGuard {
     }
 }
 
-/// What is known of the key after the command that should make it. A transaction that found the
-/// key says nothing here: whoever called looks at what it found.
+/// The key's state after the command that should create it. If the key already existed, this returns
+/// `Absent` and the caller inspects the response.
 fn after(outcome: &Outcome) -> KeyState {
     match outcome {
         Ok(Reply::Txn(response)) if response.succeeded => {
@@ -90,9 +90,8 @@ fn after(outcome: &Outcome) -> KeyState {
     }
 }
 
-/// Removes the key, or the lease made for it. The member does so on its own account: the client was
-/// allowed to make the key, and may have lost every right meanwhile. When it fails, the key
-/// ends with its lease.
+/// Deletes the key, or revokes the lease granted for it. Runs with the member's own authority, because the
+/// client may have lost its permissions since creating the key. On failure the key expires with its lease.
 async fn remove(node: Node, key: Bytes, own_lease: Option<i64>, mut key_state: KeyState) {
     if let KeyState::Creating(task) = key_state {
         key_state = after(&task.await.unwrap_or(Err(Error::Stopped)));

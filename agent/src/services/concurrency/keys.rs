@@ -1,4 +1,4 @@
-//! The keys of a queue and of who waits in it.
+//! Key names of a lock or election queue and its waiters.
 
 use bytes::Bytes;
 
@@ -7,7 +7,7 @@ use bytes::Bytes;
 pub struct Queue {
     /// The name and a slash.
     pub prefix: Bytes,
-    /// Behind the last key of the queue.
+    /// The exclusive end of the queue's key range.
     pub end: Bytes,
 }
 
@@ -18,7 +18,7 @@ impl Queue {
         Self { prefix: [name, b"/"].concat().into(), end: [name, b"0"].concat().into() }
     }
 
-    /// The key that waits for a lease: its id in hexadecimal, with a sign as Go writes it.
+    /// The key of the waiter with this lease: the ID in hexadecimal, signed as in Go.
     pub fn key_of(&self, lease: i64) -> Bytes {
         let sign = if lease < 0 { "-" } else { "" };
         let name = format!("{sign}{:x}", lease.unsigned_abs());

@@ -1,10 +1,9 @@
-//! Queues: keys under a prefix, in the order in which they were created. The first one holds what the
-//! queue is for: locks and elections are both queues, and the same ones that the Go client's recipes
-//! make, so that a lock taken there excludes one taken here.
+//! Wait queues for locks and elections: keys under a prefix, ordered by creation revision. The first key
+//! holds the lock or leadership. The layout matches the Go client's recipes, so a lock taken there excludes
+//! one taken here.
 //!
-//! A waiter is a key named after a lease and bound to it, so a holder that is gone loses it when the
-//! lease ends. Who waits watches only the key right before its own and its own: when a holder leaves,
-//! one waiter wakes.
+//! A waiter's key is named after a lease and attached to it, so a dead holder loses the key when the lease
+//! expires. Each waiter watches only its own key and the preceding one, so a release wakes one waiter.
 
 mod cancel_guard;
 mod keys;

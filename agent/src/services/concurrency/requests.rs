@@ -1,5 +1,4 @@
-//! The calls a queue is made of, as the client behind it could have made them itself: with its
-//! permissions, limits and quota.
+//! The KV and lease requests behind a queue. They run with the client's permissions, limits and quota.
 
 use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use api::etcdserverpb::range_request::{SortOrder, SortTarget};
@@ -21,8 +20,8 @@ use crate::services::{kv, lease};
 use transport::rpc::frame::{Frame, PREFIX_BYTES};
 use transport::rpc::status::Failure;
 
-/// etcd's services ask through a client of their own, whose errors lose their code on the way: only
-/// the text arrives.
+/// Replaces the error's code with `Unknown`. etcd's lock and election services use an internal client,
+/// which keeps only an error's text.
 pub fn unmapped(failure: impl Into<Failure>) -> Failure {
     Failure::new(Code::Unknown, failure.into().text)
 }
@@ -50,7 +49,7 @@ pub(super) async fn grant(
 /// Deletes a key.
 ///
 /// # Errors
-/// Those of a deletion, unmapped.
+/// Those of DeleteRange, with code `Unknown`.
 pub async fn delete(
     member: &Member,
     access: &Access,
@@ -61,10 +60,10 @@ pub async fn delete(
     answer(reply.map_err(unmapped)?.whole().await)
 }
 
-/// Who was first in a queue at a revision, 0 for now.
+/// Reads the first key of a queue at `revision` (0 for the current one).
 ///
 /// # Errors
-/// Those of a range, unmapped.
+/// Those of Range, with code `Unknown`.
 pub async fn first_of(
     member: &Member,
     access: &Access,
@@ -78,7 +77,7 @@ pub async fn first_of(
 /// Writes a key provided it was created at a revision; `None` when it was not.
 ///
 /// # Errors
-/// Those of a transaction, unmapped.
+/// Those of a transaction, with code `Unknown`.
 pub async fn put_if_created_at(
     member: &Member,
     access: &Access,
@@ -94,7 +93,7 @@ pub async fn put_if_created_at(
 /// Deletes a key provided it was created at a revision; nothing happens when it was not.
 ///
 /// # Errors
-/// Those of a transaction, unmapped.
+/// Those of a transaction, with code `Unknown`.
 pub async fn delete_if_created_at(
     member: &Member,
     access: &Access,

@@ -5,14 +5,14 @@ use crate::member::Member;
 use crate::member::auth::Access;
 use transport::rpc::status::Failure;
 
-/// Life of a lease that is made for a client that brings none (etcd's). Nobody prolongs it but the
-/// client, which reads its id off the name of the key.
+/// TTL of the lease granted for a client that supplies none, as in etcd. Only the client renews it, taking
+/// the lease ID from the key name.
 pub const SESSION_TTL_S: i64 = 60;
 
-/// The lease of a client, or one made for it when it brings none (0), and whether it was made.
+/// Returns `lease`, or a newly granted lease if it is 0, and whether a lease was granted.
 ///
 /// # Errors
-/// Those of granting a lease, unmapped.
+/// Those of a lease grant, with code `Unknown`.
 pub async fn session(member: &Member, access: &Access, lease: i64) -> Result<(i64, bool), Failure> {
     if lease != 0 {
         return Ok((lease, false));

@@ -1,4 +1,4 @@
-//! Joining a queue, and waiting until one is the first in it.
+//! Joins a lock or election queue and waits to reach its front.
 
 use api::Error;
 use api::etcdserverpb::range_request::SortOrder;
@@ -20,10 +20,10 @@ use crate::member::fault;
 use crate::member::{Member, quota};
 use transport::rpc::status::Failure;
 
-/// A key is proposed again at most this often because users or roles have changed on the way.
+/// Maximum number of attempts to create the key when the auth revision changes meanwhile.
 const RENEWALS_MAX: usize = 5;
 
-/// A key in a queue; removed when this is dropped, unless it was kept.
+/// A key in a queue. Dropping it removes the key, unless [`Self::keep`] was called.
 pub struct Waiter {
     /// The key.
     pub key: Bytes,
@@ -31,9 +31,9 @@ pub struct Waiter {
     pub lease: i64,
     /// The revision in which the key was created: by it the queue is ordered.
     pub revision: i64,
-    /// The answer that made or found the key.
+    /// The header of the response that created or found the key.
     pub taken: ResponseHeader,
-    /// The key as an earlier call with the same lease has made it.
+    /// The existing key, if an earlier request with the same lease created it.
     pub found: Option<KeyValue>,
     queue: Queue,
     is_first: bool,
@@ -41,13 +41,13 @@ pub struct Waiter {
 }
 
 impl Waiter {
-    /// Makes a key with a value, or takes the one that the lease has already, whose value stays. A lease
-    /// of 0 is replaced by one made for it.
+    /// Creates the key with `value`, or reuses the lease's existing key without changing its value. If
+    /// `lease` is 0, a new lease is granted.
     ///
     /// The client needs to be allowed to read the queue and to write its key.
     ///
     /// # Errors
-    /// Those of granting a lease and of a transaction, unmapped.
+    /// Those of a lease grant and of a transaction, with code `Unknown`.
     pub async fn enqueue(
         member: &Member,
         access: &Access,
@@ -71,11 +71,11 @@ impl Waiter {
         Ok(Self { key, lease, revision, taken, found, queue, is_first, cancel_guard })
     }
 
-    /// Waits until no key stands before it: the answer that says so. `None` when the key is gone,
-    /// with its lease or because somebody has deleted it.
+    /// Waits until this key is first in the queue and returns the header of the read that showed it. `None`
+    /// if the key was deleted or its lease expired.
     ///
     /// # Errors
-    /// Those of a transaction, unmapped; `Stopped`.
+    /// Those of a transaction, with code `Unknown`; `Stopped`.
     pub async fn acquire(
         &self,
         member: &Member,
@@ -99,7 +99,7 @@ impl Waiter {
         }
     }
 
-    /// At one revision: the own key, and the one right before it.
+    /// A transaction that reads this waiter's key and the preceding key at one revision.
     fn lookup(&self) -> TxnRequest {
         let own = RangeRequest { key: self.key.clone(), ..Default::default() };
         let ahead = RangeRequest {
@@ -110,8 +110,7 @@ impl Waiter {
         TxnRequest { success, ..Default::default() }
     }
 
-    /// Waits until one of the two has been deleted after a revision, or what happened since has been
-    /// compacted.
+    /// Waits until `ahead` or this waiter's key is deleted after `revision`, or that history is compacted.
     async fn wait(&self, member: &Member, ahead: Bytes, revision: i64) -> Result<(), Error> {
         let mut follower = member.watch.follow();
         for key in [ahead, self.key.clone()] {
@@ -126,14 +125,14 @@ impl Waiter {
         }
     }
 
-    /// The client has what it wanted.
+    /// Keeps the key, because the request succeeded.
     pub fn keep(mut self) {
         self.cancel_guard.disarm();
     }
 }
 
-/// Makes the key if there is none, and looks who stands first. The operations are those of the Go
-/// client's recipe.
+/// A transaction that creates the key if missing and reads the queue's first key, as the Go client's recipe
+/// does.
 fn creation(queue: &Queue, key: &Bytes, lease: i64, value: Bytes) -> TxnRequest {
     let put = PutRequest { key: key.clone(), value, lease, ..Default::default() };
     let get = RangeRequest { key: key.clone(), ..Default::default() };
@@ -158,7 +157,7 @@ async fn create(
     member.metrics.store.txn();
     let operation = Op::Txn(request);
     for _ in 0..RENEWALS_MAX {
-        // Making the lease, or the command before, has taken its time.
+        // The session may have been revoked during the lease grant or the previous attempt.
         access.still(member)?;
         let command = member.command_of(access, operation.clone())?;
         match cancel_guard.create(command).await {
@@ -179,7 +178,7 @@ async fn create(
     Err(Error::AuthOldRevision)
 }
 
-/// The key that was there before.
+/// The key that already existed, if the transaction did not create it.
 fn found(response: &TxnResponse) -> Result<Option<KeyValue>, Failure> {
     match response.responses.first().and_then(|first| first.response.as_ref()) {
         Some(Response::ResponsePut(_)) => Ok(None),

@@ -11,12 +11,12 @@ use crate::services::concurrency::{self, Queue, Waiter};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers a `CampaignRequest`. Dropped before, it leaves no candidate behind. A candidate that
-/// campaigns again with the same lease keeps its key, which gets the new value.
+/// Handles a `CampaignRequest`. Cancelling it removes the candidate. A candidate that campaigns again with
+/// the same lease keeps its key, which gets the new value.
 ///
 /// # Errors
-/// `Unknown` with the text of whatever went wrong; "election: not leader" when the candidate's key
-/// went away while waiting. (etcd announces a leader then that is none.)
+/// `Unknown` with the underlying error's text; "election: not leader" if the candidate's key was deleted
+/// while it waited. (etcd wrongly reports that candidate as the leader.)
 pub async fn campaign(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
     let CampaignRequest { name, lease, value } = decode(raw)?;
     let queue = Queue::named(&name);

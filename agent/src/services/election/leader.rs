@@ -1,4 +1,4 @@
-//! Leader: who leads now.
+//! Leader: returns the current leader of an election.
 
 use api::v3electionpb::{LeaderRequest, LeaderResponse};
 use bytes::Bytes;

@@ -21,12 +21,12 @@ fn no_leader() -> Failure {
     Failure::new(Code::Unknown, "election: no leader")
 }
 
-/// The key that stands for the leadership is gone, or another one (the Go client's text).
+/// The leader key was deleted or recreated (the Go client's text).
 fn not_leader() -> Failure {
     Failure::new(Code::Unknown, "election: not leader")
 }
 
-/// The request does not say which leadership it is about (etcd's text).
+/// The request has no leader key (etcd's text).
 fn leader_missing() -> Failure {
     Failure::new(Code::Unknown, "\"leader\" field must be provided")
 }

@@ -1,7 +1,7 @@
 //! Observe: the leader, each of its values, and every leader after it.
 //!
-//! After a leader has gone, its successor is looked up as of that very revision, so one that led
-//! only for a moment is told too; etcd looks at what is true by then.
+//! When a leader's key is deleted, the successor is looked up at that exact revision, so even a brief
+//! leader is reported. etcd looks at the current revision instead.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -30,7 +30,8 @@ use transport::rpc::status::Failure;
 /// ends it.
 ///
 /// # Errors
-/// Those of reading the request; `PermissionDenied` and its like, unmapped; what goes wrong later ends the stream.
+/// Those of reading the request; `PermissionDenied` and other auth errors, with code `Unknown`. Later
+/// errors end the stream.
 pub async fn observe(
     member: &Arc<Member>,
     access: &Access,
@@ -49,7 +50,7 @@ pub async fn observe(
     Ok(frames(try_unfold(stream, Stream::next)))
 }
 
-/// The user for as long as the stream lasts, if it may read the queue.
+/// Checks read permission on the queue and returns the identity for the lifetime of the stream.
 async fn begin(member: &Member, access: &Access, queue: &Queue) -> Result<Access, Error> {
     let question = |store: &Store, who: Option<&AuthInfo>| {
         store.auth().check_read(who, &queue.prefix, &queue.end)
@@ -67,11 +68,11 @@ struct Stream {
 }
 
 enum State {
-    /// Somebody may have led at this revision, 0 for now.
+    /// Look up the leader at this revision (0 for the current one).
     Lookup { revision: i64 },
-    /// Nobody leads: the first key that is written will.
+    /// There is no leader; the next key written becomes the leader.
     NoLeader(Follower),
-    /// A leader has been told; its key is followed.
+    /// A leader has been reported and its key is being watched.
     Leader { follower: Follower, events: VecDeque<Event>, header: ResponseHeader },
 }
 
@@ -115,7 +116,7 @@ impl Stream {
         }
     }
 
-    /// Who led at a revision. What has been compacted since is looked up as of now.
+    /// Looks up the leader at `revision`, falling back to the current revision if that one is compacted.
     async fn look_up(&mut self, revision: i64) -> Result<Option<LeaderResponse>, Failure> {
         let found = concurrency::first_of(&self.member, &self.access, &self.queue, revision).await;
         let mut found = match found {
@@ -138,7 +139,7 @@ impl Stream {
         })
     }
 
-    /// Something was written where nobody led, or what was is no longer known.
+    /// Handles a watch response while there is no leader: a write to the queue, or a compaction.
     fn after_write(
         &mut self,
         header: ResponseHeader,
@@ -153,7 +154,7 @@ impl Stream {
         Some(self.follow(ResponseHeader { revision: seen, ..header }, kv, seen))
     }
 
-    /// Something happened to the leader's key.
+    /// Handles an event on the leader's key.
     fn after_event(&mut self, header: ResponseHeader, event: Event) -> Option<LeaderResponse> {
         let is_end = event.r#type() == EventType::Delete;
         let kv = event.kv.unwrap_or_default();
@@ -171,7 +172,7 @@ impl Stream {
         LeaderResponse { header: Some(header), kv: Some(kv) }
     }
 
-    /// The right to read the queue may have gone since the stream was opened.
+    /// Rechecks read permission, which may have been revoked since the stream was opened.
     async fn check(&self) -> Result<(), Failure> {
         let Queue { prefix, end } = &self.queue;
         self.access

@@ -1,4 +1,4 @@
-//! Resign: the leader goes, and the next candidate leads.
+//! Resign: the leader steps down and the next candidate takes over.
 
 use api::v3electionpb::{LeaderKey, ResignRequest, ResignResponse};
 use bytes::Bytes;
@@ -10,7 +10,7 @@ use crate::services::concurrency;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers a `ResignRequest`; a leadership that has ended already is none the less resigned.
+/// Handles a `ResignRequest`. Succeeds even if the leadership has already ended.
 ///
 /// # Errors
 /// `Unknown` with the text of whatever went wrong.

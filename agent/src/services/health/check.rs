@@ -1,4 +1,4 @@
-//! Health/Check: one question, one answer.
+//! Health/Check: returns the current serving status.
 
 use api::health::{HealthCheckRequest, HealthCheckResponse};
 use bytes::Bytes;

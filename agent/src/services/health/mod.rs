@@ -1,9 +1,8 @@
 //! The service `grpc.health.v1.Health`: whether this member takes calls.
 //!
-//! As in etcd the only service it knows is the empty name, the member as a whole, and that one
-//! serves from the start until the member stops: whether there is a leader, an alarm or a readable
-//! store is what `/health` and `/readyz` are for. It passes the same gate as every other call, so a
-//! learner refuses it, which is what a load balancer should see.
+//! As in etcd, the only known service is the empty name, meaning the whole member. It is serving from
+//! startup until the member stops; `/health` and `/readyz` report on the leader, alarms and the store. The
+//! usual admission checks apply, so a learner rejects the request, as a load balancer should see.
 
 mod check;
 mod list;

@@ -15,7 +15,8 @@ use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{Frames, frames};
 use transport::rpc::status::Failure;
 
-/// Opens a stream of statuses. It ends with `Unavailable` after it has told that the member stops.
+/// Opens a stream of statuses. When the member stops, it sends the final status and ends with
+/// `Unavailable`.
 ///
 /// # Errors
 /// Those of reading the request.

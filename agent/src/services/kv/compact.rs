@@ -1,4 +1,4 @@
-//! Compact: history below a revision is given up at once, its rows are removed in the background.
+//! Compact: history below a revision becomes unreadable at once; its rows are removed in the background.
 
 use api::etcdserverpb::{CompactionRequest, CompactionResponse};
 use bytes::Bytes;
@@ -23,10 +23,10 @@ pub async fn compact(member: &Member, access: &Access, raw: Bytes) -> Result<Fra
     Ok(Frame::encode(&finish(member, request, reply).await?))
 }
 
-/// Gives history up for somebody who is no client, so that nobody's permission is asked.
+/// Compacts for an internal caller, without a permission check.
 ///
 /// # Errors
-/// As [`compact`], and `NotSupportedForLearner`, which clients are told before it comes to this.
+/// As [`compact`], and `NotSupportedForLearner`, which gRPC clients already get at admission.
 pub async fn compact_to(
     member: &Member,
     request: CompactionRequest,

@@ -1,4 +1,4 @@
-//! DeleteRange: what is in the range goes in one revision.
+//! DeleteRange: deletes all keys of a range in one revision.
 
 use bytes::Bytes;
 use store::{CommandKind, Op};

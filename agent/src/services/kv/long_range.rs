@@ -24,16 +24,16 @@ use transport::rpc::status::Failure;
 /// The longest message that etcd sends, bytes.
 const MESSAGE_BYTES_MAX: u64 = i32::MAX as u64;
 
-/// Pieces of one answer that wait for its reader at most: one is sent while the next is made.
+/// Maximum chunks of one response buffered for the client: one is sent while the next is encoded.
 const PIECES_AHEAD_MAX: usize = 2;
 
-/// One message, read at one revision, of known length; the rest of it is made when it is wanted.
+/// One response message of known length, read at one revision and encoded on demand.
 pub struct LongRange {
     pieces: Pieces,
     /// The revision of the write that this responds to, if it is one.
     applied_at: Option<i64>,
     message_bytes: usize,
-    /// Bounds what is worked on at the same time, over all clients.
+    /// Limits concurrent long reads across all clients.
     long_reads: Arc<Semaphore>,
     pace: Arc<ListPace>,
     node: Node,
@@ -112,7 +112,7 @@ impl LongRange {
         self.message_bytes
     }
 
-    /// All of it at once.
+    /// Encodes the whole message into one buffer.
     ///
     /// # Errors
     /// When the database fails; as [`MemoryPermit::take`].
@@ -124,8 +124,8 @@ impl LongRange {
         Ok(Frame::message(place.hold(made.unwrap_or_default())))
     }
 
-    /// As a body that is made while it is read, at most [`PIECES_AHEAD_MAX`] pieces ahead. An answer
-    /// that cannot be carried on ends with trailers that say why.
+    /// Returns a body that is encoded as it is read, at most [`PIECES_AHEAD_MAX`] chunks ahead. An error
+    /// midway ends the response with trailers that carry it.
     pub fn frames(self) -> Frames {
         let ahead = Arc::new(Semaphore::new(PIECES_AHEAD_MAX));
         let sending = Sending { range: self, ahead, has_begun: false };
@@ -149,7 +149,7 @@ fn too_long(bytes: u64) -> Error {
     Error::ResourceExhausted(text)
 }
 
-/// The client must not take a write for failed, or repeat it, because its response was lost.
+/// For a write, reports that it was applied: the client must not retry it just because the response failed.
 fn failure(error: Error, applied_at: Option<i64>) -> Failure {
     let Some(revision) = applied_at else { return error.into() };
     let cause = error.text().trim_start_matches("etcdserver: ");
@@ -160,7 +160,7 @@ fn failure(error: Error, applied_at: Option<i64>) -> Failure {
     Failure::new(Code::ResourceExhausted, text)
 }
 
-/// An answer on its way.
+/// A response that is being sent.
 struct Sending {
     range: LongRange,
     ahead: Arc<Semaphore>,
@@ -191,7 +191,7 @@ impl Sending {
     }
 }
 
-/// Has its place ahead of the reader until it is sent.
+/// A chunk that holds its read-ahead permit until it is sent.
 struct Piece {
     bytes: Bytes,
     _place: Option<OwnedSemaphorePermit>,

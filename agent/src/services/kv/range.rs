@@ -53,7 +53,7 @@ async fn read(member: &Member, request: &RangeRequest) -> Result<Reply, Failure>
     Ok(Reply::Long(Box::new(range)))
 }
 
-/// As [`range`], for who needs the answer in one piece.
+/// As [`range`], for callers that need the response in one buffer.
 ///
 /// # Errors
 /// As [`range`].

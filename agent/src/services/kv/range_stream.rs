@@ -55,14 +55,14 @@ type PermissionCheck = Box<dyn Fn(&Store, Option<&AuthInfo>) -> Result<(), Error
 /// A stream in progress.
 struct Stream {
     member: Arc<Member>,
-    /// Confirmed for each chunk: a stream may take longer than the right to it lasts.
+    /// Confirmed for each chunk, because the permission may be revoked during the stream.
     right: Permit<PermissionCheck>,
     chunks: RangeChunks,
 }
 
 impl Stream {
-    /// The next chunk is made only when the client has taken the one before: a slow client holds
-    /// neither a thread nor one of the places for long reads.
+    /// Encodes the next chunk only after the client has taken the previous one, so a slow client holds
+    /// neither a thread nor a long-read permit.
     async fn next(self) -> Result<Option<(Frame, Self)>, Failure> {
         let mut chunks = self.chunks;
         let permit = self.member.long_reads.clone().acquire_owned().await;

@@ -18,7 +18,7 @@ use transport::rpc::status::Failure;
 /// `LeaseTtlTooLarge`, `LeaseExist`, `NoSpace`, those of [`Access::check_user`] and of a proposal.
 pub async fn grant(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
     let request = settle(decode(raw)?, member.limits.lease_ttl_min_s)?;
-    // At its place in the log only the user's existence is asked for.
+    // On apply, the store only checks that the user exists.
     access.check_user(member).await?;
     quota::admit(member, store::LEASE_COST_BYTES).await?;
     let command = member.command_of(access, Op::LeaseGrant(request))?;

@@ -1,8 +1,8 @@
 //! LeaseKeepAlive: a stream of leases to renew, answered in order.
 //!
-//! The stream of answers itself reads the requests: whatever has arrived is renewed in one go and leaves
-//! as one piece, with no task and no queue between. Unread requests stay in the transport's window,
-//! so a client that does not read its answers costs nothing more.
+//! The response stream reads the requests itself: all that have arrived are renewed as one batch and
+//! answered in one chunk, with no task or queue in between. Unread requests stay in the flow control
+//! window, so a client that does not read its responses costs nothing more.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ use transport::rpc::request_body::RequestBody;
 use transport::rpc::response_body::{Frames, frames};
 use transport::rpc::status::Failure;
 
-/// A request is an id: anything longer is not one.
+/// Maximum request size; a request holds only a lease ID.
 const REQUEST_BYTES_MAX: usize = 1024;
 
 /// Leases renewed in one go.
@@ -52,8 +52,8 @@ pub fn keep_alive(member: &Arc<Member>, access: Access, body: RequestBody) -> Fr
 }
 
 impl Access {
-    /// The user for the rest of the stream. Whoever may not write the keys on a lease must not keep
-    /// them alive (CVE-2026-33413).
+    /// Checks `ids` and returns the identity for the rest of the stream. Renewing a lease requires write
+    /// permission on its keys (CVE-2026-33413).
     fn renewing(&self, member: &Member, ids: &[i64]) -> Result<Self, Error> {
         self.lasting(member, |store, who| {
             ids.iter().try_for_each(|id| store.check_lease_keep_alive(who, LeaseId(*id)))
@@ -63,21 +63,21 @@ impl Access {
 
 struct KeepAlive {
     member: Arc<Member>,
-    /// Of whoever opened the stream, for as long as it lasts once a lease was renewed; the
-    /// permissions are asked for every lease anew.
+    /// The client's identity. After the first renewal it outlives the token; permissions are still checked
+    /// for every lease.
     access: Access,
     requests: RequestBody,
     unread: BytesMut,
     requests_ended: bool,
-    /// The leader is being asked; answers keep the order of the requests.
+    /// The pending request to the leader. Only one at a time, which keeps responses in order.
     asking: Option<BoxFuture<'static, Result<Renewed, Error>>>,
     /// Resolves when the member stops.
     stopped: BoxFuture<'static, ()>,
 }
 
-/// What the leader has said.
+/// The result of a renewal through the leader.
 struct Renewed {
-    /// For the rest of the stream.
+    /// The identity for the rest of the stream.
     access: Access,
     answers: BytesMut,
 }
@@ -91,7 +91,7 @@ impl Stream for KeepAlive {
     ) -> Poll<Option<Result<Frame, Failure>>> {
         let answers = match self.poll_answers(context) {
             Poll::Ready(answers) => answers,
-            // Looked at only when there is nothing to answer.
+            // Check for shutdown only when there is nothing to send.
             Poll::Pending => {
                 ready!(self.stopped.as_mut().poll(context));
                 Err(Error::Stopped.into())
@@ -132,9 +132,9 @@ impl KeepAlive {
         }
     }
 
-    /// Renews at once when this member leads; otherwise starts asking the leader. A leader that may have
-    /// been replaced asks itself, which makes sure: two clients must not hold one lock. So does a leader that
-    /// has to clear a checkpoint first.
+    /// Renews locally if this member is the undisputed leader; otherwise starts a request to the leader. A
+    /// leader that may have been deposed sends that request to itself, which confirms its leadership: two
+    /// clients must never hold one lock. So does a leader that must clear a checkpoint first.
     fn renew(&mut self, ids: Vec<i64>) -> Option<Result<BytesMut, Error>> {
         let metrics = &self.member.metrics.grpc;
         metrics.received(Method::LeaseKeepAlive, ids.len() as u64, 0);
@@ -173,7 +173,8 @@ impl KeepAlive {
     }
 }
 
-/// The keys of a lease that seem to forbid it may be others by now, and so may the permissions.
+/// Retries a denied renewal after a linearizable read: the lease's keys or the permissions may have
+/// changed.
 async fn ask_when_up_to_date(
     member: Arc<Member>,
     access: Access,
@@ -195,8 +196,7 @@ async fn ask_leader(member: Arc<Member>, access: Access, ids: Vec<i64>) -> Resul
     Ok(Renewed { access, answers: answers(&member, &ids, ttls) })
 }
 
-/// As etcd has it: when nobody has led for as long as a request may take, the client is told that. Not
-/// before: some clients give up their leases then.
+/// As in etcd, reports `NoLeader` only after a full request timeout: some clients drop their leases on it.
 fn for_client(member: &Member, error: Error) -> Error {
     match error {
         Error::Timeout if !member.has_leader() => Error::NoLeader,

@@ -1,4 +1,4 @@
-//! LeaseLeases: the leases this member knows of; the leader names the first to expire first.
+//! LeaseLeases: lists the leases that this member knows. The leader sorts them by expiry.
 
 use api::etcdserverpb::{LeaseLeasesResponse, LeaseStatus};
 use store::LeaseId;
@@ -8,7 +8,7 @@ use crate::member::auth::Access;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers a `LeaseLeasesRequest`, without a majority too, as in etcd.
+/// Handles a `LeaseLeasesRequest`. As in etcd, it needs no quorum.
 ///
 /// # Errors
 /// `PermissionDenied` when a key on any lease may not be read.

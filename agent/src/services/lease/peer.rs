@@ -30,7 +30,7 @@ pub async fn renew(member: &Member, payload: &[u8]) -> Result<Bytes, Error> {
     Ok(numbers(renewed.ttls_s))
 }
 
-/// Says what is left of a lease.
+/// Handles a peer's request for the remaining TTL of a lease.
 ///
 /// # Errors
 /// Those of [`renew`].
@@ -46,7 +46,7 @@ pub fn time_to_live(
     Ok(response.encode_to_vec().into())
 }
 
-/// Unknown leases have -1 left, which is no error in etcd either.
+/// An unknown lease has a TTL of -1 and is not an error, as in etcd.
 fn look_up(
     lessor: &Lessor,
     store: &SharedStore,
@@ -68,7 +68,7 @@ fn look_up(
     })
 }
 
-/// Numbers as they travel.
+/// Encodes numbers for the wire: 8 bytes each, little endian.
 pub(super) fn numbers(values: impl IntoIterator<Item = i64>) -> Bytes {
     let mut bytes = BytesMut::new();
     values.into_iter().for_each(|value| bytes.put_i64_le(value));

@@ -1,4 +1,4 @@
-//! LeaseRevoke: the lease and its keys go in one revision.
+//! LeaseRevoke: deletes a lease and its keys in one revision.
 
 use api::etcdserverpb::LeaseRevokeRequest;
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! LeaseTimeToLive: what the leader says is left.
+//! LeaseTimeToLive: gets the remaining TTL from the leader.
 
 use api::etcdserverpb::{LeaseTimeToLiveRequest, LeaseTimeToLiveResponse};
 use bytes::Bytes;
@@ -10,14 +10,14 @@ use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers a `LeaseTimeToLiveRequest`. Any user may learn what is left of a lease; the names of its
-/// keys are for those who may read them.
+/// Handles a `LeaseTimeToLiveRequest`. Any user may get the remaining TTL; listing the keys requires read
+/// permission on them.
 ///
 /// # Errors
-/// Those of asking the leader; `PermissionDenied` when the keys are asked for and one may not be
-/// read. An unknown lease is not one, it has -1 left.
+/// Those of a request to the leader; `PermissionDenied` if keys are requested and one is not readable. An
+/// unknown lease is not an error: its TTL is -1.
 pub async fn time_to_live(member: &Member, access: &Access, raw: Bytes) -> Result<Frame, Failure> {
-    // Refuse here what the leader could not read.
+    // Reject a malformed request here instead of forwarding it.
     let request: LeaseTimeToLiveRequest = decode(raw.clone())?;
     // The leader must have applied what this client wrote before it asked.
     member.node.read_index().await?;

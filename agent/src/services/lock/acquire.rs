@@ -11,7 +11,7 @@ use crate::services::concurrency::{Queue, Waiter};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers a `LockRequest`. Dropped before, it leaves no key behind.
+/// Handles a `LockRequest`. Cancelling it removes the waiter's key.
 ///
 /// # Errors
 /// `Unknown` with the text of whatever went wrong; "mutex: session is expired" when the key went

@@ -1,4 +1,4 @@
-//! Unlock: the key goes, and the next one in the queue is first.
+//! Unlock: deletes the key, which passes the lock to the next waiter.
 
 use api::v3lockpb::{UnlockRequest, UnlockResponse};
 use bytes::Bytes;
@@ -9,7 +9,7 @@ use crate::services::concurrency;
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers an `UnlockRequest`; a key that is gone already is none the less unlocked.
+/// Handles an `UnlockRequest`. Succeeds even if the key no longer exists.
 ///
 /// # Errors
 /// Those of a deletion, `Unknown` with their texts.

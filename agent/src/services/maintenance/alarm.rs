@@ -25,7 +25,7 @@ pub async fn alarm(member: &Member, access: &Access, raw: Bytes) -> Result<Frame
         Ok(AlarmAction::Activate | AlarmAction::Deactivate) => {
             change(member, access, request).await?
         }
-        // etcd does nothing and answers nothing.
+        // etcd ignores an unknown action and returns an empty response.
         Err(_) => AlarmResponse::default(),
     };
     member.complete(&mut response.header);
@@ -38,7 +38,7 @@ fn list(member: &Member, of_type: i32) -> AlarmResponse {
     AlarmResponse { header: Some(member.header()), alarms }
 }
 
-/// Takes one alarm back for somebody who is no client.
+/// Clears one alarm for an internal caller, without a permission check.
 ///
 /// # Errors
 /// Those of a proposal, and `NotSupportedForLearner`.

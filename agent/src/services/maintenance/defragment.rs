@@ -1,6 +1,6 @@
-//! Defragment: the pages that compaction freed are given back to the file system, some at a time and
-//! off the path of requests; everything applied so far is committed and synced then. Nobody has to ask
-//! for it: the database uses those pages again, and gives back what is more than a quarter of it.
+//! Defragment: returns the pages freed by compaction to the file system, incrementally and without blocking
+//! requests, then commits and syncs everything applied so far. It is optional: the database reuses free
+//! pages, and releases them by itself beyond a quarter of its size.
 
 use api::Error;
 use api::etcdserverpb::DefragmentResponse;
@@ -19,10 +19,10 @@ pub async fn defragment(member: &Member) -> Result<Frame, Failure> {
     Ok(Frame::encode(&DefragmentResponse::default()))
 }
 
-/// Waits until the database takes no more room than what is in it.
+/// Waits until the database has released its free pages.
 ///
 /// # Errors
-/// `Internal` when the database fails, or its disk has no room to move pages.
+/// `Internal` if the database fails or there is no disk space to move pages.
 pub async fn shrink_database(member: &Member) -> Result<(), Error> {
     let (done, finished) = tokio::sync::oneshot::channel();
     member.node.backend().shrink(Box::new(move |outcome| {

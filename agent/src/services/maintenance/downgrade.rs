@@ -12,8 +12,8 @@ use crate::member::{Member, decode};
 use transport::rpc::frame::Frame;
 use transport::rpc::status::Failure;
 
-/// Answers a `DowngradeRequest` with the version the cluster has, major and minor. Enabling returns
-/// once it is decided; the cluster version follows, and the members when somebody replaces them.
+/// Handles a `DowngradeRequest` and returns the cluster version (major and minor). Enabling returns once it
+/// is committed; the cluster version drops afterwards, and the operator then replaces the members.
 ///
 /// # Errors
 /// In etcd's order: `WrongDowngradeVersionFormat`, `ClusterVersionUnavailable`,
@@ -71,7 +71,7 @@ async fn cancel(member: &Member, access: &Access) -> Result<Version, Error> {
     let command = member.command_of(access, Op::Downgrade(None))?;
     match member.propose(access, command).await {
         Ok(_) => tracing::warn!("downgrade cancelled"),
-        // What was asked for is so already; etcd has called that a success since 3.6.
+        // Cancelling with no downgrade in progress succeeds, as in etcd since 3.6.
         Err(Error::NoInflightDowngrade) => {}
         Err(error) => return Err(error),
     }

@@ -1,4 +1,4 @@
-//! The Maintenance service: how this member is, and what operators may do to it.
+//! The Maintenance service: member status and operator actions.
 
 mod alarm;
 mod defragment;

@@ -1,4 +1,4 @@
-//! Status: what this member knows of itself, without asking anybody.
+//! Status: this member's local status, without contacting other members.
 
 use api::etcdserverpb::{AlarmMember, AlarmType, DowngradeInfo, StatusResponse};
 use api::{ETCD_VERSION, Error};
@@ -18,7 +18,7 @@ const OPERATOR_NEEDED: &str = "operator needed: ";
 /// Answers a `StatusRequest`.
 ///
 /// # Errors
-/// None; the type is that of every call.
+/// Never fails; the return type matches the other handlers.
 pub fn status(member: &Member) -> Result<Frame, Failure> {
     let status = member.node.status();
     let in_use = member.applied.size_in_use();
@@ -53,7 +53,7 @@ fn downgrade_info(target: Option<String>) -> DowngradeInfo {
     DowngradeInfo { enabled: target.is_some(), target_version: target.unwrap_or_default() }
 }
 
-/// What is wrong, in etcd's words.
+/// The `errors` field, with etcd's texts.
 fn errors(leader: Option<MemberId>, alarms: &[AlarmMember]) -> Vec<String> {
     let no_leader = leader.is_none().then(|| Error::NoLeader.text().to_owned());
     let alarms = alarms.iter().map(|alarm| {

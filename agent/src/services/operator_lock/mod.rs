@@ -1,9 +1,8 @@
-//! Locks of operators: one member at a time does what the others must not do meanwhile, such as a
-//! restart.
+//! Operator locks: let one member at a time perform an action such as a restart.
 //!
-//! A lock is the key `\0quorate/turn/<name>` with the holder's member name as its value, bound to a
-//! lease. So it is agreed on like any other key, every member sees the same holder, and a holder
-//! that is gone loses it when the lease ends, without anybody having to notice.
+//! A lock is the key `\0quorate/turn/<name>`, attached to a lease, with the holder's member name as its
+//! value. It is replicated like any other key, so all members see the same holder, and a dead holder loses
+//! the lock when the lease expires.
 
 mod release;
 mod state;
@@ -16,14 +15,13 @@ pub use take::take;
 /// Longest name of a lock, in bytes.
 pub const NAME_BYTES_MAX: usize = 64;
 
-/// Longest life of a lock, in seconds: a holder that is gone holds up the others no longer.
+/// Maximum TTL of a lock in seconds, which bounds how long a dead holder blocks the others.
 pub const TTL_S_MAX: i64 = 3600;
 
-/// Keys of locks start with this, in every release alike; the first byte keeps them before every key
-/// people choose.
+/// Key prefix of locks, the same in every release. The zero byte sorts them before user keys.
 const KEY_PREFIX: &str = "\0quorate/turn/";
 
-/// Why a lock was not taken or given back.
+/// Why a lock could not be acquired or released.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LockError {
     /// Another member has it.

@@ -1,4 +1,4 @@
-//! Giving a lock back.
+//! Releases an operator lock.
 
 use api::Error;
 use api::etcdserverpb::DeleteRangeRequest;
@@ -8,11 +8,10 @@ use super::state::{LockState, end_lease};
 use super::{LockError, key};
 use crate::member::Member;
 
-/// As often as this somebody may change the lock while this member gives it back.
+/// Maximum number of attempts when the lock changes concurrently.
 const ATTEMPTS_MAX: usize = 3;
 
-/// Gives back a lock that the member called `holder` has. One that nobody has is no error: giving
-/// back twice is safe.
+/// Releases a lock held by the member named `holder`. Releasing a free lock succeeds, so retries are safe.
 ///
 /// # Errors
 /// `Taken` when another member has it, and those of a proposal.

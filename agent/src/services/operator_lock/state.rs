@@ -1,4 +1,4 @@
-//! Who has a lock, and changing it only if nobody else did in between.
+//! Reads an operator lock and updates it with compare-and-swap.
 
 use api::Error;
 use api::etcdserverpb::request_op::Request;
@@ -12,7 +12,7 @@ use crate::member::Member;
 use crate::member::fault;
 use crate::services::concurrency;
 
-/// A lock as it stands.
+/// The state of a lock when it was read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LockState {
     /// Member name; `None` when nobody has the lock.
@@ -24,12 +24,12 @@ pub struct LockState {
 }
 
 impl LockState {
-    /// Reads the lock as everybody agrees on it.
+    /// Reads the lock with a linearizable read.
     pub async fn read(member: &Member, key: &Bytes) -> Result<Self, Error> {
         member.node.read_index().await?;
         let request = RangeRequest { key: key.clone(), ..Default::default() };
         let (store, header) = (member.store.clone(), member.header());
-        // The key may have left memory long ago.
+        // The value may have to be read from disk.
         let encoded = tokio::task::spawn_blocking(move || store.range(&request, &header));
         let encoded = encoded.await.map_err(|_| Error::Stopped)?.map_err(fault::read)?;
         let found = RangeResponse::decode(encoded)
@@ -41,7 +41,7 @@ impl LockState {
         }))
     }
 
-    /// Refuses every member but the one that has it.
+    /// Checks that the lock is free or held by `holder`.
     ///
     /// # Errors
     /// `Taken`.
@@ -52,7 +52,7 @@ impl LockState {
         }
     }
 
-    /// Does something with the key if it is still as it was read; false when it is not.
+    /// Runs `action` if the key is unchanged since it was read. Returns whether it ran.
     pub async fn replace(
         &self,
         member: &Member,
@@ -71,8 +71,7 @@ impl LockState {
     }
 }
 
-/// Ends a lease that is not needed any more. What goes wrong is told to nobody: the lease ends by
-/// itself when its time is over.
+/// Revokes a lease that is no longer needed. Errors are only logged, because the lease expires anyway.
 pub async fn end_lease(member: &Member, lease: i64) {
     if lease == 0 {
         return;

@@ -1,4 +1,4 @@
-//! Taking a lock, and taking it again to keep it longer.
+//! Acquires and renews an operator lock.
 
 use api::Error;
 use api::etcdserverpb::request_op::Request;
@@ -12,13 +12,13 @@ use crate::member::Member;
 use crate::member::fault;
 use crate::services::lease;
 
-/// The key changed hands this often while this member tried to take it: somebody else wants it.
+/// Maximum number of attempts when the lock changes concurrently.
 const ATTEMPTS_MAX: usize = 3;
 
 /// Takes a lock for the member called `holder`, or renews the one it has. `ttl_s` is raised to the
 /// shortest lease this cluster keeps.
 ///
-/// Whoever waits for a lock and asks again and again writes nothing: only who can have it does.
+/// Polling for a lock that another member holds causes no writes.
 ///
 /// # Errors
 /// `Taken` while another member has it, and those of a proposal.
@@ -36,8 +36,8 @@ pub async fn take(member: &Member, name: &str, holder: &str, ttl_s: i64) -> Resu
             }
             Ok(false) => end_lease(member, lease).await,
             Err(error) => {
-                // It may have been taken all the same: without its lease it has not. But who only
-                // renews it still has it, and must not lose it to another by that.
+                // The put may have succeeded anyway; revoking the lease undoes it. Skip that on a renewal,
+                // where it would cost the holder its lock.
                 if state.holder.is_none() {
                     end_lease(member, lease).await;
                 }

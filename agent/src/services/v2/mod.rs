@@ -1,7 +1,7 @@
 //! The v2 API: its keys, read from the store, written through the log and waited for.
 //!
-//! Errors are the tree's own. What only the cluster can have against a request, as that it does not answer in
-//! time, is told under the number that etcd has for everything else.
+//! Errors are those of the v2 store. Cluster errors, such as timeouts, use etcd's catch-all code
+//! `RaftInternal`.
 
 mod access;
 pub mod auth;
@@ -18,7 +18,7 @@ use store::v2::Index;
 
 /// A successful answer.
 pub struct Answer {
-    /// Something is there now that was not.
+    /// The request created a node.
     pub is_creation: bool,
     /// The tree's index.
     pub index: Index,

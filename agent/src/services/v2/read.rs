@@ -19,11 +19,11 @@ const ATTEMPTS_MAX: usize = 4;
 /// What to read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Read {
-    /// Where.
+    /// The node to read.
     pub path: Path,
-    /// Everything below it, and not only what is right in it.
+    /// Include all descendants, not only direct children.
     pub recursive: bool,
-    /// As everybody agrees on it, and not only as this member has it.
+    /// Use a linearizable read.
     pub quorum: bool,
 }
 
@@ -100,7 +100,7 @@ fn answer(listing: &Listing, json: Bytes) -> Answer {
     Answer { is_creation: false, index: listing.index, json }
 }
 
-/// A member that is known to differ from the others shows nothing.
+/// Rejects requests while this member is marked corrupt.
 pub(super) fn check_sound(member: &Member) -> Result<(), Error> {
     if member.applied.is_corrupt() { Err(api::Error::Corrupt.into()) } else { Ok(()) }
 }

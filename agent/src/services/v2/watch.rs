@@ -8,11 +8,11 @@ use super::access::{Permission, Principal};
 use super::read::check_sound;
 use crate::member::Member;
 
-/// Clients of a member that wait at the same time. Each takes a few hundred bytes here, and as much as an
-/// idle one with its connection.
+/// Maximum concurrent v2 watches per member. Each takes a few hundred bytes here, plus the memory of an
+/// idle connection.
 const WATCHES_MAX: usize = 16_384;
 
-/// A client that waits. What happens between two events is in the tree's history, so nothing is kept for it.
+/// A v2 watch. It buffers nothing: events that it has not seen yet are in the tree's history.
 pub struct Watching {
     member: Arc<Member>,
     principal: Principal,
@@ -60,7 +60,7 @@ impl Watching {
         Some(event)
     }
 
-    /// Goes on after an event; `None` when the client was so slow that the next ones are no longer kept.
+    /// Continues the watch after `event`; `None` if the following events have already left the history.
     pub fn after(mut self, event: &Event) -> Option<Self> {
         let next = Some(event.index().next());
         let waiters = &self.member.v2.waiters;

@@ -1,5 +1,5 @@
-//! Holes that etcd has had, each with its test. What concerns the store alone is
-//! tested there, and the calls without a check (CVE-2026-33413) in `methods`.
+//! Tests for vulnerabilities that etcd has had. Those that concern only the store are tested there, and the
+//! unchecked methods (CVE-2026-33413) in `methods`.
 
 use std::io::Write;
 use std::sync::{Arc, Mutex};
@@ -77,7 +77,7 @@ async fn the_keys_on_a_lease_are_not_told_to_who_may_not_read_them() {
             _ => assert_eq!(answer.unwrap_err().1, DENIED),
         }
     }
-    // How long it lives says nothing of them.
+    // The TTL reveals nothing about the lease's keys.
     let left: LeaseTimeToLiveResponse =
         alice.call(Method::LeaseTimeToLive, &ask(false)).await.expect("for every user");
     assert_eq!((left.granted_ttl, left.keys.len()), (600, 0));

@@ -1,5 +1,5 @@
-//! The moment between applying a change of users and telling of it: the store knows, but the sessions
-//! go on. A database that cannot keep up makes it long; here the store is changed past the log.
+//! The window in which the store has applied an auth change but sessions have not been updated. A lagging
+//! database lengthens it; these tests create it by changing the store directly, bypassing the log.
 
 use api::Error;
 use store::{AuthInfo, AuthOp, Change, Command, Op, PasswordHash, Store};
@@ -10,7 +10,7 @@ use crate::member::auth::{self, Access, Credentials};
 
 const INVALID: Error = Error::InvalidAuthToken;
 
-/// Applies a change and returns what there is to tell of it.
+/// Applies an auth operation to the store and returns its unreported changes.
 fn apply(world: &World, op: AuthOp) -> Vec<Change> {
     let command = Command::new(world.member.node.next_command_id(), Op::Auth(op));
     let (mut outcomes, mut changes) = (Vec::new(), Vec::new());
@@ -19,7 +19,7 @@ fn apply(world: &World, op: AuthOp) -> Vec<Change> {
     changes
 }
 
-/// Sets the password anew, to what it was: so one can go on to log in.
+/// Sets the password to its current value, which revokes tokens but lets the user log in again.
 fn change_password(world: &World, user: &str) -> Vec<Change> {
     let hashed_password = world.member.store.read(|store| {
         let user = store.auth().user(user).expect("is there");

@@ -138,8 +138,8 @@ async fn what_is_granted_and_revoked_counts_with_the_next_call_of_the_same_token
     world.stop().await;
 }
 
-/// Users and roles change all the time while a client with a simple token writes: etcd tells it to
-/// log in again, here its command is made again.
+/// A client with a simple token writes while users and roles keep changing. etcd would require a new login;
+/// here the command is retried.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_write_that_was_overtaken_by_a_change_of_roles_is_not_refused_for_it() {
     let world = World::with_users(&[]).await;

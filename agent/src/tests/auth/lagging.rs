@@ -1,5 +1,5 @@
-//! What a member admits before it knows that the token is void. A member that lags does so; here
-//! the caller is found out first, and the password changed before the call goes on.
+//! Requests admitted before the member learns that their token is revoked, as on a lagging member. These
+//! tests authenticate first and change the password before the request continues.
 
 use api::authpb::permission::Type;
 use api::etcdserverpb::alarm_request::AlarmAction;
@@ -18,7 +18,7 @@ use crate::services::{auth as auth_service, cluster, kv, lease, lock, maintenanc
 use crate::tests::client::eventually;
 use transport::rpc::method::Method;
 
-/// The user as it was admitted before its token became void.
+/// An identity that was admitted just before its token was revoked.
 async fn overtaken(world: &World, root: &Client<'_>, user: &str) -> Access {
     let token = world.login(user, user).await.expect("the right password");
     let shown = Credentials::Token(token.parse().expect("a header value"));
@@ -79,7 +79,7 @@ async fn a_token_voided_before_the_member_has_caught_up_opens_nothing_afterwards
     world.stop().await;
 }
 
-/// Somebody who waits cannot log in meanwhile.
+/// A waiting client cannot log in again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_waits_for_a_lock_gets_it_although_the_token_has_ended_meanwhile() {
     let world = World::with_users(&[]).await;

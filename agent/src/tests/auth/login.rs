@@ -158,7 +158,7 @@ async fn a_user_without_password_comes_by_certificate_only() {
     world.stop().await;
 }
 
-/// It was told that it had not said who it is, where etcd says that it may not.
+/// Regression: the error was "user name is empty", where etcd returns "permission denied".
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_certificate_without_a_name_may_touch_no_key_and_is_no_user() {
     let world = World::with_users(&[]).await;

@@ -1,4 +1,5 @@
-//! Every call there is, as nobody, as a user without rights and as root: none is open by oversight.
+//! Calls every method anonymously, as a user without permissions and as root, so that none is left open by
+//! mistake.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +39,7 @@ const FOR_USERS: &[Method] = &[
     Method::ElectionResign,
 ];
 
-/// What a message without anything in it is refused for before it is asked whose it is.
+/// Errors that an empty request gets before its permissions are checked.
 const EMPTY: &[&str] = &["etcdserver: key is not provided", "\"leader\" field must be provided"];
 
 async fn answer(client: &Client<'_>, method: Method) -> Result<(), String> {
@@ -110,7 +111,7 @@ async fn any_user_sees_how_the_member_is_and_only_root_clears_its_alarms() {
     world.stop().await;
 }
 
-/// The member itself and who is root on its machine go on as if there were no users.
+/// Internal operations and the admin socket bypass authentication.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_member_does_not_ask_itself_who_it_is() {
     let world = World::with_users(&[]).await;
@@ -135,7 +136,7 @@ async fn the_member_does_not_ask_itself_who_it_is() {
     world.stop().await;
 }
 
-/// A role of 40,000 bytes was taken, and no backup could be made any more: names are keys there.
+/// Regression: a 40,000-byte role name was accepted and then broke all backups, where names are keys.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_name_that_no_backup_can_hold_is_refused() {
     let world = World::with_users(&[]).await;

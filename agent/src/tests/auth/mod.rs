@@ -1,4 +1,4 @@
-//! Users over the member's own calls: who is let in, and what they may do then.
+//! Authentication and authorization, tested through a member's handlers.
 
 mod advisories;
 mod gap;

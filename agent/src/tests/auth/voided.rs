@@ -1,5 +1,5 @@
-//! What was begun with a token that has become void since. A member that lags lets it begin as late
-//! as it pleases; here it has begun before, which comes to the same.
+//! Streams opened with a token that is revoked later. A lagging member may admit one after the revocation;
+//! these tests open it before, which is equivalent.
 
 use api::authpb::permission::Type;
 use api::etcdserverpb::{
@@ -23,7 +23,7 @@ async fn ends(world: &World, stream: &mut Stream) {
     assert_eq!(response.cancel_reason, reason);
 }
 
-/// One time in 25 a watcher made on another member right after the password had changed went on.
+/// Regression: in 1 of 25 runs, a watcher created on another member right after a password change survived.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watcher_ends_when_the_token_it_was_made_with_is_void() {
     let world = World::with_users(&[]).await;
@@ -90,7 +90,7 @@ async fn an_observer_is_not_told_of_leaders_after_its_token_is_void() {
     world.stop().await;
 }
 
-/// A signed token says at which revision it was made; a stream did not ask for that.
+/// Regression: streams did not check the auth revision in a JWT.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_old_signed_token_renews_no_lease_and_what_a_valid_one_opened_ends_with_the_password() {
     let world = World::with_users(&[&flag(ES256)]).await;
@@ -116,7 +116,7 @@ async fn an_old_signed_token_renews_no_lease_and_what_a_valid_one_opened_ends_wi
     world.stop().await;
 }
 
-/// On one thread: nothing happens between the first look and the second but what stands there.
+/// Runs on one thread, so that only this test's steps happen between the first check and the second.
 #[tokio::test]
 async fn a_keep_alive_outlasts_a_change_of_roles_if_its_first_renewal_had_to_catch_up() {
     let world = World::with_users(&[&flag(ES256)]).await;

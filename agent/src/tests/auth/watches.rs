@@ -42,7 +42,7 @@ async fn who_shows_nothing_or_a_bad_token_is_told_so_for_every_watcher() {
     world.stop().await;
 }
 
-/// etcd asks when a watcher is made and never again; here what is revoked is revoked.
+/// etcd checks permissions only when a watcher is created; here a revocation also cancels it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watcher_sees_nothing_that_happens_after_its_permission_is_gone() {
     let world = World::with_users(&[]).await;

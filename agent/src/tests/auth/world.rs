@@ -110,7 +110,7 @@ impl World {
     }
 }
 
-/// Somebody who calls.
+/// A client with its credentials.
 pub struct Client<'a> {
     pub member: &'a Arc<Member>,
     pub headers: HeaderMap,
@@ -295,7 +295,7 @@ impl Stream {
     }
 }
 
-/// What a caller has to show is void from now on.
+/// Changes the user's password, which revokes the user's tokens.
 pub async fn change_password(root: &Client<'_>, user: &str) {
     let change = AuthUserChangePasswordRequest {
         name: user.to_owned(),

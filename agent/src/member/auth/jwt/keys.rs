@@ -1,4 +1,4 @@
-//! The keys of signed tokens, read from the files the operator names.
+//! Loads JWT keys from the configured files.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,10 +14,10 @@ use zeroize::Zeroizing;
 use super::{provider, sec1};
 use crate::config::JwtSettings;
 
-/// A file of keys is no longer than this.
+/// Maximum size of a key file.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
 
-/// Keys that may verify at the same time: two while they are changed, and some to spare.
+/// Maximum number of verification keys. A key rotation needs two.
 const VERIFYING_MAX: usize = 8;
 
 /// Why the keys cannot be used.
@@ -30,10 +30,10 @@ pub enum KeyError {
         option: &'static str,
         /// The file.
         path: PathBuf,
-        /// What the system says.
+        /// The I/O error.
         error: io::Error,
     },
-    /// A file holds something else.
+    /// A file does not contain a usable key.
     #[error("{option}: {path} {reason}")]
     Unusable {
         /// The option of `--auth-token` that names it.
@@ -43,10 +43,10 @@ pub enum KeyError {
         /// What is wrong with it.
         reason: String,
     },
-    /// No key was named.
+    /// No key is configured.
     #[error("no key: name priv-key=<file>, or pub-key=<file> to verify only")]
     Missing,
-    /// Tokens signed here would not be accepted here.
+    /// The signing key matches none of the public keys.
     #[error("the key in priv-key belongs to none of the keys in pub-key")]
     Mismatch,
 }
@@ -81,7 +81,7 @@ fn read(option: &'static str, path: &Path) -> Result<Vec<u8>, KeyError> {
     })
 }
 
-/// What signs and what verifies.
+/// The signing key and the verification keys.
 pub(super) struct Keys {
     /// `None` on a member that only verifies.
     pub(super) signing: Option<EncodingKey>,
@@ -89,7 +89,7 @@ pub(super) struct Keys {
 }
 
 impl Keys {
-    /// Makes keys of the files.
+    /// Parses the key files.
     pub(super) fn parse(settings: &JwtSettings, files: &Files) -> Result<Self, KeyError> {
         if settings.algorithm.family() == AlgorithmFamily::Hmac {
             return secret(files);
@@ -104,7 +104,7 @@ impl Keys {
         let private = private.transpose().map_err(unusable(PRIVATE, &settings.private_key))?;
         let mut private = private.unwrap_or_default();
         let verifying = match public {
-            // The first one signs, as in etcd; who adds the one before it wants its tokens to hold.
+            // The first key signs, as in etcd. The others still verify, which keeps older tokens valid.
             None => private.iter().map(|private| private.public.clone()).collect(),
             Some(public) => match private.first() {
                 Some(private) if !public.contains(&private.public) => {
@@ -122,7 +122,7 @@ impl Keys {
     }
 }
 
-/// The whole file is the secret, as etcd has it: a line feed at its end belongs to it.
+/// As in etcd, the whole file is the secret, including a trailing newline.
 fn secret(files: &Files) -> Result<Keys, KeyError> {
     let secret = files.private.as_ref().filter(|secret| !secret.is_empty());
     let secret = secret.ok_or(KeyError::Missing)?;
@@ -132,7 +132,7 @@ fn secret(files: &Files) -> Result<Keys, KeyError> {
     })
 }
 
-/// A key pair: what signs, and its public half as ring has it.
+/// A signing key and its public key in ring's format.
 struct Private {
     signing: EncodingKey,
     public: Vec<u8>,
@@ -181,7 +181,7 @@ fn pair(algorithm: Algorithm, block: Block) -> Option<Private> {
     })
 }
 
-/// Every public key of the file, be it bare or in a certificate. Its private key may stand beside it.
+/// Every public key in the file, bare or in a certificate. Private keys are skipped.
 fn public_keys(algorithm: Algorithm, text: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     let blocks = read_blocks(text)?.into_iter();
     let keys = blocks.filter_map(|block| public_key(algorithm, block).transpose());

@@ -1,9 +1,9 @@
-//! Signed tokens (JWT): whoever has the public key can read who somebody is, so they hold on every
-//! member and across restarts, and cost nothing to keep.
+//! Signed tokens (JWT). Verifying one takes only the public key, so they are valid on every member and
+//! across restarts, and need no stored state.
 //!
-//! The keys may change while the member runs: the files are looked at again now and then when
-//! tokens are used, and at once when a token does not verify. The file of public keys may hold
-//! several; each of them verifies.
+//! Keys can be rotated at runtime: the files are reloaded periodically while tokens are in use, and
+//! immediately when a token fails verification. The public key file may hold several keys; all of them
+//! verify.
 
 mod keys;
 mod provider;
@@ -28,19 +28,19 @@ use crate::config::JwtSettings;
 /// While tokens are in use the files are read again this often.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
-/// Tokens that do not verify cannot make the member read its files more often than this.
+/// Minimum interval between reloads triggered by tokens that fail verification.
 const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
-/// Tokens remembered as verified; beyond that they are verified again.
+/// Capacity of the cache of verified tokens.
 const VERIFIED_MAX: usize = 16_384;
 
-/// A longer one is not looked at.
+/// Longer tokens are rejected without parsing.
 const TOKEN_BYTES_MAX: usize = 8 * 1024;
 
-/// Unmapped in etcd: this member has no key to sign with.
+/// etcd's text (gRPC code `Unknown`) for a member without a signing key.
 const VERIFY_ONLY: &str = "token signing attempted with verify-only key";
 
-/// What a token says, by the names etcd uses.
+/// JWT claims, with etcd's field names.
 #[derive(Serialize)]
 struct Claims<'a> {
     username: &'a str,
@@ -49,7 +49,7 @@ struct Claims<'a> {
     exp: u64,
 }
 
-/// As [`Claims`], from anybody who has a key. etcd reads every number as a float.
+/// As [`Claims`], for tokens from any issuer that has the key. etcd parses every number as a float.
 #[derive(Deserialize)]
 struct ForeignClaims {
     username: String,
@@ -57,27 +57,27 @@ struct ForeignClaims {
     exp: Option<f64>,
 }
 
-/// What a token that verifies says.
+/// The claims of a verified token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedClaims {
     /// The user.
     pub user: Arc<str>,
     /// The auth revision at which the token was made.
     pub revision: u64,
-    /// Seconds since 1970 from which it is void; `None` is never.
+    /// Expiry in seconds since the Unix epoch; `None` if the token never expires.
     ends_s: Option<u64>,
     /// See [`JwtTokens::awaited`].
     pub is_awaited: bool,
 }
 
-/// The keys of one reading of the files, and the tokens known to verify by them.
+/// One loaded version of the key files, with the cache of tokens that its keys have verified.
 struct Generation {
     files: Files,
     keys: Keys,
     verified: RwLock<HashMap<Box<str>, VerifiedClaims>>,
 }
 
-/// Makes and reads signed tokens.
+/// Issues and verifies JWTs.
 pub struct JwtTokens {
     settings: JwtSettings,
     validation: Validation,
@@ -105,7 +105,7 @@ impl JwtTokens {
         })
     }
 
-    /// Makes a token for a user who proved itself at an auth revision.
+    /// Issues a token for a user who authenticated at auth revision `revision`.
     ///
     /// # Errors
     /// `Unknown` with etcd's text on a member that has no key to sign with.
@@ -121,8 +121,8 @@ impl JwtTokens {
             .map_err(|error| Error::Internal(format!("etcdserver: could not sign: {error}")))
     }
 
-    /// What a token says; `None` when it does not verify or is too old. Looks at the files before
-    /// it says no.
+    /// Returns the claims, or `None` if the token is invalid or expired. Reloads the key files
+    /// (rate-limited) before rejecting a token.
     pub async fn read(self: &Arc<Self>, token: &str) -> Option<VerifiedClaims> {
         if let Some(claims) = self.read_now(token) {
             return Some(claims);
@@ -135,15 +135,14 @@ impl JwtTokens {
         self.verify(token)
     }
 
-    /// As [`Self::read`], with the keys at hand.
+    /// As [`Self::read`], with the keys that are already loaded.
     pub fn read_now(self: &Arc<Self>, token: &str) -> Option<VerifiedClaims> {
         self.look_sometimes();
         self.verify(token)
     }
 
-    /// This member has tried to learn what happened before the token was made. Remembered as long
-    /// as that it verifies: who has a key may write any revision into a token, also one that no
-    /// member ever reaches.
+    /// Records that this member has tried to catch up with the token's auth revision. Cached with the
+    /// token, because a key holder can put any revision in a token, even one that no member ever reaches.
     pub fn awaited(&self, token: &str) {
         let generation = self.generation.read().clone();
         if let Some(claims) = generation.verified.write().get_mut(token) {
@@ -173,7 +172,7 @@ impl JwtTokens {
         Some(claims)
     }
 
-    /// Has the files read in the background if it has not been done for a while.
+    /// Reloads the key files in the background if a reload is due.
     fn look_sometimes(self: &Arc<Self>) {
         if self.begin_look(LOOK_EVERY) {
             let this = self.clone();
@@ -181,7 +180,7 @@ impl JwtTokens {
         }
     }
 
-    /// True for one caller once the last look is this long ago.
+    /// Returns true to exactly one caller once `after` has passed since the last reload.
     fn begin_look(&self, after: Duration) -> bool {
         let now_ms = self.started.elapsed().as_millis() as u64;
         let looked_ms = self.looked_ms.load(Ordering::Relaxed);
@@ -192,8 +191,7 @@ impl JwtTokens {
                 .is_ok()
     }
 
-    /// Reads the files; keys that cannot be used change nothing, so that a file half written or
-    /// wrong locks nobody out.
+    /// Reloads the key files. Unusable keys are ignored, so a wrong or half-written file locks nobody out.
     fn look(&self) {
         let loaded = Files::read(&self.settings).and_then(|files| {
             if files == self.generation.read().files {
@@ -235,7 +233,7 @@ impl Generation {
 
 impl VerifiedClaims {
     fn from_claims(claims: ForeignClaims) -> Option<Self> {
-        // A cast of a float stops at the ends of the range.
+        // Float-to-integer casts saturate.
         Some(Self {
             user: claims.username.into(),
             revision: claims.revision as u64,

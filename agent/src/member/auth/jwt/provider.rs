@@ -1,7 +1,6 @@
-//! The arithmetic of signed tokens by ring, the one cryptography provider (decision 0009).
+//! JWT signing and verification with ring, our only cryptography provider (decision 0009).
 //!
-//! The library that reads and writes tokens brings two providers, neither of which we let into the
-//! tree; this is a third one in its terms.
+//! `jsonwebtoken` ships two providers, neither of which we accept as a dependency, so this is a third.
 
 use jsonwebtoken::crypto::{CryptoProvider, JwtSigner, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{Error, ErrorKind};
@@ -22,7 +21,7 @@ static RING: CryptoProvider = CryptoProvider {
 
 /// Makes ring the provider of this process, once.
 pub(super) fn install() {
-    // A second call finds it installed, which is what is wanted.
+    // Fails only if a provider is already installed, which is fine.
     let _ = RING.install_default();
 }
 
@@ -85,7 +84,7 @@ pub(super) fn ed_pair(der: &[u8]) -> Result<Ed25519KeyPair, Error> {
     Ed25519KeyPair::from_pkcs8_maybe_unchecked(der).map_err(|_| ErrorKind::InvalidKeyFormat.into())
 }
 
-/// How a curve signs; `None` for what is no curve.
+/// ring's signing algorithm; `None` if `algorithm` is not ECDSA.
 pub(super) fn ecdsa_signing(algorithm: Algorithm) -> Option<&'static EcdsaSigningAlgorithm> {
     match algorithm {
         Algorithm::ES256 => Some(&signature::ECDSA_P256_SHA256_FIXED_SIGNING),
@@ -115,7 +114,7 @@ fn rsa_padding(algorithm: Algorithm) -> Option<&'static dyn RsaEncoding> {
     })
 }
 
-/// A secret both sides have.
+/// An HMAC shared secret.
 struct Secret {
     algorithm: Algorithm,
     key: hmac::Key,

@@ -1,4 +1,4 @@
-//! Private keys of curves as `openssl ecparam -genkey` writes them, in the form ring reads.
+//! Converts SEC1 EC private keys (from `openssl ecparam -genkey`) to PKCS#8, which ring requires.
 
 use jsonwebtoken::Algorithm;
 

@@ -96,7 +96,7 @@ async fn what_somebody_else_signed_or_signed_otherwise_is_not_read() {
     assert_eq!(other_key.read(&token).await, None);
     let other_algorithm = tokens_of(Algorithm::RS512, "rsa.pub.pem", "rsa.pem");
     assert_eq!(other_algorithm.read(&token).await, None);
-    // The public key is no secret: taken for one, it would let everybody sign.
+    // Algorithm confusion: if the public key were accepted as an HMAC secret, anyone could sign.
     let forged = tokens_of(Algorithm::HS256, "", "rsa.pub.pem").issue("root", 99).expect("signed");
     assert_eq!(tokens.read(&forged).await, None);
     let (message, _) = token.rsplit_once('.').expect("three parts");
@@ -124,10 +124,10 @@ async fn a_token_ends() {
     for without in [serde_json::json!({"revision": 1}), serde_json::json!({"username": "a"})] {
         assert_eq!(tokens.read(&sign(without)).await, None);
     }
-    // etcd's library does not ask for an end, and reads every number as a float.
+    // etcd's library does not require `exp`, and parses every number as a float.
     let endless = sign(serde_json::json!({"username": "a", "revision": 3.0}));
     assert_eq!(tokens.read(&endless).await.expect("verifies").revision, 3);
-    // What is remembered as verified ends as well.
+    // Cached claims expire too.
     let claims = super::VerifiedClaims {
         user: "a".into(),
         revision: 1,
@@ -223,8 +223,8 @@ async fn keys_are_changed_while_tokens_of_the_old_and_the_new_one_are_around() {
     assert_eq!(member.tokens.read(&new).await.expect("verifies").revision, 2);
 }
 
-/// The second key was not there when the first file had no line end at its end, or the second began with
-/// a byte-order mark: tokens of the other key did not verify, without a word.
+/// Regression: the second key was silently lost if the first file lacked a final newline or the second
+/// began with a byte-order mark.
 #[tokio::test]
 async fn keys_of_files_put_together_all_verify() {
     let theirs = tokens(Algorithm::RS256, "", "other-rsa.pem").issue("alice", 1).expect("signed");
@@ -271,7 +271,7 @@ async fn a_token_that_does_not_verify_makes_the_member_look_at_its_files_but_not
     let changed = std::fs::read(data("other-rsa.pub.pem")).expect("readable");
     std::fs::copy(data("other-rsa.pem"), member.directory.path().join("priv")).expect("copied");
     std::fs::write(member.directory.path().join("pub"), changed).expect("written");
-    // The member has looked at its start, an instant ago.
+    // The member read its key files a moment ago, so the reload is rate-limited.
     assert!(!member.tokens.begin_look(super::LOOK_AGAIN_AFTER));
     assert_eq!(member.tokens.read(&theirs).await, None);
     let waited = std::time::Instant::now();

@@ -1,4 +1,4 @@
-//! Which passwords were right: a cheap digest of each, under a key that dies with the process.
+//! Cache of verified passwords: a fast HMAC of each, under a random key that exists only in this process.
 
 use std::collections::HashMap;
 
@@ -8,11 +8,11 @@ use zeroize::Zeroizing;
 
 use super::password::Password;
 
-/// Users remembered; one more drives another out, who pays a full hash again.
+/// Maximum number of cached users. An evicted user pays for a full bcrypt comparison again.
 const USERS_MAX: usize = 10_000;
 
-/// The last right password of each user, as a digest over the stored hash and the password. The
-/// hash brings the salt, so equal passwords do not look equal, and another hash never matches.
+/// The last verified password of each user, as an HMAC over the stored hash and the password. The hash
+/// contains the salt, so equal passwords get different digests, and a changed hash never matches.
 pub(super) struct PasswordCache {
     key: hmac::Key,
     users: HashMap<Box<str>, CachedPassword>,
@@ -32,8 +32,8 @@ impl Default for PasswordCache {
 }
 
 impl PasswordCache {
-    /// Whether exactly this was right before. A no is no answer: the hash decides, so that guessing
-    /// costs as much as ever.
+    /// Whether this password was verified against this hash before. On a miss the caller must still run
+    /// bcrypt, so the cache does not make guessing cheaper.
     pub(super) fn knows(&mut self, user: &str, hash: &str, password: &Password) -> bool {
         match self.users.get(user) {
             None => false,
@@ -48,7 +48,7 @@ impl PasswordCache {
         }
     }
 
-    /// Notes that it was right.
+    /// Caches a verified password.
     pub(super) fn remember(&mut self, user: &str, hash: &str, password: &Password) {
         if self.users.len() >= USERS_MAX
             && !self.users.contains_key(user)
@@ -65,7 +65,7 @@ fn message(hash: &str, password: &Password) -> Zeroizing<Vec<u8>> {
     let password = password.expose();
     let mut message = Zeroizing::new(Vec::with_capacity(hash.len() + 1 + password.len()));
     message.extend_from_slice(hash.as_bytes());
-    // No hash has a zero byte, so the two cannot run into each other.
+    // A hash contains no zero byte, so this separator is unambiguous.
     message.push(0);
     message.extend_from_slice(password);
     message

@@ -1,7 +1,7 @@
-//! Passwords: hashed with bcrypt, compared without telling strangers anything.
+//! Password hashing and verification with bcrypt. Timing does not reveal whether a user exists.
 //!
-//! A hash costs tens of milliseconds of a processor by design. So it is computed on a blocking
-//! thread, few at a time, and a password that was right a moment ago is recognized without it.
+//! A hash costs tens of milliseconds of CPU time by design. Hashes therefore run on blocking threads with
+//! limited concurrency, and recently verified passwords are cached.
 
 mod cache;
 mod password;
@@ -18,16 +18,16 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use self::cache::PasswordCache;
 pub use self::password::Password;
 
-/// bcrypt looks at no more of a password than this.
+/// bcrypt ignores bytes beyond this length.
 const PASSWORD_BYTES_MAX: usize = 72;
 
-/// Callers that may wait for their turn to hash; the next ones are sent away.
+/// Maximum number of requests queued for hashing; further ones are rejected.
 const WAITING_MAX: usize = 1024;
 
-/// Salt and hash of the password nobody has: zeros in bcrypt's alphabet.
+/// Salt and hash that match no password: zeros in bcrypt's alphabet.
 const DUMMY_HASH: &str = ".....................................................";
 
-/// Unmapped in etcd; Go's words.
+/// Go's error text, which etcd returns with gRPC code `Unknown`.
 const TOO_LONG: &str = "bcrypt: password length exceeds 72 bytes";
 
 /// Hashes and compares passwords.
@@ -35,7 +35,7 @@ pub struct Passwords {
     cost: u32,
     /// A hash for users that do not exist: comparing with it takes as long as with a real one.
     dummy_hash: Arc<str>,
-    /// Half of the processors: the rest is for the cluster.
+    /// Limits hashing to half of the CPUs, leaving the rest for other work.
     places: Arc<Semaphore>,
     waiting: AtomicUsize,
     /// Held for a few microseconds, never while hashing.
@@ -73,8 +73,8 @@ impl Passwords {
         .await?
     }
 
-    /// Whether this is the password of a user with this hash; `None` is a user that does not
-    /// exist, for whom it takes as long to say no.
+    /// Verifies `password` against `hash`. `None` stands for an unknown user, whose rejection takes just as
+    /// long.
     ///
     /// # Errors
     /// `TooManyRequests`.
@@ -90,7 +90,7 @@ impl Passwords {
         let compared: Arc<str> = hash.map_or_else(|| self.dummy_hash.clone(), Arc::from);
         let (right, password) = self
             .run(move || {
-                // A hash that does not parse is nobody's.
+                // An unparsable hash matches no password.
                 let right = bcrypt::verify(password.expose(), &compared).unwrap_or(false);
                 (right, password)
             })
@@ -118,7 +118,7 @@ impl Passwords {
     }
 }
 
-/// Counts as waiting until dropped, by an answer or by a client that went away.
+/// Counts one queued request until dropped, which includes cancellation by the client.
 struct Waiting<'a>(&'a AtomicUsize);
 
 impl<'a> Waiting<'a> {
@@ -141,7 +141,7 @@ mod tests {
 
     use super::*;
 
-    /// The cheapest there is.
+    /// bcrypt's minimum cost.
     const COST: u32 = 4;
 
     fn password(text: &str) -> Password {
@@ -208,7 +208,7 @@ mod tests {
         let passwords = Passwords::new(10);
         let hash = passwords.hash(password("secret")).await.expect("hashed");
         assert_eq!(passwords.is_right("u", Some(&hash), password("secret")).await, Ok(true));
-        // With no place to hash, only what needs none comes through.
+        // With all hashing permits taken, only cached passwords succeed.
         let _all = passwords
             .places
             .clone()

@@ -1,4 +1,4 @@
-//! A password on its way to be hashed.
+//! A plaintext password.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use zeroize::Zeroizing;
 pub struct Password(Zeroizing<String>);
 
 impl Password {
-    /// Takes it out of a request.
+    /// Takes ownership of a request's password field.
     pub fn new(text: String) -> Self {
         Self(Zeroizing::new(text))
     }

@@ -13,7 +13,7 @@ use crate::roles::boot::environment::Variables;
 use crate::roles::boot::witness::start_uptime;
 use crate::roles::discovery_token::{SIZE, Token};
 
-/// Where members say that they live. Nothing here reads it: a key that expires proves nothing.
+/// Where members write their liveness keys. Quorate never reads them: an expired key proves nothing.
 const STATUS: &str = "/v2/keys/deis/status/";
 const STATUS_EVERY: Duration = Duration::from_secs(60);
 const STATUS_TTL_S: &str = "7200";
@@ -22,8 +22,8 @@ const STATUS_TTL_S: &str = "7200";
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// In a discovery pod of deis/etcd: starts a thread that writes the size of the secret's token as soon
-/// as the service of this process answers, and ends then.
+/// In a deis/etcd discovery pod, starts a thread that writes the cluster size for the secret's token once
+/// this process's discovery service responds.
 ///
 /// # Errors
 /// When the token cannot be read, or the service has no address for it.
@@ -56,7 +56,7 @@ async fn write_size(token: &Token, size: usize) {
     tracing::info!(size, "the discovery token is ready");
 }
 
-/// Keeps this member's status key beside the token fresh while it serves; never ends.
+/// Refreshes this member's status key while it serves. Never returns.
 pub async fn write_status(token: &Token, lifecycle: &Lifecycle, timers: Timers) {
     let status = token.at(token.url().replace(REGISTRY, STATUS));
     let key = format!("/{}", lifecycle.name());

@@ -18,8 +18,8 @@ const PEER_PORT: &str = "2380";
 const CLIENT_PORT: &str = "4100";
 const DISCOVERY_PORT: &str = "2381";
 
-/// Kubernetes gives the variables of a Service to every pod of its namespace: a member with one of
-/// these settings belongs to another cluster.
+/// Settings that configure another way to form a cluster. Kubernetes gives a Service's variables to every
+/// pod in the namespace, so a member with one of these settings is not part of the deis/etcd cluster.
 const OTHER_WAYS: [&str; 8] = [
     "ETCD_INITIAL_CLUSTER",
     "ETCD_KUBERNETES_STATEFULSET",
@@ -31,7 +31,7 @@ const OTHER_WAYS: [&str; 8] = [
     "ETCD_CONFIG_FILE",
 ];
 
-/// The cluster that the pods are to make.
+/// The discovery token and size of the cluster that the pods should form.
 pub struct Cluster {
     pub token: String,
     pub size: usize,
@@ -61,7 +61,7 @@ impl Cluster {
                 "the token in {TOKEN} or {TOKEN_FILE} must be letters, digits and -_.=+"
             ));
         }
-        // No default in place of a typing error: a cluster of five would shrink to it.
+        // Do not fall back to the default on a typo: a cluster of five would shrink to three.
         let size = variables.get(SIZE).unwrap_or("3");
         match size.parse() {
             Ok(size @ 1..) => Ok(Self { token, size }),
@@ -81,7 +81,7 @@ pub(in crate::roles::boot) fn complete(
     let given = container.variables.clone();
     match (entry, Cluster::of(&given)?) {
         (Entry::Boot, Some(cluster)) => member(container, &given, &cluster)?,
-        // Without its secret each pod would be a cluster of its own behind one Service.
+        // Fail if the secret is missing: each pod would otherwise form its own cluster behind one Service.
         (Entry::Boot, None)
             if container.has(DISCOVERY_HOST) && !container.has("ETCD_DISCOVERY") =>
         {
@@ -97,7 +97,7 @@ pub(in crate::roles::boot) fn complete(
     Ok(())
 }
 
-/// The peer URL of the Service before the members.
+/// The peer URL of the Kubernetes Service in front of the members.
 pub fn service_url(variables: &Variables) -> Option<String> {
     let host = as_host(variables.get("DEIS_ETCD_1_SERVICE_HOST")?);
     Some(format!("http://{host}:{}", peer_port(variables)))
@@ -123,7 +123,7 @@ fn member(container: &mut Container, given: &Variables, cluster: &Cluster) -> Re
         ("ETCD_LISTEN_CLIENT_URLS", &listen_urls("$MY_PORT_CLIENT")),
         ("ETCD_ADVERTISE_CLIENT_URLS", "http://$MY_IP:$MY_PORT_CLIENT"),
         ("ETCD_CLUSTER_SIZE", &cluster.size.to_string()),
-        // These pods have no volumes: a majority that is lost does not come back.
+        // These pods have no volumes, so quorum loss is permanent.
         ("ETCD_QUORUM_LOSS_POLICY", "auto"),
     ] {
         container.set_default(variable, value);

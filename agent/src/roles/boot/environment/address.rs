@@ -1,4 +1,4 @@
-//! The address by which others reach this container, from the kernel's tables.
+//! Finds this container's externally reachable IP address in the kernel's network tables.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 

@@ -2,7 +2,7 @@
 
 use super::as_host;
 
-/// Replaces each variable by its value, once. A `$` before anything but a name stays.
+/// Expands each variable once, without recursion. A `$` that is not followed by a name is kept.
 pub fn expand(
     text: &str,
     value: &dyn Fn(&str) -> Result<String, String>,

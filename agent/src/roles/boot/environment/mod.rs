@@ -1,4 +1,4 @@
-//! Completes the arguments and variables of a container before they are read as a member's settings.
+//! Adds defaults to a container's arguments and environment before they are parsed as member settings.
 
 mod address;
 mod expand;
@@ -11,14 +11,14 @@ use std::collections::BTreeMap;
 use super::deis;
 use crate::config::ConfigError;
 
-/// Settings in which variables are expanded, beside lists of URLs. A password may hold a `$`.
+/// Settings in which variables are expanded, besides URL lists. Others, such as passwords, may contain `$`.
 const EXPANDED: [&str; 5] =
     ["ETCD_NAME", "ETCD_INITIAL_CLUSTER", "ETCD_DISCOVERY", "ETCD_JOIN_SEEDS", "ETCD_WITNESS"];
 
 /// The entry points of the image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Entry {
-    /// A member that operates itself.
+    /// A member in self-healing mode.
     Boot,
     /// A discovery service.
     Discovery,
@@ -37,7 +37,7 @@ pub(super) struct Container {
     pub variables: Variables,
 }
 
-/// Adds what a pod of deis/etcd takes for granted, and expands `$MY_IP` and the like. Blocks.
+/// Adds the settings that a deis/etcd pod expects, and expands variables such as `$MY_IP`. Blocks.
 ///
 /// # Errors
 /// When a variable that is needed has no value.
@@ -55,7 +55,7 @@ pub fn prepare(
     Ok((container.args, container.variables.0.into_iter().collect()))
 }
 
-/// An address as it stands in a URL.
+/// Formats an address as a URL host, with brackets for IPv6.
 pub(super) fn as_host(address: &str) -> String {
     match address.parse::<std::net::Ipv6Addr>() {
         Ok(_) => format!("[{address}]"),
@@ -64,7 +64,7 @@ pub(super) fn as_host(address: &str) -> String {
 }
 
 impl Variables {
-    /// Those of this process that are text.
+    /// This process's environment, without entries that are not UTF-8.
     pub fn of_process() -> Self {
         let texts = std::env::vars_os()
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
@@ -83,14 +83,14 @@ impl Container {
         self.variables.get(variable).is_some() || self.has_flag(variable)
     }
 
-    /// Sets what is not given.
+    /// Sets a variable unless it or its flag is already given.
     pub fn set_default(&mut self, variable: &str, value: &str) {
         if !self.has(variable) {
             self.set(variable, value);
         }
     }
 
-    /// Sets what no flag gives.
+    /// Sets a variable unless its flag is given.
     pub fn set(&mut self, variable: &str, value: &str) {
         if !self.has_flag(variable) {
             self.variables.0.insert(variable.to_owned(), value.to_owned());
@@ -114,7 +114,7 @@ impl Container {
         };
         let mut setting = String::new();
         for arg in &mut self.args {
-            // A value stands in its flag, or after it.
+            // A value is either part of its flag's argument or the next argument.
             setting = variable_of(arg).unwrap_or(setting);
             expand(&setting, arg)?;
         }

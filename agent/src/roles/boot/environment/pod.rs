@@ -1,4 +1,4 @@
-//! The `MY_*` variables: what a container knows about itself without being told.
+//! The `MY_*` variables, which a container can derive by itself.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::path::Path;
 use super::{Variables, address};
 use crate::roles::boot::kubernetes::{Api, Pod, Resource};
 
-/// The value of a variable: as it is set, else as it can be found out. Blocks.
+/// Returns the variable's value if it is set, and otherwise derives it. Blocks.
 pub fn value(name: &str, given: &Variables) -> Result<String, String> {
     let get = |name: &str| given.get(name).map(str::to_owned);
     if let Some(value) = get(name) {

@@ -79,7 +79,7 @@ impl Api {
         name: &str,
     ) -> Result<Option<T>, String> {
         let page = self.send(&Method::GET, resource, &format!("/{}", encoded(name)), "").await?;
-        // The 404 of something that stands before the server says nothing about the object.
+        // A 404 from a proxy in front of the API server does not mean that the object is missing.
         if page.status == StatusCode::NOT_FOUND && status(&page)["reason"] == "NotFound" {
             return Ok(None);
         }
@@ -101,8 +101,8 @@ impl Api {
         self.decode::<List<T>>(&page).map(|list| list.items)
     }
 
-    /// Updates an object that has a `resourceVersion`, and creates one that has none; `false` when
-    /// somebody else was first.
+    /// Updates an object that has a `resourceVersion`, or creates one that has none. Returns `false` on a
+    /// conflict.
     pub async fn save(&self, resource: Resource, object: &Value) -> Result<bool, String> {
         let metadata = &object["metadata"];
         let (method, rest) = match (metadata["resourceVersion"].as_str(), metadata["name"].as_str())
@@ -156,7 +156,8 @@ fn status(page: &Page) -> Value {
     serde_json::from_slice(&page.body).unwrap_or_default()
 }
 
-/// Read for every request: the kubelet replaces the token every hour, and the authority when it changes.
+/// Read for every request: the kubelet rotates the token every hour, and the CA certificate when it
+/// changes.
 fn credentials(account: &Path) -> Result<(WebClient, HeaderMap), String> {
     let bearer = HeaderValue::try_from(format!("Bearer {}", read(account, "token")?));
     let mut bearer = bearer.map_err(|_| format!("{}/token holds no token", account.display()))?;

@@ -1,4 +1,4 @@
-//! A pod, as far as it matters to the member in it.
+//! The fields of a Kubernetes pod that a member needs.
 
 use std::collections::BTreeMap;
 
@@ -47,7 +47,7 @@ impl Pod {
         matches!(self.status.phase.as_str(), "Failed" | "Succeeded")
     }
 
-    /// Whether it serves and is meant to go on.
+    /// Whether the pod is ready and not being deleted.
     pub fn is_ready(&self) -> bool {
         let is_ready = |it: &Condition| it.r#type == "Ready" && it.status == "True";
         self.metadata.deletion_timestamp.is_none() && self.status.conditions.iter().any(is_ready)

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::pods::Metadata;
 
-/// More replicas are a typing error, not a size to grow to.
+/// A larger replica count is treated as a typo, not as a desired size.
 const REPLICAS_MAX: u64 = 99;
 
 /// A StatefulSet.
@@ -38,8 +38,8 @@ struct Selector {
 }
 
 impl StatefulSet {
-    /// The pods that are to be members, by ordinal. A set that is scaled to zero or being deleted
-    /// has no wish: its members stop and stay members, so that their volumes make a cluster again.
+    /// The names of the pods that should be members, by ordinal. `None` for a set that is scaled to zero or
+    /// being deleted: its members stop without leaving, so that their volumes can form the cluster again.
     pub fn desired_names(&self) -> Option<Vec<String>> {
         let (start, replicas) = (u64::from(self.spec.ordinals.start), self.spec.replicas);
         if self.metadata.deletion_timestamp.is_some() || !(1..=REPLICAS_MAX).contains(&replicas) {
@@ -61,7 +61,7 @@ impl StatefulSet {
     }
 }
 
-/// The number of a pod in a set; `None` for the name of another pod.
+/// The ordinal of `pod` in StatefulSet `set`; `None` if the pod does not belong to the set.
 pub fn ordinal(set: &str, pod: &str) -> Option<u32> {
     let ordinal = pod.rsplit_once('-')?.1.parse().ok()?;
     (pod == format!("{set}-{ordinal}")).then_some(ordinal)

@@ -1,4 +1,4 @@
-//! The pods that make one cluster: which are wanted, which are there, and where they listen.
+//! The pods of one cluster: which should exist, which do exist, and their peer URLs.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -9,10 +9,10 @@ use super::stateful_set::{StatefulSet, ordinal};
 use crate::config::{FoundingMember, Url};
 use crate::roles::boot::environment::as_host;
 
-/// Pods of a StatefulSet that are asked for a cluster before the API server has answered.
+/// How many StatefulSet pods are assumed as seeds until the API server has responded.
 const GUESSED_PODS: u32 = 3;
 
-/// What ties the pods together.
+/// How the cluster's pods are identified.
 pub enum Owner {
     /// The StatefulSet of this name.
     StatefulSet(String),
@@ -31,15 +31,15 @@ pub struct Workload {
 #[derive(Default)]
 pub struct Observed {
     set: Option<StatefulSet>,
-    /// Without those that have ended.
+    /// Excludes terminated pods.
     pods: Vec<Pod>,
 }
 
 impl Workload {
-    /// Asks nothing yet.
+    /// Creates the workload without contacting the API server.
     ///
     /// # Errors
-    /// When the member is not named after a pod of the StatefulSet: it would be taken for unwanted.
+    /// If the member is not named after a pod of the StatefulSet, which would make it look scaled in.
     pub fn new(api: Api, owner: Owner, own: FoundingMember) -> Result<Self, String> {
         if let Owner::StatefulSet(set) = &owner
             && ordinal(set, &own.name).is_none()
@@ -52,7 +52,7 @@ impl Workload {
         Ok(Self { api, owner, own })
     }
 
-    /// Asks for the StatefulSet alone, if the pods have one.
+    /// Fetches only the StatefulSet, if the pods have one.
     pub async fn stateful_set(&self) -> Result<Option<StatefulSet>, String> {
         let Owner::StatefulSet(name) = &self.owner else { return Ok(None) };
         let found = self.api.get(Resource::StatefulSets, name).await?;
@@ -61,7 +61,7 @@ impl Workload {
             .ok_or_else(|| format!("Kubernetes has no StatefulSet {name} in this namespace"))
     }
 
-    /// Asks for everything.
+    /// Fetches the StatefulSet and the pods.
     pub async fn observe(&self) -> Result<Observed, String> {
         let set = self.stateful_set().await?;
         let selector = match &self.owner {
@@ -73,7 +73,8 @@ impl Workload {
         Ok(Observed { set, pods })
     }
 
-    /// What the controller is told. A list without this very pod is the wrong list, and says nothing.
+    /// The input for the membership controller. A pod list that lacks this member's own pod is ignored as
+    /// wrong.
     pub fn facts(&self, observed: &Observed) -> raft::Platform {
         let desired = observed.desired_names();
         let is_listed = observed.pod(&self.own.name).is_some();
@@ -104,10 +105,10 @@ impl Workload {
             .collect()
     }
 
-    /// The founders by the StatefulSet, sorted by name.
+    /// The initial members according to the StatefulSet, sorted by name.
     ///
     /// # Errors
-    /// One line that says why there are none now.
+    /// One line that says why they cannot be determined now.
     pub fn founders(
         &self,
         observed: &Observed,
@@ -116,7 +117,8 @@ impl Workload {
         let mut names =
             observed.desired_names().ok_or("the StatefulSet does not ask for 1 to 99 replicas")?;
         if names.len() > 1 && !observed.set.iter().all(StatefulSet::starts_in_parallel) {
-            // The others come when the first is ready. Alone it cannot tell a first start from a lost disk.
+            // The other pods start only once the first is ready, so it bootstraps alone. Without a witness
+            // it cannot tell a first start from a lost disk.
             if !has_witness {
                 return Err(
                     "founding needs --witness, or podManagementPolicy: Parallel in the StatefulSet"

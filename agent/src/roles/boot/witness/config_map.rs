@@ -1,4 +1,4 @@
-//! One key of a ConfigMap. The API server compares the `resourceVersion`.
+//! A witness stored in one key of a ConfigMap. Compare-and-swap relies on the `resourceVersion`.
 
 use futures::future::BoxFuture;
 use raft::{Witness, WitnessReading};
@@ -47,7 +47,7 @@ impl Witness for ConfigMapWitness {
         text: &'a str,
     ) -> BoxFuture<'a, Result<bool, String>> {
         Box::pin(async move {
-            // An update replaces the whole object: labels and other keys go back as they are now.
+            // An update replaces the whole object, so fetch it to preserve its labels and other keys.
             let mut object = self.object().await?;
             if marker(&object) != seen.text {
                 return Ok(false);

@@ -1,7 +1,7 @@
-//! The key `_config/formed` of a discovery token.
+//! A witness stored in the key `_config/formed` of a discovery token.
 //!
-//! A service that has lost its disk has lost the token's size too, and a token without a size is not
-//! taken for unused. Only a service that writes the size itself at each start can forget unnoticed.
+//! A service that has lost its disk has also lost the token's size, so a token without a size is not
+//! treated as unused. Only a service that rewrites the size at each start can lose the marker unnoticed.
 
 use std::time::Duration;
 
@@ -18,11 +18,11 @@ const UPTIME_TTL_S: i64 = 1_000_000_000;
 /// A token as a witness.
 pub struct DiscoveryWitness {
     pub token: Token,
-    /// The service makes the token anew when it has lost it.
+    /// The service recreates the token after losing it.
     pub is_volatile: bool,
 }
 
-/// Starts counting how long the service has known the token, unless that has begun.
+/// Starts the token's uptime counter, unless it is already running.
 pub async fn start_uptime(token: &Token) -> Result<(), String> {
     let ttl = UPTIME_TTL_S.to_string();
     token.put(UPTIME, &[("value", &ttl), ("ttl", &ttl), ("prevExist", "false")]).await.map(drop)
@@ -45,7 +45,7 @@ impl Witness for DiscoveryWitness {
     fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>> {
         Box::pin(async {
             let text = self.token.get(FORMED).await?.map(|key| key.value);
-            // Asked after the marker: a service that is wiped in between then looks young.
+            // Read after the marker, so that a service wiped in between reports a short uptime.
             let volatile_uptime = match self.is_volatile {
                 true => Some(self.uptime().await?),
                 false => None,
@@ -62,7 +62,7 @@ impl Witness for DiscoveryWitness {
     ) -> BoxFuture<'a, Result<bool, String>> {
         Box::pin(async move {
             match &seen.text {
-                // Not by index: indexes begin again in a service that was wiped.
+                // Compare by value, not by index: indexes restart in a wiped service.
                 Some(seen) => self.token.put(FORMED, &[("value", text), ("prevValue", seen)]).await,
                 None => self.token.create(FORMED, text).await,
             }

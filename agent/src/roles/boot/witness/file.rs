@@ -1,5 +1,5 @@
-//! A file on a volume that all members share. Writers take turns by a lock on `PATH.lock`, and a
-//! reader sees a whole marker or none.
+//! A witness stored in a file on a shared volume. Writers lock `PATH.lock`, and updates are atomic for
+//! readers.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
@@ -17,15 +17,16 @@ use crate::config::read_text;
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
-/// A file as a witness. Its directory has to be there: a volume that is not mounted is no empty one.
+/// A file as a witness. Its directory must exist, so that an unmounted volume is not mistaken for an empty
+/// one.
 pub struct FileWitness {
-    /// Locked by the thread that works on it, so that a volume that hangs costs one thread.
+    /// Locked by the thread that accesses the file, so that a hung volume ties up only one thread.
     path: Arc<Mutex<PathBuf>>,
     place: String,
 }
 
 impl FileWitness {
-    /// Touches nothing yet.
+    /// Creates the witness without accessing the file.
     pub fn new(path: &Path) -> Self {
         let place = format!("file {}", path.display());
         Self { path: Arc::new(Mutex::new(Path::new(".").join(path))), place }
@@ -76,7 +77,7 @@ fn read(path: &Path) -> io::Result<Option<String>> {
 fn swap(path: &Path, seen: Option<&str>, text: &str) -> io::Result<bool> {
     let lock = File::options().create(true).append(true).open(beside(path, ".lock"))?;
     flock(&lock, FlockOperation::LockExclusive)?;
-    // Made before the comparison: a change of the directory makes NFS drop what it has cached of it.
+    // Create the file before comparing: changing the directory makes NFS drop its cached entries.
     let next = beside(path, ".new");
     let mut file = File::create(&next)?;
     if read(path)?.as_deref() != seen {

@@ -1,4 +1,4 @@
-//! The places that can remember a cluster: each is a [`raft::Witness`].
+//! Implementations of [`raft::Witness`]: external, non-voting records that a cluster has been bootstrapped.
 
 mod config_map;
 mod discovery;

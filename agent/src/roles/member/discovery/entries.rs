@@ -1,4 +1,4 @@
-//! What has been registered under a token, and what it means for this member.
+//! Evaluates the registrations under a discovery token.
 
 use thiserror::Error;
 
@@ -9,11 +9,11 @@ pub struct Entry {
     pub id: String,
     /// Its name with each of its peer URLs.
     pub text: String,
-    /// Which came first.
+    /// Orders the registrations by creation.
     pub created: u64,
 }
 
-/// The cluster of a token has its founders already.
+/// The error for a token whose initial members have all registered, without this member.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error(
     "the cluster of {place} is complete with {members}: to join it, start this member with \
@@ -21,7 +21,7 @@ pub struct Entry {
     .seeds.join(",")
 )]
 pub struct CompleteCluster {
-    /// The token with its place.
+    /// Identifies the token in messages.
     pub place: String,
     /// Names and peer URLs, as for `--initial-cluster`.
     pub members: String,
@@ -30,7 +30,7 @@ pub struct CompleteCluster {
 }
 
 impl CompleteCluster {
-    /// From what the members registered with.
+    /// Builds the error from the members' registration values.
     pub fn new(place: &str, texts: &[String]) -> Self {
         let members = texts.join(",");
         let url = |part: &str| Some(part.split_once('=')?.1.to_owned());
@@ -39,20 +39,20 @@ impl CompleteCluster {
     }
 }
 
-/// Where this member stands.
+/// This member's registration status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// It has not registered, and so many can.
+    /// This member has not registered, and `missing` slots are free.
     Free { missing: usize },
-    /// It has, and so many are still to come.
+    /// This member has registered, and `missing` others have not yet.
     Early { missing: usize },
-    /// These are the founders, and it is one of them.
+    /// All initial members have registered, including this one.
     Complete(Vec<String>),
-    /// These are, and it is none.
+    /// All initial members have registered, and this one is not among them.
     Closed(Vec<String>),
 }
 
-/// As many as there is room for count, in the order in which they came.
+/// Returns the status of member `own`. Only the first `size` registrations count.
 pub fn judge(size: usize, mut entries: Vec<Entry>, own: &str) -> Standing {
     entries.sort_by_key(|entry| entry.created);
     entries.truncate(size);
@@ -92,7 +92,7 @@ mod tests {
             (&["a"], "a", Standing::Early { missing: 1 }),
             (&["a", "b"], "b", Standing::Complete(texts.clone())),
             (&["a", "b"], "c", Standing::Closed(texts.clone())),
-            // One that came too late has registered, and is none.
+            // A member that registered too late is not an initial member.
             (&["a", "b", "c"], "c", Standing::Closed(texts.clone())),
             (&["a", "b", "c"], "a", Standing::Complete(texts.clone())),
         ] {

@@ -1,4 +1,4 @@
-//! A token in the v3 keys of another cluster: etcd's way since 3.6.
+//! v3 discovery, as in etcd since 3.6: the token is stored in another cluster's keys.
 
 use std::time::Duration;
 
@@ -21,13 +21,13 @@ use crate::config::{DiscoveryKeys, FoundingMember};
 /// Where tokens are kept.
 const REGISTRY: &str = "/_etcd/registry";
 
-/// The pause between two looks at who has registered; founders start within seconds of one another.
+/// The interval for polling registrations. Initial members start within seconds of each other.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Registers this member, if there is one, and waits until all founders have.
+/// Registers `own`, if given, and waits until all initial members have registered.
 ///
 /// # Errors
-/// When the token is none, or belongs to a cluster without this member.
+/// If the token is invalid, or its cluster is complete without this member.
 pub async fn founders(
     keys: DiscoveryKeys,
     own: Option<Own>,
@@ -121,7 +121,7 @@ impl Registry {
     async fn entries(&self) -> anyhow::Result<Vec<Entry>> {
         let place = self.place("members/");
         let request = RangeRequest {
-            // Behind `/` comes `0`.
+            // `0` is the byte after `/`.
             range_end: format!("{}0", place.trim_end_matches('/')).into(),
             key: place.clone().into(),
             sort_order: SortOrder::Ascend.into(),
@@ -161,7 +161,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Asks one endpoint after the other until there is an answer.
+    /// Tries the endpoints in turn until one responds.
     async fn ask<T: Message + Default>(
         &self,
         method: Method,

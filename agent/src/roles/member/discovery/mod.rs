@@ -1,7 +1,7 @@
-//! Founders that nobody has listed find one another: by a token of a discovery service, by keys of another
-//! cluster, or by the records of a domain.
+//! Discovers the initial members through a v2 discovery service, another cluster's v3 keys, or DNS SRV
+//! records.
 //!
-//! - [`mod@entries`]: what those that have registered come to, a pure function
+//! - [`mod@entries`]: evaluates the registrations, as a pure function
 //! - [`mod@registry`]: a token of a service that speaks the v2 API (`--discovery`)
 //! - [`mod@keys`]: a token in v3 keys (`--discovery-endpoints`)
 //! - [`mod@records`]: SRV records (`--discovery-srv`)
@@ -20,15 +20,15 @@ pub use self::entries::CompleteCluster;
 use crate::config::{ClusterState, Config, Discovery, FoundingMember, Url};
 use crate::member::lifecycle::{Lifecycle, State};
 
-/// This member as it registers.
+/// This member's registration.
 #[derive(Clone, Debug)]
 pub struct Own {
-    /// The id that it will have as a founder.
+    /// The ID that it will have as an initial member.
     id: String,
     /// Its name with each of its peer URLs.
     text: String,
-    /// Whether it goes on when it finds itself registered. Its disk may have been lost since: only where
-    /// every founder has to have nothing is that no second cluster.
+    /// Whether to continue if this member is already registered. It may have lost its disk since, so this
+    /// avoids a second cluster only under a bootstrap policy that requires all initial members to be empty.
     may_resume: bool,
 }
 
@@ -44,7 +44,7 @@ impl Own {
     }
 }
 
-/// Says what is waited for, to the log once and to whoever asks for the state of the process.
+/// Reports what discovery is waiting for: once in the log, and in the process state.
 #[derive(Clone)]
 pub struct Progress(Arc<Lifecycle>);
 
@@ -57,11 +57,11 @@ impl Progress {
     }
 }
 
-/// Puts those that are found in the place of `--initial-cluster`. A member that has data knows its cluster and
-/// asks nobody, as in etcd.
+/// Replaces `--initial-cluster` with the discovered members. As in etcd, a member with data skips
+/// discovery.
 ///
 /// # Errors
-/// One line that says what a person has to do; [`CompleteCluster`] when others have founded the cluster.
+/// One line with the remedy; [`CompleteCluster`] if other members have already bootstrapped the cluster.
 pub async fn find_founders(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow::Result<()> {
     let applies = match (&config.discovery, config.cluster_state) {
         (None, _) => false,
@@ -99,7 +99,7 @@ pub async fn discover(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow
         }
         Discovery::Records { domain, name } => {
             let found = records::founders(&domain, &name, config).await?;
-            // The name that the domain has for this member is what the others know it by.
+            // Advertise the URL from the SRV record, because the other members use that one.
             if let Some(own) = found.iter().find(|member| member.name == config.name) {
                 config.urls.advertise_peer.clone_from(&own.peer_urls);
             }
@@ -110,7 +110,7 @@ pub async fn discover(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow
     Ok(())
 }
 
-/// Peer URLs of members, for whoever is to find them and is none.
+/// Discovers the members' peer URLs without registering.
 ///
 /// # Errors
 /// As [`find_founders`].
@@ -134,16 +134,16 @@ pub async fn find_members(config: &Config) -> anyhow::Result<Vec<String>> {
 /// Whether the data directory is that of a member.
 ///
 /// # Errors
-/// When it cannot be looked at.
+/// If the directory cannot be inspected.
 pub fn has_data(config: &Config) -> anyhow::Result<bool> {
     let directory = DataDir::inspect(&config.data_dir, config.wal_dir.as_deref())?;
     Ok(directory.as_ref().and_then(DataDir::identity).is_some())
 }
 
-/// The members that registered with these texts.
+/// Parses registration values into members.
 ///
 /// # Errors
-/// When one of them is none, or two have the same name.
+/// If a value is malformed, or two members have the same name.
 fn members(texts: &[String], place: &str) -> anyhow::Result<Vec<FoundingMember>> {
     let mut members: Vec<FoundingMember> = Vec::new();
     for text in texts {

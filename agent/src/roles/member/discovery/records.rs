@@ -32,11 +32,11 @@ pub async fn urls(domain: &str, name: &str) -> anyhow::Result<Vec<Url>> {
     Ok(urls)
 }
 
-/// Makes founders of them. The records have no names: this member has its own, found by its address, and the
-/// others go by theirs until they tell their names.
+/// Builds the initial members from the SRV records, which carry no member names. This member finds its own
+/// record by address; the others get placeholder names until they publish their real ones.
 ///
 /// # Errors
-/// When there are none, or none is that of this member.
+/// If there are no records, or none matches this member.
 pub async fn founders(
     domain: &str,
     name: &str,
@@ -59,7 +59,7 @@ pub async fn founders(
     Ok(found)
 }
 
-/// None when the name is unknown, as that of a member that is still to come may be.
+/// Resolves a URL. Empty if the name does not resolve, as may happen for a member that has not started yet.
 async fn addresses(url: &Url) -> Vec<SocketAddr> {
     let found = tokio::net::lookup_host((url.host(), url.port())).await;
     found.map(Iterator::collect).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! Registering under a token of a discovery service, and waiting for the other founders.
+//! v2 discovery: registers under a token and waits for the other initial members.
 
 use std::time::Duration;
 
@@ -15,10 +15,10 @@ use crate::roles::web_client::encoded;
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(16);
 
-/// Registers this member, if there is one, and waits until all founders have.
+/// Registers `own`, if given, and waits until all initial members have registered.
 ///
 /// # Errors
-/// When the token is none, or belongs to a cluster without this member.
+/// If the token is invalid, or its cluster is complete without this member.
 pub async fn founders(
     url: &str,
     proxy: Option<&str>,
@@ -62,7 +62,7 @@ impl Registry<'_> {
         self.token.size_in(found).map_err(|line| anyhow::anyhow!("--discovery: {line}"))
     }
 
-    /// Who has registered, and the index of the directory then.
+    /// The registrations, and the v2 index at which they were read.
     async fn entries(&self) -> anyhow::Result<(Vec<Entry>, u64)> {
         let reply = self.ask(&Method::GET, "", None).await?;
         if reply.error_code != 0 {
@@ -84,7 +84,7 @@ impl Registry<'_> {
         let reply = self.ask(&Method::PUT, &place, Some(&form)).await?;
         match reply.error_code {
             0 => Ok(()),
-            // It may be this member's own, and the answer was lost: the next look tells.
+            // The key may be from our own request, whose response was lost; the next read shows that.
             KEY_EXISTS if own.may_resume => Ok(()),
             KEY_EXISTS => anyhow::bail!(
                 "this member has registered at {} before, and its data directory has no data: it may have \
@@ -96,14 +96,15 @@ impl Registry<'_> {
         }
     }
 
-    /// Waits until something happens in the directory, for a bounded time. What came of it is seen by looking.
+    /// Waits for a change in the token's directory, with a timeout. The caller then reads the directory
+    /// again.
     async fn wait(&self, since: u64) {
         if !self.token.wait(since).await {
             sleep(PAUSE_MIN).await;
         }
     }
 
-    /// Asks until there is an answer: a service may be started after its members.
+    /// Retries until the service responds: it may be started after the members.
     async fn ask(&self, method: &Method, rest: &str, form: Option<&str>) -> anyhow::Result<Reply> {
         let mut pause = PAUSE_MIN;
         loop {

@@ -1,4 +1,4 @@
-//! `quorate gateway` as it is typed: the flags are etcd's.
+//! Command-line parsing for `quorate gateway`, with etcd's flags.
 
 use std::time::Duration;
 
@@ -13,16 +13,16 @@ const PROGRAM: &str = "quorate gateway";
 /// What `--retry-delay` 0 stands for, as in etcd.
 const RETRY_DELAY_DEFAULT: Duration = Duration::from_secs(300);
 
-/// What a gateway is told at its start.
+/// The settings of a gateway.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
     /// Where clients connect.
     pub listen: String,
     /// The members, each as host and port; at least one.
     pub endpoints: Vec<String>,
-    /// Where members are found instead.
+    /// SRV discovery, which replaces `endpoints`.
     pub discovery: Discovery,
-    /// How long a member that has failed is left alone; never zero.
+    /// How long a failed member is skipped; never zero.
     pub retry_delay: Duration,
 }
 
@@ -67,16 +67,16 @@ the gateway's name.
   quorate gateway start --endpoints=10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
   etcdctl --endpoints=127.0.0.1:23790 get greeting";
 
-/// What there is to type, for the pages that are made from it.
+/// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(crate) fn definition() -> clap::Command {
     <Line as clap::CommandFactory>::command()
 }
 
-/// Reads the words after `gateway`.
+/// Parses the arguments after `gateway`.
 ///
 /// # Errors
-/// One line that says what is wrong with them.
+/// One line that describes the invalid arguments.
 pub fn parse(args: &[String]) -> Result<Parsed<Options>, ConfigError> {
     command::read::<Line>(args, PROGRAM)?.and_then(|Line { verb: Verb::Start(flags) }| {
         let Ends { endpoints, listen_addr: listen, discovery } = flags.ends;

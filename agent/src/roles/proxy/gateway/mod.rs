@@ -1,4 +1,4 @@
-//! `quorate gateway start`: passes TCP connections on to members, each to the next one.
+//! `quorate gateway start`: forwards TCP connections to the members, round robin.
 
 mod command;
 
@@ -30,14 +30,14 @@ pub fn run(options: Options) -> ExitCode {
         let endpoints = options.discovery.members(options.endpoints).await?;
         let endpoints = addresses::list(&endpoints).map_err(anyhow::Error::msg)?;
         refuse_itself(&listener, &endpoints).await?;
-        // Other tools wait for etcd's words.
+        // etcd's exact log text, which other tools wait for.
         tracing::info!(?endpoints, "ready to proxy client requests");
         let members = Members::new(endpoints.into_iter().map(Address), options.retry_delay);
         Ok(serve(listener, members))
     })
 }
 
-/// A gateway that is one of its own members would call itself for ever.
+/// Rejects an endpoint that is the gateway's own address, which would cause a forwarding loop.
 async fn refuse_itself(listener: &TcpListener, endpoints: &[String]) -> anyhow::Result<()> {
     let own = listener.local_addr()?;
     for endpoint in endpoints {
@@ -76,7 +76,7 @@ async fn serve(listener: TcpListener, members: Arc<Members<Address>>) {
             Ok((client, _)) => {
                 let members = members.clone();
                 tokio::spawn(async move {
-                    // A connection that breaks is the business of its two ends.
+                    // The client and the member handle a broken connection themselves.
                     let _ = forward(client, &members).await;
                     drop(place);
                 });
@@ -89,7 +89,7 @@ async fn serve(listener: TcpListener, members: Arc<Members<Address>>) {
     }
 }
 
-/// Passes on what both ends say until both have ended. Without a member the client's end closes.
+/// Copies bytes in both directions until both sides close. Closes the client if no member is reachable.
 async fn forward(mut client: TcpStream, members: &Arc<Members<Address>>) -> io::Result<()> {
     socket::prepare(&client)?;
     let Some(mut member) = connect(members).await else { return Ok(()) };

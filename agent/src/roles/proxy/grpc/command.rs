@@ -1,4 +1,4 @@
-//! `quorate grpc-proxy` as it is typed: the flags are etcd's.
+//! Command-line parsing for `quorate grpc-proxy`, with etcd's flags.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -138,16 +138,16 @@ authentication enabled, clients need their own tokens: the proxy's certificate d
   quorate grpc-proxy start --endpoints=10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
   etcdctl --endpoints=127.0.0.1:23790 watch greeting";
 
-/// What there is to type, for the pages that are made from it.
+/// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(crate) fn definition() -> clap::Command {
     <Line as clap::CommandFactory>::command()
 }
 
-/// Reads the words after `grpc-proxy`.
+/// Parses the arguments after `grpc-proxy`.
 ///
 /// # Errors
-/// One line that says what is wrong with them.
+/// One line that describes the invalid arguments.
 pub fn parse(args: &[String]) -> Result<Parsed<Options>, ConfigError> {
     command::read::<Line>(args, PROGRAM)?
         .and_then(|Line { verb: Verb::Start(flags) }| options(*flags))
@@ -290,7 +290,7 @@ fn listener_tls(
     Ok(shown.map(|shown| ListenerTls { shown, client_ca, crl, policy }))
 }
 
-/// In etcd's directory, for the host of `--listen-addr`.
+/// A self-signed certificate for the host of `--listen-addr`, stored where etcd stores it.
 fn self_signed(flags: &Flags) -> Result<Shown, ConfigError> {
     let years = flags.self_signed_cert_validity;
     if !(1..=VALIDITY_YEARS_MAX).contains(&years) {
@@ -327,7 +327,7 @@ fn check_effect(flag: &str, is_given: bool, needed: &str, has_it: bool) -> Resul
     }
 }
 
-/// Both or none.
+/// The resolver prefix and TTL must be given together.
 fn directory(prefix: String, ttl_s: u32) -> Result<Option<Directory>, ConfigError> {
     match (prefix.is_empty(), ttl_s) {
         (true, 0) => Ok(None),
@@ -341,7 +341,7 @@ fn directory(prefix: String, ttl_s: u32) -> Result<Option<Directory>, ConfigErro
 
 type Pair = Option<(PathBuf, PathBuf)>;
 
-/// Both or none.
+/// The certificate and key must be given together.
 fn pair(
     cert: Option<PathBuf>,
     key: Option<PathBuf>,

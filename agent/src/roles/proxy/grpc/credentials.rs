@@ -10,7 +10,7 @@ const NAMES: [HeaderName; 2] =
 pub struct Credentials([Option<HeaderValue>; 2]);
 
 impl Credentials {
-    /// Those of a request.
+    /// Extracts the credentials from request headers.
     pub fn of(headers: &HeaderMap) -> Self {
         Self(NAMES.map(|name| headers.get(name).cloned()))
     }

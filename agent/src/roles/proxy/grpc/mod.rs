@@ -88,7 +88,7 @@ async fn start(options: Options) -> anyhow::Result<impl Future<Output = ()>> {
     // Auto-sync must not move a proxy from TLS to plain text.
     let needs_tls = upstreams.iter().all(Upstream::uses_tls);
     let synced = move |url: &str| upstream(url).ok().filter(|new| new.uses_tls() || !needs_tls);
-    // Other tools wait for etcd's words.
+    // etcd's exact log text, which other tools wait for.
     tracing::info!(?endpoints, "ready to proxy client requests");
     let proxy = Arc::new(Proxy::new(&options, Members::new(upstreams, RETRY_DELAY)));
     let threads = Arc::new(ConnectionThreads::start(THREADS_MORE)?);

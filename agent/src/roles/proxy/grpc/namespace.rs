@@ -1,7 +1,7 @@
-//! `--namespace`: clients see the keys below a prefix as if these were all there are.
+//! `--namespace`: clients see only the keys under a prefix, with the prefix removed.
 //!
-//! What a message names is rewritten on its way to a member and back: keys and ranges, names of locks and of
-//! elections. Everything else passes as it is, so that a namespace keeps programs apart, not people.
+//! Keys, ranges, lock names and election names are rewritten in requests and responses. Everything else
+//! passes through unchanged, so a namespace separates applications but is not a security boundary.
 
 use std::sync::Arc;
 
@@ -48,13 +48,13 @@ pub struct Namespace(Arc<[u8]>);
 
 /// A message in which keys are named.
 trait NamesKeys: Message + Default {
-    /// Rewrites them: those of a request as the members know them, those of an answer as the client does.
+    /// Adds the prefix to the keys of a request, or strips it from those of a response.
     fn rewrite(&mut self, namespace: &Namespace);
 }
 
 type Rewrite = fn(&Namespace, Bytes) -> Result<Bytes, Failure>;
 
-/// The calls that name keys, with what becomes of requests and answers.
+/// The methods whose messages contain keys, with the rewrite functions for request and response.
 const CALLS: [(&str, Rewrite, Rewrite); 13] = [
     ("/etcdserverpb.KV/Range", rewrite::<RangeRequest>, rewrite::<RangeResponse>),
     ("/etcdserverpb.KV/RangeStream", rewrite::<RangeRequest>, rewrite::<RangeStreamResponse>),
@@ -99,7 +99,7 @@ impl Namespace {
         (!prefix.is_empty()).then(|| Self(prefix.as_bytes().into()))
     }
 
-    /// A key of a client as the members know it. None at all is refused by them.
+    /// Adds the prefix to a client's key. An empty key stays empty, so that the member rejects it.
     pub fn key(&self, key: &Bytes) -> Bytes {
         if key.is_empty() { Bytes::new() } else { [&self.0, &key[..]].concat().into() }
     }
@@ -153,7 +153,7 @@ impl Namespace {
         let namespace = self.clone();
         tokio::spawn(async move {
             let mut messages = Messages::requests(body, REQUEST_BYTES_MAX);
-            // One that cannot be read ends the request, and whoever reads the rest says so.
+            // An undecodable message ends the request stream; the receiver reports the error.
             while let Ok(Some(message)) = messages.next().await {
                 let Ok(message) = rewrite(&namespace, message) else { return };
                 if requests.send(Frame::message(message).into_bytes()).await.is_err() {
@@ -190,7 +190,7 @@ impl Namespace {
     }
 }
 
-/// How the answer ended, if it was not well.
+/// The error that ended the response, if any.
 fn end<B>(messages: &Messages<B>) -> Option<Failure> {
     match Status::from_header_map(&messages.trailers) {
         Some(status) if status.code() == Code::Ok => None,
@@ -280,7 +280,7 @@ impl NamesKeys for TxnResponse {
 impl NamesKeys for WatchRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         if let Some(RequestUnion::CreateRequest(create)) = &mut self.request_union {
-            // Only here no key is the first one.
+            // Only in a watch does an empty key mean the first key.
             let key = match create.key.is_empty() {
                 true => Bytes::from_static(END_OF_KEYS),
                 false => create.key.clone(),
@@ -304,7 +304,7 @@ impl NamesKeys for LeaseTimeToLiveRequest {
 }
 
 impl NamesKeys for LeaseTimeToLiveResponse {
-    /// Keys from elsewhere are none of this client.
+    /// Hides keys outside the namespace.
     fn rewrite(&mut self, namespace: &Namespace) {
         self.keys.retain(|key| key.starts_with(&namespace.0));
         self.keys.iter_mut().for_each(|key| *key = namespace.stripped(key));
@@ -348,7 +348,7 @@ impl NamesKeys for CampaignResponse {
     }
 }
 
-/// A leadership that the client shows.
+/// Adds the prefix to a leader key sent by the client.
 fn show(leader: &mut Option<LeaderKey>, namespace: &Namespace) {
     if let Some(leader) = leader {
         leader.name = namespace.key(&leader.name);

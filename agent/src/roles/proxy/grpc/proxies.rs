@@ -1,5 +1,5 @@
-//! What a client that asks for the members is told: the proxies, so that it stays with them. Those with the same
-//! `--resolver-prefix` find one another by keys, as etcd's do.
+//! MemberList on a proxy returns the proxies, so that clients that sync their endpoints keep using them.
+//! Proxies with the same `--resolver-prefix` find each other through keys, as etcd's do.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -23,21 +23,21 @@ use crate::roles::proxy::forward::{ask, ask_as_proxy};
 use crate::roles::proxy::members::Members;
 use crate::roles::proxy::upstream::Upstream;
 
-/// Proxies that a client is told of.
+/// Maximum number of proxies in a member list.
 const PROXIES_MAX: i64 = 1000;
 
-/// The pause after members could not be told.
+/// Delay after a failed registration.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Times that a lease is renewed before it would end.
+/// Lease renewals per TTL.
 const RENEWALS: u32 = 3;
 
-/// Where proxies note themselves.
+/// The key prefix under which proxies register.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Directory {
-    /// The keys are below it.
+    /// `--resolver-prefix`.
     pub prefix: String,
-    /// How long one is listed after it has gone.
+    /// How long a stopped proxy stays registered, in seconds.
     pub ttl_s: u32,
 }
 
@@ -49,7 +49,7 @@ pub struct Proxies {
     directory: Option<Directory>,
 }
 
-/// A proxy's key holds this, in etcd's form.
+/// The value of a proxy's registration key, in etcd's format.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Record {
@@ -65,7 +65,7 @@ struct Metadata {
 }
 
 impl Proxies {
-    /// Clients reach this one at `address`.
+    /// `address` is the address that this proxy advertises to clients.
     pub fn new(
         members: Arc<Members<Upstream>>,
         namespace: Option<Namespace>,
@@ -75,7 +75,7 @@ impl Proxies {
         Self { members, namespace, address, directory }
     }
 
-    /// Answers who the members are.
+    /// Handles MemberList by listing the registered proxies, or only this one if there are none.
     pub async fn list(&self, identity: HeaderMap) -> Response<Answer> {
         let found = match &self.directory {
             Some(directory) => self.noted(directory, identity).await.unwrap_or_default(),
@@ -95,7 +95,7 @@ impl Proxies {
         let key = |last: char| self.named(format!("{}{last}", directory.prefix));
         let request = RangeRequest {
             key: key('/'),
-            // What follows a slash.
+            // `0` is the byte after `/`.
             range_end: key('0'),
             limit: PROXIES_MAX,
             ..RangeRequest::default()
@@ -115,10 +115,10 @@ impl Proxies {
         self.namespace.as_ref().map_or_else(|| key.clone(), |namespace| namespace.key(&key))
     }
 
-    /// Keeps this proxy noted, if there is a directory, for as long as it runs.
+    /// Keeps this proxy registered for as long as it runs, if a directory is configured.
     pub async fn stay_noted(&self) {
         let Some(directory) = &self.directory else { return };
-        // One line for each time that it ends, not for each try.
+        // Log once per lost registration, not once per attempt.
         let mut is_noted = true;
         loop {
             let Err(failure) = self.note(directory, &mut is_noted).await;
@@ -132,7 +132,7 @@ impl Proxies {
         }
     }
 
-    /// Returns when the lease is lost.
+    /// Registers this proxy and renews its lease. Returns only on failure.
     async fn note(
         &self,
         directory: &Directory,

@@ -1,5 +1,5 @@
-//! The list of members, as the members have it: asked for again and again, so that a proxy outlives all those it
-//! began with.
+//! Polls the cluster's member list, so that the proxy keeps working after all original members are
+//! replaced.
 
 use std::time::Duration;
 
@@ -11,15 +11,15 @@ use tokio::time::{sleep, timeout};
 use super::Proxy;
 use crate::roles::web_client::WebClient;
 
-/// Where members have the list, at the port for peers.
+/// The path of the member list on a member's peer port.
 const PAGE: &str = "/members";
 
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// The pause while nobody has answered yet.
+/// The polling interval until the first successful response.
 const FIRST_PAUSE: Duration = Duration::from_millis(500);
 
-/// Who is asked for the list.
+/// Fetches the member list.
 pub struct Listed {
     /// One per set of certificates, tried in order.
     clients: Vec<WebClient>,
@@ -35,7 +35,7 @@ struct Member {
 }
 
 impl Listed {
-    /// Begins with these URLs.
+    /// `asked` holds the URLs to query first.
     ///
     /// # Errors
     /// When a certificate cannot be used.
@@ -69,7 +69,8 @@ impl Listed {
         }
     }
 
-    /// The client URLs of all members, from the first one that answers. Its peer URLs are asked next time.
+    /// Returns the client URLs of all members from the first URL that responds, and keeps their peer URLs
+    /// for the next query.
     async fn ask(&mut self) -> Result<Vec<String>, String> {
         let mut last = "no member URL is known".to_owned();
         for url in &self.asked {

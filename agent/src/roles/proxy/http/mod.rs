@@ -1,5 +1,5 @@
-//! `--proxy on` and `--proxy readonly`: the addresses of a member with the members of its cluster behind them,
-//! for the v2 API, the JSON gateway and gRPC alike.
+//! `--proxy on` and `--proxy readonly`: listens on the client URLs and forwards v2, JSON gateway and gRPC
+//! requests to the cluster's members.
 
 mod listed;
 mod outgoing;
@@ -56,7 +56,7 @@ pub fn run(config: &Config) -> ExitCode {
     logged::run(&config.log, || run_logged(config, None))
 }
 
-/// As [`run`], where the log is open; the members may be known already.
+/// As [`run`], with logging already set up. `members` gives the members' URLs if they are known.
 ///
 /// # Errors
 /// When it cannot start.
@@ -105,7 +105,7 @@ async fn start(
         serving.spawn(acceptor.clone().run(listener, Port::Clients));
     }
     Ok(async move {
-        // Both last for as long as this is waited for.
+        // Keep both alive for as long as this future runs.
         let _kept = (stop, certificates);
         tokio::select! {
             () = listed.follow(&proxy) => {}
@@ -117,14 +117,14 @@ async fn start(
 /// What all connections share.
 struct Proxy {
     members: Mutex<Arc<Members<Upstream>>>,
-    /// The members' client URLs as they tell them.
+    /// The client URLs that the members advertise.
     urls: Mutex<Vec<String>>,
     settings: ProxySettings,
     security: Security,
 }
 
 impl Proxy {
-    /// Takes another list of client URLs. Connections under way stay where they are.
+    /// Replaces the members' client URLs. Requests in progress are not affected.
     fn replace(&self, urls: Vec<String>) {
         if *self.urls.lock() == urls {
             return;
@@ -140,7 +140,7 @@ impl Proxy {
     }
 }
 
-/// Whoever connects talks to it.
+/// The service that handles client connections.
 #[derive(Clone)]
 struct Front(Arc<Proxy>);
 

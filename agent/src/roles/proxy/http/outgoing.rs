@@ -47,8 +47,8 @@ fn files(side: &Side) -> ClientFiles {
 /// Logs what the operator may wrongly expect of the TLS flags.
 ///
 /// # Errors
-/// When a flag that restricts clients restricts nobody. The proxy would pass everybody on with its own
-/// certificate.
+/// If a flag that restricts clients would have no effect, so that the proxy would forward any client's
+/// requests with its own certificate.
 pub fn check(config: &Config) -> anyhow::Result<()> {
     let has_tls = config.urls.listen_client.iter().any(Url::speaks_tls);
     if let Some(flag) = config.proxy.client_restriction.filter(|_| !has_tls) {

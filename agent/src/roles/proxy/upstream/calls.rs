@@ -1,4 +1,4 @@
-//! Calls to a member: one HTTP/2 connection, with as few tasks between a client and its answer as there can be.
+//! gRPC calls to a member over one HTTP/2 connection, with as few tasks per call as possible.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -21,10 +21,10 @@ use transport::rpc::request_body::RequestBody;
 
 use super::identity::{self, Masking};
 
-/// As the members have it: a list of 1000 keys fits.
+/// The same window as on the members: enough for a range of 1000 keys.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
-/// The largest that HTTP/2 has. A client that stops reading holds the window of its stream, and when those add up
-/// to this one, no call of any client is answered.
+/// HTTP/2's maximum. A client that stops reading holds its stream's window, and if those windows added up
+/// to this one, every client's calls would stall.
 const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 
 /// HTTP/2 pings that detect a member that has stopped responding.
@@ -60,11 +60,11 @@ pub struct Calls {
 #[derive(Default)]
 struct State {
     has_ended: AtomicBool,
-    /// Each call has another one.
+    /// Cloned by each call, so that the reference count shows the calls in flight.
     under_way: Arc<()>,
 }
 
-/// Why there is no answer.
+/// Why a call got no response.
 pub enum Refused {
     /// The connection takes no calls any more.
     Closed(Box<Request<RequestBody>>),
@@ -73,7 +73,8 @@ pub enum Refused {
 }
 
 impl Calls {
-    /// Begins to speak with a member; the connection lives as long as the member and somebody who calls.
+    /// Performs the HTTP/2 handshake. The connection lasts until the member closes it or it has no more
+    /// users.
     ///
     /// # Errors
     /// When the other end does not speak HTTP/2.
@@ -118,7 +119,7 @@ impl Calls {
     /// Makes a call.
     ///
     /// # Errors
-    /// When there is no beginning of an answer.
+    /// If no response headers arrive.
     pub async fn call(
         self,
         request: Request<RequestBody>,
@@ -133,7 +134,7 @@ impl Calls {
         let has_no_body = body.is_end_stream();
         let sent = requests.send_request(Request::from_parts(head, ()), has_no_body);
         let (answer, mut rest) = sent.map_err(Refused::Lost)?;
-        // Most requests have come whole, and leave whole.
+        // Most requests have already arrived completely, and can be sent without a task.
         let first = if has_no_body { None } else { body.frame().now_or_never().flatten() };
         let mut is_over = has_no_body;
         match first.map(|frame| frame.map(Frame::into_data)) {
@@ -147,7 +148,7 @@ impl Calls {
             }
             Some(Ok(Err(_))) | None => {}
         }
-        // The member waits until it is told of the end, also of a body that has nothing in it.
+        // The member waits for the end of the stream, even if the body is empty.
         if !is_over {
             tokio::spawn(pass_on(body, rest));
         }
@@ -171,7 +172,7 @@ async fn drive<S>(
     S: AsyncRead + AsyncWrite + Unpin,
 {
     let connection = std::pin::pin!(connection);
-    // What is wrong with it is told to the calls.
+    // Connection errors surface through the calls.
     tokio::select! {
         () = stream.drive(connection) => {}
         () = silence(pings, keepalive, &state) => {}
@@ -179,7 +180,7 @@ async fn drive<S>(
     state.has_ended.store(true, Ordering::Release);
 }
 
-/// Returns when the member is silent while somebody waits for it.
+/// Returns when a keepalive ping goes unanswered.
 async fn silence(mut pings: PingPong, keepalive: KeepAlive, state: &State) {
     let Some(interval) = keepalive.interval else { return std::future::pending().await };
     loop {
@@ -193,7 +194,7 @@ async fn silence(mut pings: PingPong, keepalive: KeepAlive, state: &State) {
     }
 }
 
-/// Passes on what the client says after the beginning of its request, as fast as the member takes it.
+/// Forwards the rest of the client's request body, subject to the member's flow control.
 async fn pass_on(mut body: RequestBody, mut stream: SendStream<Bytes>) {
     loop {
         let next = poll_fn(|context| match stream.poll_reset(context) {
@@ -226,7 +227,7 @@ async fn send(stream: &mut SendStream<Bytes>, mut data: Bytes) -> Option<()> {
     Some(())
 }
 
-/// What the member answers, as it comes.
+/// A member's streamed response body.
 pub struct CallAnswer {
     body: RecvStream,
     _under_way: Arc<()>,
@@ -265,7 +266,7 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_secs(20);
 
-    /// Answers each call with what it has said, once it has come to its end.
+    /// A server that echoes each request body once it is complete.
     async fn echo(stream: DuplexStream) {
         let mut connection = h2::server::handshake(stream).await.expect("HTTP/2");
         while let Some(Ok((request, mut respond))) = connection.accept().await {

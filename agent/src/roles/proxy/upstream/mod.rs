@@ -1,5 +1,5 @@
-//! A member as a proxy of requests reaches it: over one HTTP/2 connection of each thread for all its calls, and
-//! some of HTTP/1 for what is no call.
+//! A proxy's connections to one member: one HTTP/2 connection per thread for gRPC, and an HTTP/1 pool for
+//! other requests.
 
 mod calls;
 mod identity;
@@ -27,7 +27,7 @@ pub use self::identity::OwnCall;
 use super::members::Endpoint;
 use super::{addresses, socket};
 
-/// Connections of HTTP/1 that are kept for the next request.
+/// Maximum number of pooled HTTP/1 connections.
 const SPARE_MAX: usize = 128;
 
 type Requests = http1::SendRequest<Full<Bytes>>;
@@ -37,12 +37,13 @@ type Requests = http1::SendRequest<Full<Bytes>>;
 pub struct Security {
     http1: tls::Client,
     http2: tls::Client,
-    /// Members could take the certificate for a user. The files are read once, so this cannot change.
+    /// Members could treat the certificate's common name as a user. The files are read once, so this cannot
+    /// change.
     has_common_name: bool,
 }
 
 impl Security {
-    /// Blocks.
+    /// Loads the certificate files. Blocks.
     ///
     /// # Errors
     /// When a file cannot be used.
@@ -67,9 +68,9 @@ impl Security {
 
 /// Why a member gave no answer.
 pub enum Failed<R> {
-    /// It was never asked: another one can be.
+    /// The request was not sent, so it can be retried on another member.
     Unreached(String, R),
-    /// It may have done what it was asked for.
+    /// The request may have been executed.
     Lost(String),
 }
 
@@ -80,7 +81,7 @@ pub struct Upstream {
     scheme: Scheme,
     security: Option<Security>,
     keepalive: KeepAlive,
-    /// By the thread that serves them: a call and its answer that cross threads take half as long again.
+    /// One connection per thread: a call that crosses threads takes about 50% longer.
     calls: Mutex<HashMap<ThreadId, Calls>>,
     /// Held while connecting, so that many calls make one connection.
     connecting: tokio::sync::Mutex<()>,
@@ -88,8 +89,8 @@ pub struct Upstream {
 }
 
 impl Upstream {
-    /// Not connected yet. TLS is spoken when the URL has `https://`, or none and there is something to speak it
-    /// with that was asked for.
+    /// Does not connect yet. Uses TLS if the URL starts with `https://`, or has no scheme and `is_secure`
+    /// is set.
     ///
     /// # Errors
     /// What is wrong with the URL, as a clause.
@@ -118,17 +119,17 @@ impl Upstream {
         self.security.is_some()
     }
 
-    /// Passes a call on, with whatever comes as its body.
+    /// Forwards a gRPC call, streaming its body.
     ///
     /// # Errors
-    /// When there is no beginning of an answer.
+    /// If no response headers arrive.
     pub async fn call(
         &self,
         mut request: Request<RequestBody>,
     ) -> Result<Response<CallAnswer>, Failed<Request<RequestBody>>> {
         *request.uri_mut() = self.uri(request.uri());
         request.headers_mut().remove(HOST);
-        // One that was open may have been closed by the member a moment ago; a new one is not.
+        // The member may just have closed the cached connection, so retry once with a new one.
         for _ in 0..2 {
             let calls = match self.connected().await {
                 Ok(calls) => calls,
@@ -143,7 +144,7 @@ impl Upstream {
         Err(Failed::Unreached("it takes no calls".to_owned(), request))
     }
 
-    /// Passes a plain request on.
+    /// Forwards a plain HTTP request.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -255,7 +256,7 @@ impl Upstream {
         connected.map(tls::Stream::from).map_err(io::Error::other)
     }
 
-    /// One on which the last answer has come to its end.
+    /// Takes an idle connection from the pool.
     fn spare(&self) -> Option<Requests> {
         let mut spare = self.spare.lock();
         spare.retain(|requests| !requests.is_closed());
@@ -263,8 +264,9 @@ impl Upstream {
         Some(spare.swap_remove(ready))
     }
 
-    /// Keeps one whose answer may still be coming. Long polls make room, or every other request would need a new
-    /// connection while they last; one that is not kept ends with its answer.
+    /// Returns a connection to the pool, possibly while its response is still streaming. A full pool evicts
+    /// a busy connection, or long polls would force a new connection for every other request. An evicted
+    /// connection closes after its response.
     fn keep(&self, requests: Requests) {
         let mut spare = self.spare.lock();
         if spare.len() == SPARE_MAX {

@@ -1,4 +1,4 @@
-//! Certificates and the connections that were turned away for the lack of a good one.
+//! Metrics for certificate expiry and for connections rejected by TLS.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Who this member is and what it runs; every sample says it in its labels and is 1.
+//! Info metrics for this member's identity and version: the value is 1 and the labels carry the data.
 
 use std::fmt;
 use std::sync::Arc;

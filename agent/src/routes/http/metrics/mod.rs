@@ -1,4 +1,4 @@
-//! The page `/metrics`: what is counted, and what is read from the member when somebody asks.
+//! `/metrics`: counters, and values read from the member at scrape time.
 
 mod certificates;
 mod identity;
@@ -17,7 +17,7 @@ pub use self::member::render_waiting;
 pub use self::peers::PeerCollector;
 use crate::member::Member;
 
-/// The page, in OpenMetrics' form or in the older one that Prometheus calls text.
+/// Renders the page as OpenMetrics or in the older Prometheus text format.
 pub fn render(member: &Arc<Member>, openmetrics: bool) -> String {
     encode(collectors(member), openmetrics)
 }

@@ -92,7 +92,8 @@ impl PeerCollector {
         Ok(())
     }
 
-    /// Counters without `_total` in etcd, so gauges here, for the same reason as those of health.
+    /// etcd's counters lack the `_total` suffix that OpenMetrics requires, so they are declared as gauges
+    /// here.
     fn snapshots(
         &self,
         encoder: &mut DescriptorEncoder<'_>,

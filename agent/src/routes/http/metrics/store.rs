@@ -29,7 +29,7 @@ impl Collector for KeyCollector {
     }
 }
 
-/// Under the names since 3.4 and those before, which dashboards still use.
+/// Exported under both the names since etcd 3.4 and the older ones, which dashboards still use.
 fn operations(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let store = &member.metrics.store;
     for (name, help, value) in [

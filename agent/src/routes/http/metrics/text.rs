@@ -25,8 +25,8 @@ pub fn prometheus(openmetrics: &str) -> String {
     page
 }
 
-/// Counters of etcd without `_total` at their end. OpenMetrics has no counter of such a name, so they
-/// are gauges there; this format says what they are.
+/// etcd counters without a `_total` suffix. OpenMetrics allows no such counter, so they are gauges there;
+/// the text format declares them as counters again.
 const BARE_COUNTERS: [&str; 8] = [
     "etcd_network_snapshot_receive_failures",
     "etcd_network_snapshot_receive_success",
@@ -56,8 +56,8 @@ fn with_total(line: &str, name: &str) -> Option<String> {
     rest.starts_with(' ').then(|| format!("# {keyword} {name}_total{rest}"))
 }
 
-/// A sample as Go writes it, for people match whole lines: whole numbers without a point, and in
-/// buckets the bound behind the other labels, `1` and not `1.0`.
+/// Formats a sample as Go does, because scripts match whole lines: whole numbers as `1`, not `1.0`, and the
+/// `le` label last.
 fn sample(line: &str) -> Cow<'_, str> {
     let line = line.strip_suffix(".0").unwrap_or(line);
     bucket(line).map_or(line.into(), Cow::from)

@@ -10,12 +10,12 @@ use crate::member::health::{self, View};
 use crate::member::report::{self, Answer};
 use crate::metrics::Sample;
 
-/// All of it, as one member sees it.
+/// The data on the status page, as one member sees it.
 #[derive(Debug, Default)]
 pub struct Facts {
     /// Now, seconds since 1970.
     pub now_s: i64,
-    /// The cluster.
+    /// The cluster ID.
     pub cluster_id: u64,
     /// Every member, by name.
     pub members: Vec<MemberFacts>,
@@ -31,13 +31,13 @@ pub struct Facts {
     pub keys: u64,
     /// The version that members have agreed on.
     pub cluster_version: Option<String>,
-    /// Little room is left below the quota.
+    /// Usage is close to the quota.
     pub is_quota_low: bool,
-    /// Who raised which alarm.
+    /// The active alarms, as member name and alarm type.
     pub alarms: Vec<(String, &'static str)>,
-    /// What this member shows and trusts where TLS is spoken.
+    /// The expiry of this member's certificates and CA bundles.
     pub certificates: Vec<FileExpiry>,
-    /// Files of certificates could not be read again.
+    /// The last reload of a certificate file failed.
     pub has_certificate_problem: bool,
     /// Latencies of the last hour.
     pub samples: Vec<Sample>,
@@ -46,9 +46,9 @@ pub struct Facts {
 /// One member.
 #[derive(Debug)]
 pub struct MemberFacts {
-    /// Its name, or its id until it has told one.
+    /// The member's name, or its ID until it has published one.
     pub name: String,
-    /// It is the one that was asked for the page.
+    /// This member serves the page.
     pub is_own: bool,
     /// It leads.
     pub is_leader: bool,
@@ -56,16 +56,16 @@ pub struct MemberFacts {
     pub votes: bool,
     /// Where clients reach it.
     pub client_url: Option<String>,
-    /// What it says.
+    /// The member's status report, or why there is none.
     pub answer: Answer,
     /// Entries that were committed before it was asked and that it had not applied.
     pub behind: u64,
 }
 
 impl Facts {
-    /// Asks the other members and looks at everything here.
+    /// Collects the local state and the other members' reports.
     pub async fn gather(member: &Member) -> Self {
-        // Before the others are asked: what is committed meanwhile holds nobody back.
+        // Read before querying the others, so that entries committed meanwhile do not count as their lag.
         let status = member.node.status();
         let mut infos = member.node.members();
         infos.sort_by(|one, other| (&one.name, one.id).cmp(&(&other.name, other.id)));
@@ -110,7 +110,7 @@ impl Facts {
         }
     }
 
-    /// Who leads, as far as this member knows.
+    /// The leader, as far as this member knows.
     pub fn leader(&self) -> Option<&MemberFacts> {
         self.members.iter().find(|member| member.is_leader)
     }
@@ -128,7 +128,7 @@ fn behind(committed: u64, answer: &Answer) -> u64 {
     }
 }
 
-/// Members with a vote that were not heard of for a while, or that have just not answered.
+/// The voters without recent contact, or that did not respond to the report request.
 fn silent(unheard: &[String], members: &[MemberFacts]) -> Vec<String> {
     let is_silent = |member: &&MemberFacts| {
         member.votes && (member.answer == Answer::Silent || unheard.contains(&member.name))

@@ -1,4 +1,4 @@
-//! Text of a page. Markup is written in this program; everything else is escaped, whoever named it.
+//! An HTML builder. Only string literals can be markup; all other text is escaped.
 
 use std::fmt::{self, Display, Write};
 
@@ -36,7 +36,7 @@ impl Write for Escaped<'_> {
                 '>' => self.0.push_str("&gt;"),
                 '"' => self.0.push_str("&#34;"),
                 '\'' => self.0.push_str("&#39;"),
-                // No document may have them, escaped or not.
+                // Control characters are invalid in HTML, even when escaped.
                 _ if character.is_control() && character != '\n' => self.0.push('\u{fffd}'),
                 _ => self.0.push(character),
             }

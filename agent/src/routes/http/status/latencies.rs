@@ -4,13 +4,13 @@ use super::html::Html;
 use super::{plot, words};
 use crate::metrics::{Latency, Sample};
 
-/// A sample that has only begun tells little of what is usual.
+/// A sample shorter than this is not representative.
 const LASTED_MS_MIN: u32 = 10_000;
 
-/// One of the times of a sample.
+/// Selects one kind of latency from a sample.
 pub type Kind = fn(&Sample) -> &Latency;
 
-/// What is shown, and what it is about.
+/// The plots: title, description and selector.
 const KINDS: [(&str, &str, Kind); 3] = [
     ("Writes", "puts, deletions, transactions that write", |sample| &sample.writes),
     ("Reads", "ranges, transactions that only read", |sample| &sample.reads),

@@ -5,7 +5,7 @@ use super::html::Html;
 use super::{page, words};
 use crate::member::report::{Answer, Report};
 
-/// All of them.
+/// Renders the section with all members.
 pub fn section(page: &mut Html, facts: &Facts) {
     page.markup("<section><h2>Members</h2><ul class=\"cards\" role=\"list\">");
     for member in &facts.members {
@@ -21,7 +21,7 @@ pub fn section(page: &mut Html, facts: &Facts) {
     page.markup("</ul></section>");
 }
 
-/// What it is, and whether it answers.
+/// Renders the member's role and reachability.
 fn state(page: &mut Html, member: &MemberFacts) {
     page.markup("<p>").markup(match (member.is_leader, member.votes) {
         (true, _) => "Leader, ",
@@ -56,7 +56,7 @@ fn told(page: &mut Html, member: &MemberFacts, report: &Report, now_s: i64) {
     page.markup(", as etcd ").text(&report.etcd_version).markup("</dd>");
 }
 
-/// The numbers, then the same as a bar: who cannot see it misses nothing.
+/// Shows quota usage as numbers and as a bar. The bar is hidden from screen readers as redundant.
 fn quota(page: &mut Html, report: &Report) {
     let (used, quota) = (report.in_use_bytes, report.quota_bytes);
     if quota == 0 {
@@ -69,7 +69,7 @@ fn quota(page: &mut Html, report: &Report) {
     page.markup("optimum=\"0\" value=\"").text(percent.min(100)).markup("\"></meter>");
 }
 
-/// Where clients reach it; the page of another member is there too.
+/// Renders the client URL, linked to that member's own status page.
 fn address(page: &mut Html, member: &MemberFacts) {
     let Some(url) = &member.client_url else {
         page.markup("<dt>Address</dt><dd>not told yet</dd>");

@@ -1,4 +1,4 @@
-//! `/status/`: a page that shows a person how the cluster is.
+//! `/status/`: a cluster status page for operators.
 //!
 //! One document that needs no script and loads nothing. A member knows itself; the others are asked over
 //! the connections between members, all at once and for a second at most.
@@ -41,7 +41,7 @@ pub const SHORT_PATH: &str = "/status";
 /// With `?live` a browser asks again this often, seconds.
 const REFRESH_S: &str = "10";
 
-/// For every answer: what is shown is of this moment, and nothing but this page's own style has an effect.
+/// Headers of every response: disable caching, and allow nothing but the page's inline style.
 const HEADERS: [(HeaderName, &str); 4] = [
     (CACHE_CONTROL, "no-store"),
     (X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -64,10 +64,10 @@ pub async fn answer(member: &Member, query: &Query<'_>) -> Response<Answer> {
     with_headers(response)
 }
 
-/// Sends whoever left the last slash out to the page, with the same query.
+/// Redirects `/status` to `/status/`, keeping the query.
 pub fn moved(uri: &Uri) -> Response<Answer> {
     let location = uri.query().map_or_else(|| PATH.to_owned(), |query| format!("{PATH}?{query}"));
-    // A query that no header can have stays behind.
+    // Drop a query that is not a valid header value.
     let location = HeaderValue::try_from(location).unwrap_or(HeaderValue::from_static(PATH));
     let mut response = Response::new(Answer::Empty);
     *response.status_mut() = StatusCode::MOVED_PERMANENTLY;

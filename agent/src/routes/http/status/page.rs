@@ -5,7 +5,7 @@ use super::html::Html;
 use super::verdict::{Mood, Verdict};
 use super::{latencies, members, words};
 
-/// Writes the page. `is_live` says that the browser asks for it again by itself.
+/// Renders the page. `is_live` means that the browser reloads it automatically.
 pub fn render(facts: &Facts, is_live: bool) -> String {
     let verdict = Verdict::of(facts);
     let mut page = Html::default();
@@ -101,7 +101,7 @@ fn certificates(page: &mut Html, facts: &Facts) {
     page.markup("</dl></section>");
 }
 
-/// When a certificate ends.
+/// Formats a certificate's expiry.
 pub fn until(end_s: i64, now_s: i64) -> String {
     match end_s.saturating_sub(now_s) {
         left if left > 0 => format!("{}, in {}", words::day(end_s), words::span(left)),

@@ -5,7 +5,7 @@ use super::latencies::Kind;
 use super::words;
 use crate::metrics::{Latency, Sample};
 
-/// Where lines are drawn, within 360 times 150: labels are at the left and below.
+/// The plot area within the 360 by 150 view box; labels are to the left and below.
 const LEFT: f64 = 48.0;
 const RIGHT: f64 = 356.0;
 const TOP: f64 = 8.0;
@@ -13,10 +13,11 @@ const BOTTOM: f64 = 130.0;
 
 const HOUR_S: f64 = 3600.0;
 
-/// Half a minute of it.
+/// The width of one 30-second sample.
 const SAMPLE_WIDTH: f64 = 2.6;
 
-/// A quarter of an hour and more; no latency is counted beyond 8.2 s.
+/// The largest power of ten on the scale: about 17 minutes, far above the 8.2 s limit of recorded
+/// latencies.
 const POWER_MAX: u32 = 9;
 
 /// Draws one kind of latency, if there is any.
@@ -45,7 +46,8 @@ fn power(power: u32) -> String {
     words::latency(10_u32.pow(power))
 }
 
-/// A line with gaps where there was nothing; it begins as wide as a sample, so that one by itself is seen.
+/// Draws a line with gaps for empty samples. Each segment starts one sample wide, so that a lone sample is
+/// visible.
 fn line(
     page: &mut Html,
     samples: &[Sample],
@@ -76,7 +78,7 @@ struct Scale {
 }
 
 impl Scale {
-    /// The one that everything fits into; `None` when there is nothing.
+    /// The scale that fits all samples; `None` if there is no data.
     fn of(samples: &[Sample], kind: Kind) -> Option<Self> {
         let known = || samples.iter().map(kind).filter(|latency| latency.count > 0);
         let least = known().map(|latency| latency.median_us).min()?;

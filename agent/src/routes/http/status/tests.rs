@@ -1,4 +1,4 @@
-//! The document, made of facts that no cluster has to be brought to.
+//! Renders the status page from synthetic facts, without a cluster.
 
 use roxmltree::{Document, Node, ParsingOptions};
 
@@ -63,7 +63,7 @@ fn facts() -> Facts {
     }
 }
 
-/// What a reader without style sheets gets, and that the document is one.
+/// Checks that the page is well-formed and returns its text content.
 fn text_of(facts: &Facts) -> String {
     let page = render(facts, false);
     let options = ParsingOptions { allow_dtd: true, ..ParsingOptions::default() };
@@ -77,7 +77,7 @@ fn text_of(facts: &Facts) -> String {
     texts.collect::<Vec<_>>().join("|")
 }
 
-/// Nothing runs, and nothing is loaded: links are all that leads elsewhere.
+/// Asserts that the page runs no script and loads no resource; only links may point elsewhere.
 fn is_harmless(node: Node<'_, '_>) {
     let name = node.tag_name().name();
     assert!(!["script", "img", "iframe", "object", "form", "base"].contains(&name), "{name}");

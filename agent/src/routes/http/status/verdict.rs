@@ -1,4 +1,4 @@
-//! Whether all is well, in a line, and if not, what to do.
+//! The status page's verdict and advice.
 
 use tls::Standing;
 
@@ -7,30 +7,30 @@ use super::words;
 use crate::member::health::{self, Health};
 use crate::member::report::Answer;
 
-/// How much it matters.
+/// The severity of the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mood {
     /// Nothing has to be done.
     Good,
-    /// Something has to be done; a majority answers.
+    /// Action is needed, but there is a quorum.
     Warning,
-    /// No majority answers.
+    /// There is no quorum.
     Bad,
 }
 
-/// The line, and a line for everything that has to be done.
+/// A headline, and one line of advice per problem.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// How much it matters.
+    /// The severity.
     pub mood: Mood,
-    /// The line in few words.
+    /// The headline.
     pub title: &'static str,
-    /// Who is meant and what to do.
+    /// For each problem, the affected member and the remedy.
     pub advice: Vec<String>,
 }
 
 impl Verdict {
-    /// What the facts come to.
+    /// Derives the verdict from the collected facts.
     pub fn of(facts: &Facts) -> Self {
         let (health, mut advice) = health::judge(&facts.view);
         advice.extend(notices(facts));
@@ -44,7 +44,7 @@ impl Verdict {
     }
 }
 
-/// What takes nobody's request away yet, or only at one member.
+/// Warnings about problems that do not fail requests yet, or only on one member.
 fn notices(facts: &Facts) -> Vec<String> {
     let mut notices = Vec::new();
     let view = &facts.view;
@@ -64,7 +64,7 @@ fn notices(facts: &Facts) -> Vec<String> {
                  the disk"
             ));
         }
-        // Those of this member are part of its health.
+        // This member's own conditions are already part of the health advice.
         let waits = report.waits.iter().filter(|_| !member.is_own);
         notices.extend(waits.map(|wait| format!("member {name}: {wait}")));
         notices.extend(report.certificate_ends_s.and_then(|end| expiry(name, end, facts.now_s)));

@@ -1,4 +1,4 @@
-//! Times and sizes as a person says them.
+//! Human-readable formatting of times and sizes.
 
 use std::fmt::{self, Display};
 
@@ -57,7 +57,7 @@ fn at(seconds: i64) -> OffsetDateTime {
     OffsetDateTime::from_unix_timestamp(seconds).unwrap_or(OffsetDateTime::UNIX_EPOCH)
 }
 
-/// A number with a decimal where it says something.
+/// Displays a number with one decimal if it is below 10 and not whole.
 struct Short(f64);
 
 impl Display for Short {

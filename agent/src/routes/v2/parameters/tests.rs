@@ -44,7 +44,7 @@ fn what_cannot_be_read_is_refused_with_its_code() {
     }
 }
 
-/// In the order in which etcd 3.4 complained of everything at once, one after the other put right.
+/// The order in which etcd 3.4 reported these errors as they were fixed one by one.
 #[test]
 fn the_first_of_several_mistakes_is_told() {
     let mut wrong = vec![

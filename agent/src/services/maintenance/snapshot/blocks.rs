@@ -1,4 +1,4 @@
-//! A file in blocks, as etcd sends it, and its digest behind them.
+//! Sends a file in blocks followed by its SHA-256, as etcd does.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -25,7 +25,7 @@ pub(super) enum Block {
     Digest(Bytes),
 }
 
-/// Reads a file from its start and hands it over, until somebody does not take a block. Blocks.
+/// Reads `file` from the start and passes each block to `take`, until `take` returns false. Blocks.
 ///
 /// # Errors
 /// When the file cannot be read or is shorter than it should be.

@@ -10,10 +10,10 @@ use tonic::Code;
 /// A snapshot cannot be made or sent.
 #[derive(Debug, Error)]
 pub(super) enum SnapshotError {
-    /// The file would take the room that the log and the database need.
+    /// The file would use disk space that the WAL and the database need.
     #[error("not enough room on the disk for the file, free some or ask another member")]
     NoRoom,
-    /// The client has gone: nobody is told.
+    /// The client disconnected; this error is not reported.
     #[error("the client has gone")]
     Unwanted,
     /// The database cannot be read.
@@ -22,13 +22,13 @@ pub(super) enum SnapshotError {
     /// The state cannot be written in etcd's form.
     #[error(transparent)]
     Form(bolt::WriteError),
-    /// The disk refuses.
+    /// An I/O error on the scratch file.
     #[error(transparent)]
     Disk(io::Error),
 }
 
 impl SnapshotError {
-    /// What a client gets as the code.
+    /// The gRPC status code for this error.
     pub fn code(&self) -> Code {
         match self {
             Self::NoRoom => Code::ResourceExhausted,
@@ -57,7 +57,7 @@ impl From<WriteError> for SnapshotError {
     }
 }
 
-/// The kinds are those that the scratch file answers.
+/// Maps the error kinds that the scratch file uses for low disk space and cancellation.
 impl From<io::Error> for SnapshotError {
     fn from(error: io::Error) -> Self {
         match error.kind() {

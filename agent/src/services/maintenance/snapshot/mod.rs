@@ -1,12 +1,12 @@
 //! Snapshot: everything this member holds, as a file of etcd's own format.
 //!
-//! The state is frozen with all that was acknowledged here, written into a file without a name in
-//! the data directory, and thawed; then the file is sent. So a slow client holds up nothing but
-//! room on the disk, and what it gets is the state of one moment.
+//! The state, including every write acknowledged here, is frozen, written to an unnamed file in the data
+//! directory, and released. Only then is the file sent. A slow client therefore ties up nothing but disk
+//! space, and gets a consistent point-in-time state.
 //!
-//! - [`backup::write`]: the file
-//! - [`scratch`]: the file, as long as it is wanted and the disk has room for others
-//! - [`blocks`]: the file in pieces, and its digest
+//! - [`backup::write`]: writes the file
+//! - [`scratch`]: aborts the write on cancellation or low disk space
+//! - [`blocks`]: sends the file in blocks, followed by its checksum
 
 mod blocks;
 mod error;
@@ -43,8 +43,7 @@ use transport::rpc::status::Failure;
 /// Blocks that were read and not taken by the connection.
 const BLOCKS_AHEAD: usize = 8;
 
-/// How long a client may take nothing: others wait for its place, and the disk for the room of the
-/// file.
+/// How long a client may stall. Meanwhile it holds a snapshot permit and the file's disk space.
 const TAKING_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Nice value of the thread that writes and sends: behind requests and the database's writer. Not the lowest, as the
@@ -54,7 +53,7 @@ const NICE: i32 = 10;
 /// Answers a `SnapshotRequest` with the file in blocks, and its SHA-256 as the last one.
 ///
 /// # Errors
-/// When the request is none, or the caller is not root; what goes wrong later ends the stream.
+/// If the request is malformed or the user lacks the root role. Later errors end the stream.
 pub async fn snapshot(
     member: &Arc<Member>,
     access: &Access,
@@ -71,7 +70,7 @@ pub async fn snapshot(
     Ok(frames(try_unfold(stream, Stream::next)))
 }
 
-/// Whether the client may have everything.
+/// The check for the root role.
 type PermissionCheck = Box<dyn Fn(&Store, Option<&AuthInfo>) -> Result<(), Error> + Send + Sync>;
 
 /// What the thread that makes the snapshot hands over; nothing follows a digest or an error.
@@ -87,7 +86,7 @@ enum Stage {
     Complete,
 }
 
-/// A stream in progress; dropped in the middle, the thread ends.
+/// A snapshot stream in progress. Dropping it stops the worker thread.
 struct Stream {
     member: Arc<Member>,
     /// Confirmed for each block: waiting and sending take as long as the client likes.
@@ -140,7 +139,7 @@ async fn unless_stopped<T>(
     }
 }
 
-/// Waits for its turn and starts the thread.
+/// Waits for a snapshot permit and starts the worker thread.
 async fn begin(member: Arc<Member>) -> mpsc::Receiver<Made> {
     let place = member.snapshots.clone().acquire_owned().await;
     let (sender, blocks) = mpsc::channel(BLOCKS_AHEAD);
@@ -150,7 +149,7 @@ async fn begin(member: Arc<Member>) -> mpsc::Receiver<Made> {
         let blocks = Blocks { sender, runtime: Handle::current() };
         match make(&member, &blocks) {
             Ok(()) | Err(SnapshotError::Unwanted) => {}
-            // Nobody takes it when the client has gone.
+            // Fails only if the client is gone or stalled.
             Err(error) => _ = blocks.hand_over(Err(error)),
         }
         member.metrics.maintenance.snapshot.took(begin.elapsed());
@@ -160,7 +159,7 @@ async fn begin(member: Arc<Member>) -> mpsc::Receiver<Made> {
 
 /// Makes the file and hands it over, unless the client goes away meanwhile.
 fn make(member: &Member, blocks: &Blocks) -> Result<(), SnapshotError> {
-    // What was acknowledged would have to be waited for until there is room.
+    // Freezing would wait for acknowledged writes to be flushed, which needs free disk space.
     if member.node.backend().health() == Health::DiskFull {
         return Err(SnapshotError::NoRoom);
     }
@@ -174,12 +173,12 @@ fn make(member: &Member, blocks: &Blocks) -> Result<(), SnapshotError> {
     })?
 }
 
-/// Works on a thread of its own: one of the pool could not take its priority back.
+/// Runs `work` on a new low-priority thread. A pool thread could not restore its priority afterwards.
 fn at_low_priority<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
     thread::scope(|scope| {
         let worker =
             thread::Builder::new().name("snapshot".to_owned()).spawn_scoped(scope, || {
-                // Refused where it is lower already.
+                // Fails if the priority is already lower, which is fine.
                 let _ = rustix::process::setpriority_process(None, NICE);
                 work()
             })?;
@@ -187,14 +186,14 @@ fn at_low_priority<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
     })
 }
 
-/// The way from the thread to the stream.
+/// The channel from the worker thread to the stream.
 struct Blocks {
     sender: mpsc::Sender<Made>,
     runtime: Handle,
 }
 
 impl Blocks {
-    /// Whether the stream took it in time. Blocks.
+    /// Sends a block and returns whether the stream accepted it in time. Blocks.
     fn hand_over(&self, made: Made) -> bool {
         let _for_the_timer = self.runtime.enter();
         let sending = tokio::time::timeout(TAKING_TIMEOUT, self.sender.send(made));

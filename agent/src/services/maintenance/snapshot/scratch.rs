@@ -3,23 +3,23 @@
 use std::fs::File;
 use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
 
-/// The share of what is free on the disk that is left to the log and the database.
+/// One part in this many of the free disk space is reserved for the WAL and the database.
 const FREE_SHARE_KEPT: u64 = 4;
 
-/// The disk is looked at again after this many bytes.
+/// Free disk space is rechecked after this many bytes.
 const LOOK_EVERY_BYTES: u64 = 1 << 20;
 
-/// A file that takes bytes as long as somebody wants it and the disk has room.
+/// A file whose writes fail once the client is gone or disk space runs low.
 pub(super) struct Scratch<W, F> {
     file: File,
     is_wanted: W,
     free_bytes: F,
-    /// What has to stay free.
+    /// Disk space that must stay free.
     kept_bytes: u64,
     unlooked_bytes: u64,
 }
 
-/// Bytes that the file system of a file still takes.
+/// Available bytes on the file system that holds `file`.
 pub(super) fn bytes_free(file: &File) -> io::Result<u64> {
     let room = rustix::fs::fstatvfs(file)?;
     Ok(room.f_bavail.saturating_mul(room.f_frsize))

@@ -1,4 +1,4 @@
-//! What becomes of a snapshot that nobody takes.
+//! Snapshots whose client stops reading.
 
 use bytes::Buf;
 use http_body_util::BodyExt;
@@ -54,13 +54,13 @@ async fn next(answer: &mut Frames) -> Result<SnapshotResponse, (i32, String)> {
     }
 }
 
-/// Whoever stopped reading kept its place, and two of them kept out everybody.
+/// Regression: a client that stopped reading kept its permit, and two such clients blocked all snapshots.
 #[test]
 fn a_snapshot_that_is_taken_slowly_goes_on_and_one_that_nobody_takes_gives_its_place_back() {
     let runtime = Runtime::new().expect("a runtime for the member");
     let test = runtime.block_on(filled());
     let member = test.lifecycle.member().expect("it serves");
-    // The clock that limits the taking is that of the client's connection; the member has its own.
+    // The read timeout runs on the client connection's runtime, which has a paused clock here.
     let client = Builder::new_current_thread().enable_all().start_paused(true).build();
     client.expect("a runtime for the client").block_on(async {
         let mut answer = ask(&member).await;

@@ -9,13 +9,13 @@ use crate::member::auth::passwords::Password;
 /// The unverified credentials of a v2 request.
 #[derive(Clone, Debug)]
 pub enum BasicLogin {
-    /// Nothing.
+    /// No credentials.
     Nobody,
-    /// Something that is no name and password.
+    /// Credentials that cannot be parsed as a name and password.
     Malformed,
     /// A name and a password.
     User(String, Password),
-    /// A certificate with this common name, which counts as both.
+    /// A client certificate with this common name, which replaces name and password.
     Certificate(Arc<str>),
 }
 

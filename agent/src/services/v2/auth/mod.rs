@@ -1,7 +1,7 @@
-//! Users and roles of the v2 API. They are its own: v3 knows nothing of them, and keeps its keys for itself.
+//! Users and roles of the v2 API. They are separate from v3's and grant no access to v3 keys.
 //!
-//! - [`mod@roles`]: what a role may touch
-//! - [`mod@users`]: who has which roles
+//! - [`mod@roles`]: the permissions of a role
+//! - [`mod@users`]: users and their roles
 //! - [`mod@records`]: where both are kept
 //! - [`mod@login`]: the credentials of a request
 
@@ -22,10 +22,10 @@ use thiserror::Error;
 /// The role that may do everything.
 pub const ROOT: &str = "root";
 
-/// The role of those who do not say who they are.
+/// The role of unauthenticated clients.
 pub const GUEST: &str = "guest";
 
-/// What is answered instead of what was asked for.
+/// An error response of the v2 auth API.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{text}")]
 pub struct Refusal {

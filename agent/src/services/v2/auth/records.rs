@@ -1,4 +1,4 @@
-//! Where users and roles are kept: in the tree of v2 keys, at a place that no key can name.
+//! Stores v2 users and roles in the v2 key tree, under a path that clients cannot access.
 
 use std::sync::{Arc, LazyLock};
 
@@ -21,10 +21,11 @@ const ROLES: &str = "roles";
 /// The value of [`SWITCH`]. Earlier releases wrote `true` and look only at whether the node exists.
 const SWITCH_VERSION: u32 = 2;
 
-/// Times that a change is made anew because another one came first.
+/// Maximum number of retries after a conflicting concurrent change.
 const ATTEMPTS_MAX: usize = 8;
 
-/// Where everything is, and the node that is there while users have to say who they are: every request asks.
+/// The root of the auth records, and the node that exists while v2 authentication is enabled. Cached
+/// because every request needs them.
 static ALL: LazyLock<Path> = LazyLock::new(|| place(&[]));
 static SWITCH: LazyLock<Path> = LazyLock::new(|| place(&[ENABLED]));
 
@@ -32,12 +33,12 @@ fn place(parts: &[&str]) -> Path {
     parts.iter().fold(Path::root().child(PLACE), |path, part| path.child(part))
 }
 
-/// Whether a path leads to what is kept here.
+/// Whether `path` is within the auth records.
 pub fn is_hidden(path: &Path) -> bool {
     *path == *ALL || path.is_below(&ALL)
 }
 
-/// Whether users have to say who they are.
+/// Whether v2 authentication is enabled.
 pub fn is_enabled(member: &Member) -> bool {
     member.store.read(|store| store.v2().contains(&SWITCH))
 }
@@ -64,7 +65,7 @@ fn all<T: DeserializeOwned>(member: &Member, kind: &str) -> Vec<T> {
     values.filter_map(|value| serde_json::from_str(value).ok()).collect()
 }
 
-/// Puts a record in its place, if it is as it was read; `before` is `None` where there was none.
+/// Writes a record if it is unchanged since index `before`; `None` requires that it does not exist.
 async fn put<T: Serialize>(
     member: &Arc<Member>,
     by: &Principal,
@@ -85,7 +86,7 @@ async fn remove(member: &Arc<Member>, by: &Principal, path: Path) -> Result<(), 
     write(member, by, Write::Delete(path, Reach::File), false).await.map(drop)
 }
 
-/// Whether a write came second.
+/// Whether a write failed because of a conflicting earlier write.
 fn is_late(error: &Error) -> bool {
     matches!(error.code, ErrorCode::CompareFailed | ErrorCode::KeyExists | ErrorCode::KeyNotFound)
 }
@@ -143,16 +144,16 @@ impl Role {
         }
     }
 
-    /// As [`Self::find`], for whoever asks for it.
+    /// As [`Self::find`], with an error for the client.
     ///
     /// # Errors
-    /// When there is none.
+    /// If the role does not exist.
     pub fn named(member: &Member, name: &str) -> Result<Self, Refusal> {
         Self::find(member, name)
             .ok_or_else(|| Refusal::new(404, format!("Role {name} does not exist.")))
     }
 
-    /// All of them, in the order of the alphabet.
+    /// All roles, sorted by name.
     pub fn all(member: &Member) -> Vec<Self> {
         let mut roles: Vec<Self> = all(member, ROLES);
         roles.push(Self::with_everything(ROOT));
@@ -160,10 +161,10 @@ impl Role {
         roles
     }
 
-    /// Makes a new one.
+    /// Creates this role.
     ///
     /// # Errors
-    /// When there is one of that name.
+    /// If a role with this name exists.
     pub async fn create(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
         self.check_may_change()?;
         let role = Self {
@@ -179,10 +180,10 @@ impl Role {
         Ok(role)
     }
 
-    /// Changes the one of this name by what is granted and revoked here.
+    /// Applies this value's `grant` and `revoke` to the stored role with the same name.
     ///
     /// # Errors
-    /// When there is none, or it does not change.
+    /// If the role does not exist or would not change.
     pub async fn change(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
         self.check_may_change()?;
         let path = place(&[ROLES, &self.role]);
@@ -201,10 +202,10 @@ impl Role {
         }
     }
 
-    /// Removes the one of that name.
+    /// Deletes the role `name`.
     ///
     /// # Errors
-    /// When there is none.
+    /// If the role does not exist.
     pub async fn delete(member: &Arc<Member>, by: &Principal, name: &str) -> Result<(), Refusal> {
         Self { role: name.to_owned(), ..Self::default() }.check_may_change()?;
         let removed = remove(member, by, place(&[ROLES, name])).await;
@@ -228,16 +229,16 @@ impl User {
         read(member, &place(&[USERS, name])).map(|(user, _)| Self::with_root_role(user))
     }
 
-    /// As [`Self::find`], for whoever asks for it.
+    /// As [`Self::find`], with an error for the client.
     ///
     /// # Errors
-    /// When there is none.
+    /// If the user does not exist.
     pub fn named(member: &Member, name: &str) -> Result<Self, Refusal> {
         Self::find(member, name)
             .ok_or_else(|| Refusal::new(404, format!("User {name} does not exist.")))
     }
 
-    /// All of them, in the order of the alphabet.
+    /// All users, sorted by name.
     pub fn all(member: &Member) -> Vec<Self> {
         all(member, USERS).into_iter().map(Self::with_root_role).collect()
     }
@@ -247,10 +248,10 @@ impl User {
         Ok(member.authenticator.passwords.hash(password).await?)
     }
 
-    /// Makes a new one.
+    /// Creates this user.
     ///
     /// # Errors
-    /// When there is one of that name, or no password.
+    /// If a user with this name exists, or the password is empty.
     pub async fn create(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
         if self.password.is_empty() {
             let text = format!("Cannot create user {} with an empty password", self.user);
@@ -265,10 +266,10 @@ impl User {
         Ok(user)
     }
 
-    /// Changes the one of this name by what is granted and revoked here, and its password.
+    /// Applies this value's `grant`, `revoke` and password to the stored user with the same name.
     ///
     /// # Errors
-    /// When there is none, or it does not change.
+    /// If the user does not exist or would not change.
     pub async fn change(&self, member: &Arc<Member>, by: &Principal) -> Result<Self, Refusal> {
         let hash = match self.password.is_empty() {
             true => None,
@@ -290,10 +291,10 @@ impl User {
         }
     }
 
-    /// Removes the one of that name.
+    /// Deletes the user `name`.
     ///
     /// # Errors
-    /// When there is none, or nobody could undo anything any more.
+    /// If the user does not exist, or is root while authentication is enabled.
     pub async fn delete(member: &Arc<Member>, by: &Principal, name: &str) -> Result<(), Refusal> {
         if name == ROOT && is_enabled(member) {
             let text = "Cannot delete root user while auth is enabled.";

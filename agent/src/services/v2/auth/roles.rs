@@ -6,23 +6,23 @@ use serde::{Deserialize, Serialize};
 
 use super::{ROOT, Refusal};
 
-/// A role as clients and the tree have it.
+/// A v2 role, in the JSON form used both by clients and for storage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Role {
     /// Its name.
     pub role: String,
-    /// What it may touch.
+    /// The role's permissions.
     pub permissions: Rules,
-    /// To be added to that.
+    /// Permissions to add in an update.
     #[serde(skip_serializing)]
     pub grant: Option<Rules>,
-    /// To be taken from it.
+    /// Permissions to remove in an update.
     #[serde(skip_serializing)]
     pub revoke: Option<Rules>,
 }
 
-/// What may be touched; there is only one kind of things.
+/// Permissions by resource type; keys are the only type.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Rules {
@@ -30,7 +30,7 @@ pub struct Rules {
     pub kv: Sides,
 }
 
-/// Patterns: a key, or with `*` at its end all that begin so. `None` was never said.
+/// Read and write patterns: an exact key, or a prefix followed by `*`. `None` means not specified.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Sides {
@@ -47,7 +47,7 @@ impl Sides {
 }
 
 impl Role {
-    /// One that may touch all keys.
+    /// A role with access to all keys.
     pub fn with_everything(name: &str) -> Self {
         let all = || Some(vec!["/*".to_owned()]);
         let permissions = Rules { kv: Sides { read: all(), write: all() } };
@@ -60,12 +60,12 @@ impl Role {
         Self { role: name.to_owned(), permissions, ..Self::default() }
     }
 
-    /// Whether it changes one that is there.
+    /// Whether this value updates an existing role rather than creating one.
     pub fn is_change(&self) -> bool {
         [&self.grant, &self.revoke].into_iter().flatten().any(|rules| !rules.kv.is_empty())
     }
 
-    /// As it is after a change.
+    /// Returns this role with `change` applied.
     ///
     /// # Errors
     /// When something is granted twice, or nothing changes.
@@ -90,7 +90,7 @@ impl Role {
         Ok(Self { role: self.role.clone(), permissions: Rules { kv }, ..Self::default() })
     }
 
-    /// Whether it may touch a key, or with `recursive` all that is below it too.
+    /// Whether the role permits access to `key` and, with `recursive`, to everything below it.
     pub fn may_touch(&self, key: &str, writes: bool, recursive: bool) -> bool {
         let Sides { read, write } = &self.permissions.kv;
         let patterns = if writes { write } else { read };

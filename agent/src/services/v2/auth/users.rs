@@ -6,16 +6,16 @@ use serde::{Deserialize, Serialize};
 
 use super::{ROOT, Refusal};
 
-/// A user as clients and the tree have it.
+/// A v2 user, in the JSON form used both by clients and for storage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct User {
     /// The name.
     pub user: String,
-    /// From clients as it is, in the tree as its hash, and never in an answer.
+    /// Plaintext in requests, a hash in storage, and never in a response.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub password: String,
-    /// What it is, in the order of the alphabet; `None` was never said.
+    /// Role names, sorted. `None` means not specified.
     pub roles: Option<Vec<String>>,
     /// Roles to be added.
     #[serde(skip_serializing)]
@@ -26,7 +26,7 @@ pub struct User {
 }
 
 impl User {
-    /// A new one, with its password hashed. The user root has the role of that name.
+    /// The record for a new user with password hash `hash`. The root user gets the root role.
     pub fn created(&self, hash: String) -> Self {
         let roles: BTreeSet<String> = self.names().map(str::to_owned).collect();
         let roles = Some(roles.into_iter().collect()).filter(|roles: &Vec<_>| !roles.is_empty());
@@ -44,7 +44,7 @@ impl User {
         self
     }
 
-    /// As it is after a change; `hash` is that of a new password.
+    /// Returns this user with `change` applied; `hash` is the hash of a new password.
     ///
     /// # Errors
     /// When a role is granted twice, or nothing changes.
@@ -76,7 +76,7 @@ impl User {
         self.roles.iter().flatten().map(String::as_str)
     }
 
-    /// As clients see it.
+    /// The user as returned to clients, without the password.
     pub fn shown(mut self) -> Self {
         self.password.clear();
         self

@@ -1,4 +1,4 @@
-//! The stream of one client: what it asks for, and what its watchers have to say, in one line.
+//! One client's watch stream: handles its requests and merges the responses of its watchers.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use super::follower::{Follower, NO_WATCHER, Told};
 use crate::roles::proxy::grpc::credentials::Credentials;
 use crate::roles::proxy::grpc::messages::Messages;
 
-/// Responses that wait for a client; then its watchers do.
+/// Maximum responses queued for a client; beyond that its watchers block.
 const RESPONSES_MAX: usize = 16;
 
 /// Watchers of one client.
@@ -78,15 +78,15 @@ struct Client {
     revision: i64,
 }
 
-/// How to reach a watcher.
+/// A handle to cancel a watcher or request its progress.
 struct Watcher {
     end: AbortHandle,
     asks: mpsc::Sender<()>,
 }
 
-/// A question how far everything was told.
+/// A pending progress request.
 struct Asked {
-    /// Those that have not answered yet.
+    /// The watchers that have not reported their progress yet.
     waiting: HashSet<i64>,
     revision: i64,
 }
@@ -115,7 +115,7 @@ impl Client {
                 () = answers.closed() => return,
             };
             if let Err(failure) = outcome {
-                // Who does not read it is gone.
+                // The send fails only if the client has disconnected.
                 let _ = answers.send(Err(failure)).await;
                 return;
             }
@@ -207,10 +207,10 @@ impl Client {
         Ok(())
     }
 
-    /// Asks all watchers how far they are; the answer is what all have told.
+    /// Requests progress from all watchers. The response carries the lowest revision that they report.
     async fn ask(&mut self) {
         for watcher in self.watchers.values() {
-            // One question that it has not heard yet is enough.
+            // If a request is already queued, that one is enough.
             let _ = watcher.asks.try_send(());
         }
         let waiting: HashSet<i64> = self.watchers.keys().copied().collect();
@@ -221,7 +221,7 @@ impl Client {
         }
     }
 
-    /// A watcher has said how far it is, or is no more.
+    /// Records a watcher's progress, or with `None` that the watcher has ended.
     async fn answered(&mut self, id: i64, revision: Option<i64>) {
         let Some(asked) = &mut self.asked else { return };
         let was_waited_for = asked.waiting.remove(&id) || id == NO_WATCHER;

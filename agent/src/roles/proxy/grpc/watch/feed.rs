@@ -1,5 +1,5 @@
-//! One watch of a member, with all that comes of it. When the member goes, another one takes it up at the revision
-//! after the last that was told.
+//! One upstream watch. If its member fails, the watch resumes on another member after the last delivered
+//! revision.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +29,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// Requests on their way to the member.
 const REQUESTS_MAX: usize = 2;
 
-/// The number under which members answer a question for progress.
+/// The watch ID of a response to a progress request.
 pub const ASKED: i64 = -1;
 
 /// Errors of a stream that another member would return too.
@@ -65,9 +65,10 @@ impl Update {
 
 /// The receivers of a feed.
 pub enum Audience {
-    /// Any number, none of which is waited for. `begun` turns true once the member has created the watch.
+    /// Any number of receivers, without backpressure. `begun` turns true once the member has created the
+    /// watch.
     Shared { updates: broadcast::Sender<Arc<Slot>>, begun: watch::Sender<bool>, backlog: Backlog },
-    /// One, which is waited for.
+    /// A single receiver, which applies backpressure.
     One(mpsc::Sender<Arc<Update>>),
 }
 
@@ -177,7 +178,8 @@ impl Feed {
         })
     }
 
-    /// Notes how far it has come. That another member has taken it up is nobody's business.
+    /// Advances the resume revision, and returns whether to forward the response. The `created` response of
+    /// a resumed watch is not forwarded.
     fn is_news(&mut self, response: &WatchResponse) -> bool {
         let revision = response.header.as_ref().map_or(0, |header| header.revision);
         if response.created && !response.canceled {
@@ -189,7 +191,7 @@ impl Feed {
         let told = match response.events.last().and_then(|event| event.kv.as_ref()) {
             Some(kv) => kv.mod_revision,
             None if response.canceled => 0,
-            // Progress: all up to there was told.
+            // A progress notification: all events up to this revision have been delivered.
             None => revision,
         };
         self.request.start_revision = self.request.start_revision.max(told + 1);

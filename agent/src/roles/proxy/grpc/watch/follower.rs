@@ -1,4 +1,4 @@
-//! What one watcher hears: from a feed that others follow too, or, while it has to catch up, from one of its own.
+//! One client watcher. It reads from a shared feed, or from a private one if it has to catch up.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::roles::proxy::forward;
 use crate::roles::proxy::grpc::RANGE;
 use crate::roles::proxy::grpc::credentials::Credentials;
 
-/// Updates that wait for a watcher with a feed of its own; then the member waits.
+/// Maximum updates queued on a private feed; beyond that the member gets backpressure.
 const OWN_UPDATES_MAX: usize = 1;
 
 /// The size of a fragment's events: a member's default request limit, at which members split too.
@@ -28,21 +28,21 @@ const FRAGMENT_BYTES_MAX: usize = 3 << 19;
 /// The watch ID of a refusal.
 pub const NO_WATCHER: i64 = -1;
 
-/// The field of a response with the number of its watcher.
+/// The protobuf field number of `watch_id` in a response.
 const WATCH_ID: u32 = 2;
 
-/// What a watcher has to say to its client.
+/// One output of a watcher for its client's stream.
 #[derive(Default)]
 pub struct Told {
-    /// The watcher's number.
+    /// The watch ID.
     pub id: i64,
-    /// What is sent, if anything is.
+    /// The encoded response to send, if any.
     pub frame: Option<Frame>,
-    /// The revision up to which everything was told, to whoever asked.
+    /// In reply to a progress request: the revision up to which all events have been delivered.
     pub progress: Option<i64>,
-    /// The store's revision then.
+    /// The store's revision at the time of this output.
     pub revision: i64,
-    /// It says no more.
+    /// The watcher has ended.
     pub is_last: bool,
     /// Ends the client's whole stream.
     pub failure: Option<Failure>,
@@ -55,9 +55,9 @@ pub struct Follower {
     credentials: Credentials,
     request: WatchCreateRequest,
     source: Source,
-    /// The last revision that it was told, or does not want.
+    /// Events up to this revision have been delivered, or precede the watch's start.
     after: i64,
-    /// Its client asks for progress.
+    /// Progress requests from the client.
     asked: mpsc::Receiver<()>,
     /// The client has received the `created` response.
     is_created: bool,
@@ -65,7 +65,7 @@ pub struct Follower {
 }
 
 enum Source {
-    /// It does not know yet where it stands.
+    /// Subscribed, but the start revision is not determined yet.
     Joining(Subscription),
     Shared(Subscription),
     Own {
@@ -75,7 +75,7 @@ enum Source {
 }
 
 impl Follower {
-    /// Begins to watch; `asked` are questions for progress.
+    /// Starts a watcher; `asked` carries the client's progress requests.
     pub fn new(
         watches: Arc<Watches>,
         credentials: Credentials,
@@ -108,7 +108,7 @@ impl Follower {
                         self.told_or_alone(slot.ok().and_then(|slot| slot.lock().clone()))
                     }
                     Some(()) = self.asked.recv() => {
-                        // A question that is under way already will do.
+                        // If a request is already queued, that one is enough.
                         let _ = feed.asks.try_send(());
                         None
                     }
@@ -128,8 +128,8 @@ impl Follower {
         None
     }
 
-    /// Finds out where the store stands, once the feed does: what comes after that is all there is to tell,
-    /// unless it is to begin earlier.
+    /// Waits until the shared feed is established, then reads the current revision. The watcher takes later
+    /// events from the shared feed, or uses a private one if it must start earlier.
     async fn join(&mut self) -> Option<Told> {
         let Source::Joining(feed) = &mut self.source else { return None };
         if feed.begun.wait_for(|begun| *begun).await.is_err() {
@@ -162,7 +162,8 @@ impl Follower {
         self.told(&update)
     }
 
-    /// A read that is as new as any write that was answered, and that only those may make who may watch.
+    /// Gets the current revision with a linearizable read, which also checks the client's permission for
+    /// the range.
     async fn stands_at(&self) -> Result<ResponseHeader, Failure> {
         let key = match self.request.key.is_empty() {
             true => Bytes::from_static(b"\0"),
@@ -176,7 +177,7 @@ impl Follower {
         Ok(answer.header.unwrap_or_default())
     }
 
-    /// Watches alone from where it stands: because it begins in the past, or was too slow for the others.
+    /// Switches to a private feed, because the watcher starts in the past or fell behind the shared feed.
     fn go_alone(&mut self) {
         let start_revision = match self.is_created {
             true => self.after + 1,
@@ -196,7 +197,7 @@ impl Follower {
         self.source = Source::Own { updates, asks };
     }
 
-    /// What this watcher makes of an update.
+    /// Converts an update into this watcher's output, if it produces any.
     fn told(&mut self, update: &Update) -> Option<Told> {
         let response = &update.response;
         if let Some(failure) = &update.failure {

@@ -1,9 +1,9 @@
-//! Watches behind a proxy: clients that watch the same keys from now on share one watch of a member.
+//! Proxied watches: clients that watch the same keys from the current revision share one upstream watch.
 //!
-//! - [`mod@feed`]: a watch of some member, taken up by another one where it broke off
-//! - [`mod@shared`]: those that several may follow, and who follows them
+//! - [`mod@feed`]: one upstream watch, resumed on another member after a failure
+//! - [`mod@shared`]: the shared feeds and their subscribers
 //! - [`mod@backlog`]: the updates of a shared watch that slow watchers have not read
-//! - [`mod@follower`]: what one watcher hears
+//! - [`mod@follower`]: one client watcher
 //! - [`mod@client`]: the stream of one client, with all its watchers
 
 mod backlog;

@@ -1,4 +1,4 @@
-//! Feeds that several may follow, found by what they are about.
+//! Shared feeds, indexed by watch request and credentials.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,32 +13,33 @@ use super::backlog::{Backlog, Slot};
 use super::feed::{Audience, Feed};
 use crate::roles::proxy::grpc::credentials::Credentials;
 
-/// Updates that wait for the slowest of those that follow; it goes its own way behind them.
+/// Maximum updates queued for the slowest subscriber. One that falls further behind switches to a private
+/// feed.
 const UPDATES_MAX: usize = 256;
 
-/// What makes two watches the same, but for their start.
+/// The key of a shared feed: the request without its start revision, and the credentials.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Subject {
     request: WatchCreateRequest,
     credentials: Credentials,
 }
 
-/// The feeds that somebody follows.
+/// The feeds that have subscribers.
 #[derive(Clone, Default)]
 pub struct SharedFeeds(Arc<Mutex<HashMap<Subject, Subscribing>>>);
 
-/// How to follow a feed.
+/// The channels for subscribing to a feed.
 struct Subscribing {
     updates: broadcast::Sender<Arc<Slot>>,
     begun: watch::Receiver<bool>,
     asks: mpsc::Sender<()>,
 }
 
-/// A part in a feed.
+/// One watcher's subscription to a shared feed.
 pub struct Subscription {
-    /// What comes from now on.
+    /// Updates since the subscription began.
     pub updates: broadcast::Receiver<Arc<Slot>>,
-    /// Whether the watch stands; the other end is gone when it was refused.
+    /// Turns true once the member has created the watch. The sender is dropped if the member rejects it.
     pub begun: watch::Receiver<bool>,
     /// Asks for progress.
     pub asks: mpsc::Sender<()>,
@@ -60,7 +61,7 @@ impl Subscribing {
 }
 
 impl SharedFeeds {
-    /// Follows the feed of these keys, which is begun when nobody follows it yet.
+    /// Subscribes to the feed for `request`, starting the feed if it has no subscriber yet.
     pub fn join(
         &self,
         watches: &Arc<Watches>,
@@ -71,7 +72,7 @@ impl SharedFeeds {
             watch_id: 0,
             start_revision: 0,
             fragment: false,
-            // Who has not asked for it is not told.
+            // Always requested upstream, and forwarded only to watchers that asked for it.
             progress_notify: true,
             ..request.clone()
         };
@@ -98,7 +99,7 @@ impl SharedFeeds {
         subscription
     }
 
-    /// Runs a feed for as long as somebody follows it.
+    /// Runs a feed for as long as it has subscribers.
     async fn run(
         self,
         subject: Subject,
@@ -115,7 +116,7 @@ impl SharedFeeds {
                 () = updates.closed() => false,
             };
             let mut feeds = self.0.lock();
-            // Somebody may have come a moment ago.
+            // A new subscriber may have joined just before the lock was taken.
             if is_over || updates.receiver_count() == 0 {
                 feeds.remove(&subject);
                 return;
