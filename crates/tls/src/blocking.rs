@@ -1,4 +1,4 @@
-//! The end of a connection that a program without a runtime has: one of the charm's short programs.
+//! A blocking TLS client for programs without an async runtime, such as the charm's hooks and actions.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -11,16 +11,15 @@ use crate::Error;
 use crate::material;
 use crate::provider::provider;
 
-/// What such a program believes and shows.
+/// A blocking client's trusted CAs and client certificate.
 #[derive(Debug, Clone)]
 pub struct BlockingClient(Arc<ClientConfig>);
 
 impl BlockingClient {
-    /// Takes all of it as PEM text: the authorities, the own certificate with what leads to its
-    /// authority, and its key.
+    /// Builds a client from PEM text: the CA bundle, the client certificate with its chain, and the private key.
     ///
     /// # Errors
-    /// When one of them cannot be used.
+    /// When the CA bundle, the chain or the key is invalid.
     pub fn from_pem(trust: &str, chain: &str, key: &str) -> Result<Self, Error> {
         let mut roots = RootCertStore::empty();
         for authority in material::certificates(trust.as_bytes()).map_err(Error::Material)? {
@@ -37,11 +36,11 @@ impl BlockingClient {
         Ok(Self(Arc::new(config)))
     }
 
-    /// Speaks TLS on a connected socket, with its time limits, to `host`: an address or a name, which
-    /// the other side's certificate must be for. The handshake comes with the first write.
+    /// Wraps a connected socket in TLS; the socket's timeouts still apply. The server's certificate must be valid for
+    /// `host`, an IP address or DNS name. The first write performs the handshake.
     ///
     /// # Errors
-    /// When `host` is neither.
+    /// When `host` is neither an IP address nor a DNS name.
     pub fn connect(&self, host: &str, socket: TcpStream) -> io::Result<impl Read + Write + use<>> {
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         let session = ClientConnection::new(self.0.clone(), name).map_err(io::Error::other)?;
@@ -89,7 +88,7 @@ mod tests {
             BlockingClient::from_pem(self.authority.cert_pem(), &chain, &key).unwrap()
         }
 
-        /// Lets in whoever shows a certificate of this site.
+        /// A server that accepts any client certificate issued by this test CA.
         fn server(&self) -> Arc<ServerConfig> {
             let mut roots = RootCertStore::empty();
             let authority = material::certificates(self.authority.cert_pem().as_bytes()).unwrap();
@@ -120,7 +119,7 @@ mod tests {
                 let session = ServerConnection::new(server).unwrap();
                 let mut stream = StreamOwned::new(session, socket);
                 let mut bytes = [0; 4];
-                // One that is refused has nothing to say.
+                // A rejected client delivers no data.
                 if stream.read_exact(&mut bytes).is_ok() {
                     stream.write_all(&bytes).unwrap();
                     stream.conn.send_close_notify();

@@ -7,11 +7,11 @@ use rustls::CipherSuite as Suite;
 
 use crate::Error;
 
-/// A cipher suite that can be spoken.
+/// A supported cipher suite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CipherSuite(Suite);
 
-/// What is spoken, by the names that etcd takes (Go's, which are the registered ones).
+/// The supported suites, by the names that etcd accepts (Go's names, which are IANA's).
 const SPOKEN: &[(&str, Suite)] = &[
     ("TLS_AES_128_GCM_SHA256", Suite::TLS13_AES_128_GCM_SHA256),
     ("TLS_AES_256_GCM_SHA384", Suite::TLS13_AES_256_GCM_SHA384),
@@ -30,7 +30,7 @@ const SPOKEN: &[(&str, Suite)] = &[
     ),
 ];
 
-/// Go's earlier names of two of them.
+/// Go's older names for the two ChaCha20 suites of TLS 1.2.
 const ALIASES: &[(&str, Suite)] = &[
     (
         "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305",
@@ -39,7 +39,7 @@ const ALIASES: &[(&str, Suite)] = &[
     ("TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", Suite::TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256),
 ];
 
-/// What etcd takes and rustls, on purpose, does not speak: no forward secrecy, or CBC, or RC4.
+/// Suites that etcd accepts and rustls deliberately omits: they lack forward secrecy, or use CBC or RC4.
 const OUTDATED: &[&str] = &[
     "TLS_RSA_WITH_RC4_128_SHA",
     "TLS_RSA_WITH_3DES_EDE_CBC_SHA",
@@ -60,7 +60,7 @@ const OUTDATED: &[&str] = &[
 ];
 
 impl CipherSuite {
-    /// The names of all that can be spoken.
+    /// The names of all supported suites.
     pub fn names() -> impl Iterator<Item = &'static str> {
         SPOKEN.iter().map(|(name, _)| *name)
     }
@@ -97,7 +97,7 @@ impl CipherSuite {
         self.0 == suite
     }
 
-    /// Whether it belongs to TLS 1.3, which shares none with the versions before.
+    /// Whether this is a TLS 1.3 suite. TLS 1.3 shares no suites with earlier versions.
     pub(crate) fn is_of_tls13(self) -> bool {
         SPOKEN.iter().take(3).any(|(_, suite)| *suite == self.0)
     }

@@ -1,4 +1,4 @@
-//! The connecting side.
+//! The TLS client.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -15,23 +15,22 @@ use crate::identity::Identity;
 use crate::verifier::{Verifier, server_name};
 use crate::{ClientStream, Error, Expiry, HandshakeError, Policy, Reloaded, sources};
 
-/// Where the material of the connecting side comes from. Files are read again while running.
+/// A TLS client's files and verification settings. The files can be reloaded at run time.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ClientFiles {
-    /// Authorities that may vouch for servers, PEM; none means those of the system.
+    /// PEM bundle of the CAs trusted to issue server certificates; `None` uses the system's CAs.
     pub ca: Option<PathBuf>,
-    /// Certificate and key shown to servers that ask.
+    /// Client certificate and key, presented to servers that request one.
     pub cert_and_key: Option<(PathBuf, PathBuf)>,
     /// Name the server's certificate must carry, instead of the host connected to.
     pub server_name: Option<String>,
-    /// Accept any certificate of a server. Authorities, revocations and allowed names do not count
-    /// then.
+    /// Accept any server certificate, ignoring the CAs, the CRL and the allowed names.
     pub skip_verify: bool,
     /// Revoked server certificates, PEM or DER.
     pub crl: Option<PathBuf>,
 }
 
-/// The connecting side. Cheap to clone; clones share what is loaded.
+/// A TLS client. Cheap to clone; clones share the loaded certificates.
 #[derive(Debug, Clone)]
 pub struct Client(Arc<Shared>);
 
@@ -43,7 +42,7 @@ struct Shared {
     loaded: RwLock<Loaded>,
 }
 
-/// What the next handshake uses.
+/// The configuration for new handshakes.
 #[derive(Debug)]
 struct Loaded {
     config: Arc<ClientConfig>,
@@ -56,7 +55,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`Error::File`] for a file that cannot be used, [`Error::Options`] for a policy that cannot.
+    /// [`Error::File`] for an unusable file, [`Error::Options`] for an invalid policy.
     pub fn open(files: ClientFiles, policy: Policy) -> Result<Self, Error> {
         policy.check()?;
         if let Some(name) = &files.server_name {
@@ -71,7 +70,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// The connection is closed then.
+    /// When the handshake fails or times out. The connection is closed.
     pub async fn connect<S>(&self, host: &str, stream: S) -> Result<ClientStream<S>, HandshakeError>
     where
         S: AsyncRead + AsyncWrite + Unpin,
@@ -86,7 +85,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// As [`Client::open`]; then what was loaded before stays in use.
+    /// As [`Client::open`]. The previous configuration then stays in use.
     pub fn reload(&self) -> Result<Reloaded, Error> {
         let new = load(&self.0.files, &self.0.policy)?;
         let mut loaded = self.0.loaded.write();
@@ -97,7 +96,7 @@ impl Client {
         Ok(Reloaded::Changed)
     }
 
-    /// Until when what is loaded is valid.
+    /// When the loaded certificates expire.
     pub fn expiry(&self) -> Expiry {
         self.0.loaded.read().expiry
     }
@@ -121,7 +120,7 @@ fn load(files: &ClientFiles, policy: &Policy) -> Result<Loaded, Error> {
     };
     let revoked = sources::revoked(files.crl.as_deref(), &mut contents)?;
     let verifier = Verifier::new(trust, revoked, policy, true)?;
-    // What the system trusts is the system's to renew.
+    // The system's CAs are renewed by the OS, so their expiry is not tracked.
     let ca = files.ca.as_ref().and_then(|_| verifier.not_after());
     let expiry = Expiry { leaf: identity.as_ref().map(|identity| identity.not_after), ca };
     let builder = ClientConfig::builder_with_provider(policy.provider())
@@ -134,7 +133,7 @@ fn load(files: &ClientFiles, policy: &Policy) -> Result<Loaded, Error> {
         None => builder.with_no_client_auth(),
     };
     config.alpn_protocols = policy.alpn_names();
-    // A resumed session does not show its certificate again.
+    // On a resumed session the server does not present its certificate again, so it would go unverified.
     config.resumption = Resumption::disabled();
     Ok(Loaded { config: Arc::new(config), expiry, sum: contents.sum() })
 }

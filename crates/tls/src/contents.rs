@@ -1,4 +1,4 @@
-//! Reading files while remembering what was in them, to tell whether anything changed.
+//! Checksums files as they are read, so that a reload can tell whether their contents changed.
 
 use std::path::Path;
 
@@ -7,11 +7,11 @@ use sha2::{Digest, Sha256};
 use crate::Error;
 use crate::file;
 
-/// A sum over everything that was read.
+/// A running SHA-256 checksum of all files read so far.
 #[derive(Default)]
 pub(crate) struct Contents(Sha256);
 
-/// What the files held.
+/// The checksum of a set of files' contents.
 pub(crate) type Sum = [u8; 32];
 
 impl Contents {
@@ -22,7 +22,7 @@ impl Contents {
     }
 
     pub(crate) fn add(&mut self, bytes: &[u8]) {
-        // With the length in front, so that no two splits of the same bytes have one sum.
+        // The length prefix keeps different splits of the same bytes from having the same checksum.
         self.0.update((bytes.len() as u64).to_be_bytes());
         self.0.update(bytes);
     }

@@ -8,23 +8,23 @@ use x509_parser::revocation_list::CertificateRevocationList;
 use crate::facts::{Facts, hex, number};
 use crate::material::revocation_lists;
 
-/// Largest file of revocations that is read: some 400 000 of them.
+/// Size limit of a CRL file: about 400,000 revoked certificates.
 pub(crate) const CRL_BYTES_MAX: u64 = 16 << 20;
 
-/// The serial numbers of all lists in a file.
+/// The revoked serial numbers of all CRLs in a file.
 ///
-/// etcd's rule, kept because it only ever refuses more: a number counts whoever issued the list, the
-/// list's own end and signature do not. An authority that no list is from revokes nothing.
+/// As in etcd, a listed serial number is revoked whichever CA issued the CRL, and the CRL's expiry and signature are
+/// not checked. This can only reject more certificates. A CA without a CRL has no revoked certificates.
 #[derive(Debug, Default)]
 pub(crate) struct Revoked(HashSet<Vec<u8>>);
 
 impl Revoked {
-    /// Reads PEM with any number of lists, or one list in DER.
+    /// Parses any number of CRLs in PEM, or one CRL in DER.
     pub(crate) fn read(file: &[u8]) -> Result<Self, String> {
         Ok(Self(revocation_lists(file, serials)?.into_iter().flatten().collect()))
     }
 
-    /// Refuses when any certificate of what was shown is revoked.
+    /// Fails if any certificate of the presented chain is revoked.
     pub(crate) fn check<'a>(&self, shown: impl Iterator<Item = &'a [u8]>) -> Result<(), String> {
         if self.0.is_empty() {
             return Ok(());

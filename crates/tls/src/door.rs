@@ -1,4 +1,4 @@
-//! What a listener lets in: plain connections, TLS, or both on one port.
+//! Which connections a listener accepts: plaintext, TLS, or both on one port.
 
 use std::future::Future;
 use std::io;
@@ -15,20 +15,20 @@ use crate::{HandshakeError, PeerCertificate, Server, Stream};
 /// request does.
 pub const TLS_FIRST_BYTE: u8 = 22;
 
-/// What somebody is told who speaks HTTP where TLS is spoken.
+/// The response to a plaintext HTTP request on a TLS-only port.
 const USE_TLS: &[u8] = b"HTTP/1.0 400 Bad Request\r\ncontent-type: text/plain\r\n\
     connection: close\r\n\r\nthis port speaks TLS: use https://\n";
 
-/// As much of such a request as is read before it is answered: a connection closed with unread
-/// bytes is reset, and the answer with it.
+/// How much of a plaintext request is read before responding. Closing a socket with unread bytes resets the connection,
+/// which would discard the response.
 const REQUEST_READ_BYTES: usize = 4096;
 
-/// A connection whose first byte can be looked at without taking it.
+/// A connection whose first byte can be inspected without consuming it.
 pub trait Peek: AsyncRead + AsyncWrite + Unpin + Send {
-    /// Waits for the first byte; none at the end of the connection.
+    /// Waits for the first byte; `None` at EOF.
     fn first_byte(&self) -> impl Future<Output = io::Result<Option<u8>>> + Send;
 
-    /// Where it came from and where to; none for a socket of this machine.
+    /// The remote and the local address; `None` for a Unix socket.
     fn ends(&self) -> Option<(SocketAddr, SocketAddr)>;
 }
 
@@ -46,7 +46,7 @@ impl Peek for TcpStream {
     }
 }
 
-/// What a listener lets in. Cheap to clone; clones share the count.
+/// Decides whether a listener accepts plaintext, TLS or both. Cheap to clone; clones share the rejection counter.
 #[derive(Debug, Clone)]
 pub struct Door {
     takes_plain: bool,
@@ -54,61 +54,60 @@ pub struct Door {
     refused: Arc<AtomicU64>,
 }
 
-/// A connection that was let in.
+/// An accepted connection.
 #[derive(Debug)]
 pub struct Entered<S> {
     /// The connection.
     pub stream: Stream<S>,
-    /// The verified certificate of the other side, when it showed one.
+    /// The client's verified certificate, if it presented one.
     pub peer: Option<PeerCertificate>,
 }
 
-/// Why a connection was not let in.
+/// Why a connection was rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum Refused {
-    /// It is plain, and only TLS is let in.
+    /// The client sent plaintext to a TLS-only listener.
     #[error("not TLS")]
     Plain,
     /// The handshake failed.
     #[error(transparent)]
     Handshake(#[from] HandshakeError),
-    /// It ended, or broke, before it said anything.
+    /// The connection was closed or failed before the client sent any data.
     #[error("the connection ended before it said anything: {0}")]
     Ended(#[from] io::Error),
 }
 
 impl Door {
-    /// Lets in plain connections alone.
+    /// Accepts only plaintext connections.
     pub fn plain() -> Self {
         Self { takes_plain: true, tls: None, refused: Arc::default() }
     }
 
-    /// Lets in TLS, and plain connections too when `takes_plain`.
+    /// Accepts TLS connections, and also plaintext connections if `takes_plain`.
     pub fn tls(server: Server, takes_plain: bool) -> Self {
         Self { takes_plain, tls: Some(server), refused: Arc::default() }
     }
 
-    /// Whether TLS is spoken here.
+    /// Whether the listener accepts TLS.
     pub fn speaks_tls(&self) -> bool {
         self.tls.is_some()
     }
 
-    /// Connections that were turned away since the start, by this door or by who looked behind it.
+    /// The number of connections rejected since startup, here or by the protocol layer above.
     pub fn refused(&self) -> u64 {
         self.refused.load(Relaxed)
     }
 
-    /// A connection was turned away for what it said behind the door.
+    /// Counts a connection that was accepted here and then rejected by the protocol layer above.
     pub fn count_refused(&self) {
         self.refused.fetch_add(1, Relaxed);
     }
 
-    /// Performs what has to come before the first byte of the protocol inside. Only the handshake
-    /// has a time limit of its own: the caller bounds the whole. Whom it turns away is warned of in the
-    /// log, not who leaves by himself.
+    /// Detects plaintext or TLS and performs any handshake. Only the handshake has its own timeout: the caller must
+    /// bound the whole call. Rejections are logged as warnings; clients that disconnect by themselves are not.
     ///
     /// # Errors
-    /// [`Refused`]; the connection is closed then.
+    /// [`Refused`]; the connection is closed.
     pub async fn enter<S: Peek>(&self, stream: S) -> Result<Entered<S>, Refused> {
         let ends = stream.ends();
         let entered = self.look(stream).await;
@@ -143,13 +142,13 @@ impl Door {
     }
 }
 
-/// Tells who speaks HTTP/1 what is wrong; everybody else sees the end of the connection.
+/// Rejects a plaintext connection. HTTP/1 clients get a response that says to use TLS; others are just disconnected.
 async fn turn_away<S: AsyncRead + AsyncWrite + Unpin>(mut stream: S) {
     let mut request = vec![0; REQUEST_READ_BYTES];
     let Ok(count) = stream.read(&mut request).await else { return };
     let is_http1 = request[..count].first().is_some_and(u8::is_ascii_uppercase)
         && !request[..count].starts_with(b"PRI ");
-    // They may be gone: the connection ends either way.
+    // The client may have disconnected; the connection is closed either way.
     if is_http1 && stream.write_all(USE_TLS).await.is_ok() {
         let _ = stream.shutdown().await;
     }

@@ -1,7 +1,7 @@
-//! Signatures of ECDSA that ring does not verify: on the curve P-521, which etcd makes its own certificates
-//! with, and with SHA-512, which is what the authorities of many a guide sign with.
+//! Verifies the ECDSA signatures that ring does not support: curve P-521, which etcd uses for its self-signed
+//! certificates, and SHA-512, which many setup guides choose for their CAs.
 //!
-//! They are only verified: no secret goes through here, so that it need not take the same time for each.
+//! Verification handles no secrets, so this code need not be constant-time.
 
 use p521::ecdsa::signature::hazmat::PrehashVerifier;
 use rustls::pki_types::{
@@ -13,7 +13,7 @@ pub(crate) static P256_SHA512: &dyn SignatureVerificationAlgorithm =
     &Ecdsa(alg_id::ECDSA_P256, alg_id::ECDSA_SHA512, p256::<Sha512>);
 pub(crate) static P384_SHA512: &dyn SignatureVerificationAlgorithm =
     &Ecdsa(alg_id::ECDSA_P384, alg_id::ECDSA_SHA512, p384::<Sha512>);
-/// OpenSSL takes SHA-256 for every curve unless it is told otherwise.
+/// OpenSSL defaults to SHA-256 for every curve.
 pub(crate) static P521_SHA256: &dyn SignatureVerificationAlgorithm =
     &Ecdsa(alg_id::ECDSA_P521, alg_id::ECDSA_SHA256, p521::<Sha256>);
 pub(crate) static P521_SHA384: &dyn SignatureVerificationAlgorithm =
@@ -21,11 +21,11 @@ pub(crate) static P521_SHA384: &dyn SignatureVerificationAlgorithm =
 pub(crate) static P521_SHA512: &dyn SignatureVerificationAlgorithm =
     &Ecdsa(alg_id::ECDSA_P521, alg_id::ECDSA_SHA512, p521::<Sha512>);
 
-/// The key's algorithm, the signature's, and what verifies: key, message, signature.
+/// The key algorithm, the signature algorithm, and a verification function of (key, message, signature).
 #[derive(Debug)]
 struct Ecdsa(AlgorithmIdentifier, AlgorithmIdentifier, fn(&[u8], &[u8], &[u8]) -> bool);
 
-/// The curves' crates have types of the same names.
+/// Defines the verification function for one curve. The curves' crates all use the same type names.
 macro_rules! verifier {
     ($curve:ident) => {
         fn $curve<D: Digest>(key: &[u8], message: &[u8], signature: &[u8]) -> bool {

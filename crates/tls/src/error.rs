@@ -1,4 +1,4 @@
-//! What can be wrong with files and with handshakes. Every text is one line: what, where, what to do.
+//! Errors of files and handshakes. Each message is one line: the problem, its location and the remedy.
 
 use std::path::PathBuf;
 #[cfg(feature = "connections")]
@@ -7,12 +7,12 @@ use std::time::Duration;
 /// A file, an option or a request that cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// A file cannot be used as what it is given for.
+    /// A certificate, key or CRL file is unreadable or invalid.
     #[error("{}: {why}", path.display())]
     File {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it and what to do.
+        /// The problem and its remedy.
         why: String,
     },
     /// Options that contradict each other or name something unknown.
@@ -23,28 +23,28 @@ pub enum Error {
     Material(String),
 }
 
-/// Why a handshake ended without a connection.
+/// Why a handshake failed.
 #[cfg(feature = "connections")]
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum HandshakeError {
-    /// The other side said too little in time.
+    /// The peer did not complete the handshake in time.
     #[error("no TLS handshake within {after:?}")]
     TimedOut {
-        /// The limit.
+        /// The handshake timeout.
         after: Duration,
     },
-    /// The other side's certificate is missing, does not verify, is revoked or is not of those allowed.
+    /// The peer's certificate is missing, fails verification, is revoked or has no allowed name.
     #[error("certificate refused: {why}")]
     Certificate {
-        /// What is wrong with it.
+        /// Why the certificate was rejected.
         why: String,
-        /// The client that it says it is, where a server refused it.
+        /// The unverified subject of the client's certificate; set only on the server side.
         subject: Option<String>,
     },
-    /// The other side refused, and this is the reason it gave.
+    /// The peer rejected the handshake, for the given reason.
     #[error("refused by the other side: {0}")]
     Refused(String),
-    /// What arrived is not TLS, or no version or cipher suite is common.
+    /// The peer did not send TLS, or shares no TLS version or cipher suite with this side.
     #[error("TLS handshake failed: {0}")]
     Protocol(String),
     /// The connection broke.

@@ -1,43 +1,43 @@
-//! Until when the loaded certificates are valid.
+//! Expiry times of the loaded certificates.
 
-/// The ends of validity of what is loaded, in seconds since 1970.
+/// When the loaded certificates expire, in seconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Expiry {
-    /// End of the certificate this side shows; none when it shows none.
+    /// Expiry of this side's own certificate; `None` if it has no certificate.
     pub leaf: Option<i64>,
-    /// Soonest end among the trusted authorities; none when there is no bundle of them.
+    /// Earliest expiry among the trusted CAs; `None` if there is no CA bundle.
     pub ca: Option<i64>,
 }
 
-/// How much time is left.
+/// How close a certificate is to expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standing {
-    /// More than 30 days, or nothing that could end.
+    /// More than 30 days remain, or there is no certificate.
     Fine,
     /// At most 30 days.
     Month,
     /// At most 7 days.
     Week,
-    /// Over.
+    /// The certificate has expired.
     Expired,
 }
 
 const DAY_S: i64 = 24 * 3600;
 
 impl Expiry {
-    /// The sooner of the two ends.
+    /// The earlier of the leaf's and the CAs' expiry times.
     pub fn soonest(self) -> Option<i64> {
         self.leaf.into_iter().chain(self.ca).min()
     }
 
-    /// How much time is left at `now`, in seconds since 1970.
+    /// Classifies the earliest expiry at `now`, in seconds since the Unix epoch.
     pub fn standing(self, now: i64) -> Standing {
         self.soonest().map_or(Standing::Fine, |end| Standing::at(end, now))
     }
 }
 
 impl Standing {
-    /// How much time is left at `now` of something that ends at `end`, both in seconds since 1970.
+    /// Classifies the time left from `now` until the expiry time `end`, both in seconds since the Unix epoch.
     pub fn at(end: i64, now: i64) -> Self {
         match end.saturating_sub(now) {
             left if left < 0 => Self::Expired,

@@ -1,4 +1,4 @@
-//! What a certificate says, read once for all who ask.
+//! Parses the certificate fields that the rest of the crate needs.
 
 use std::net::IpAddr;
 
@@ -9,7 +9,7 @@ use x509_parser::x509::X509Version;
 
 use crate::make::Usage;
 
-/// The fields of a certificate that anything here decides on.
+/// The certificate fields that this crate's checks use.
 #[derive(Debug, Clone)]
 pub(crate) struct Facts {
     pub(crate) common_name: Option<String>,
@@ -23,10 +23,10 @@ pub(crate) struct Facts {
     #[cfg(feature = "connections")]
     pub(crate) subject: String,
     pub(crate) is_ca: bool,
-    /// Whether it may vouch for others: an authority's that is not for something else alone. Before
-    /// version 3 certificates could not say so.
+    /// Whether the certificate may issue others: it is a CA whose key usage, if present, allows certificate signing.
+    /// Certificates older than X.509 v3 have no basic constraints and count as CAs.
     pub(crate) may_issue: bool,
-    /// How many may stand between it and a leaf.
+    /// The path length constraint: the maximum number of intermediate CAs between this CA and a leaf.
     pub(crate) between_max: Option<usize>,
     /// SubjectPublicKeyInfo, DER.
     pub(crate) public_key: Vec<u8>,
@@ -46,7 +46,7 @@ impl Facts {
         let (may_issue, between_max) = issuing(&certificate)?;
         let names = certificate.subject().iter_common_name();
         Ok(Self {
-            // Go keeps the last of several, and etcd's users are what Go reads.
+            // Go keeps the last of several common names, and etcd uses that one as the user name.
             common_name: names.filter_map(|name| name.as_str().ok()).last().map(str::to_owned),
             dns_names,
             ip_addresses,
@@ -74,11 +74,11 @@ impl Facts {
     }
 }
 
-/// Longest subject that is shown; who is not let in says what he likes.
+/// Length limit of a logged subject: a rejected client controls this text.
 #[cfg(feature = "connections")]
 const SUBJECT_CHARS_MAX: usize = 200;
 
-/// Whom a certificate is for, fit for a line of a log.
+/// A certificate's subject, escaped and truncated for logging.
 #[cfg(feature = "connections")]
 pub(crate) fn subject(der: &[u8]) -> Option<String> {
     let (_, certificate) = X509Certificate::from_der(der).ok()?;
@@ -86,7 +86,7 @@ pub(crate) fn subject(der: &[u8]) -> Option<String> {
     Some(subject.chars().flat_map(char::escape_debug).take(SUBJECT_CHARS_MAX).collect())
 }
 
-/// A serial number as one: DER puts a zero in front of a high bit.
+/// Strips a serial number's leading zeros: DER prepends a zero byte when the high bit is set.
 pub(crate) fn number(serial: &[u8]) -> Vec<u8> {
     serial.iter().copied().skip_while(|byte| *byte == 0).collect()
 }
@@ -120,7 +120,7 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
         .ok()
 }
 
-/// Whether it may issue others, and how many may follow each other below it: Go's rules.
+/// Returns whether the certificate may issue others, and its path length constraint, by Go's rules.
 fn issuing(certificate: &X509Certificate<'_>) -> Result<(bool, Option<usize>), String> {
     let damaged = |error| format!("its basic constraints or key usage cannot be read: {error}");
     let constraints = certificate.basic_constraints().map_err(damaged)?;
@@ -135,7 +135,7 @@ fn issuing(certificate: &X509Certificate<'_>) -> Result<(bool, Option<usize>), S
     Ok((is_ca && may_sign, between_max))
 }
 
-/// Whether servers, and whether clients, may show it. Without the extension everybody may.
+/// Returns whether the extended key usage allows (server, client) use. Without the extension, both are allowed.
 fn purposes(certificate: &X509Certificate<'_>) -> Result<(bool, bool), String> {
     let damaged = |error| format!("its extended key usage cannot be read: {error}");
     match certificate.extended_key_usage().map_err(damaged)? {

@@ -1,4 +1,4 @@
-//! Reading files of certificates and keys, with the usual mistakes in words.
+//! Reads certificate and key files, with error messages that explain common mistakes.
 
 use std::io::ErrorKind;
 use std::os::unix::fs::FileTypeExt;

@@ -1,4 +1,4 @@
-//! The time limit of handshakes, and their failures in words.
+//! The handshake timeout, and readable messages for handshake failures.
 
 use std::cell::Cell;
 use std::io;
@@ -13,13 +13,13 @@ use crate::provider::rustls_error;
 use crate::verifier::words;
 
 tokio::task_local! {
-    /// Whose certificate this handshake refused: the errors of rustls do not say it.
+    /// The subject of the certificate that this handshake rejected. rustls errors do not include it.
     static REFUSED: Cell<Option<String>>;
 }
 
-/// Notes whose certificate is refused, for the error that the handshake ends with.
+/// Records a rejected certificate's subject for the handshake's error.
 pub(crate) fn note_refused(certificate: &[u8]) {
-    // Outside of a handshake nobody asks.
+    // The task-local is unset outside a handshake, where the subject is not needed.
     let _ = REFUSED.try_with(|refused| refused.set(subject(certificate)));
 }
 
@@ -52,7 +52,7 @@ fn reason(error: &io::Error) -> HandshakeError {
     }
 }
 
-/// The alerts that come from certificates, in words; others by their name.
+/// Explains common TLS alerts; other alerts are reported by name.
 fn alert_words(alert: AlertDescription) -> String {
     use AlertDescription as A;
     match alert {

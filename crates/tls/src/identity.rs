@@ -15,7 +15,7 @@ use crate::provider::provider;
 /// The kinds of keys that ring signs with.
 pub(crate) const KEYS: &str = "ECDSA P-256 or P-384, Ed25519, or RSA of 2048 to 8192 bits";
 
-/// What one side shows.
+/// The certificate chain and key that a client or server presents.
 #[derive(Debug)]
 pub(crate) struct Identity {
     pub(crate) shown: Arc<SingleCertAndKey>,
@@ -23,8 +23,8 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Reads both files. Refuses a pair that does not match: one of them was replaced and the other not
-    /// yet.
+    /// Reads both files. Rejects a certificate and key that do not match, as happens when only one has been replaced so
+    /// far.
     pub(crate) fn read(cert: &Path, key: &Path, contents: &mut Contents) -> Result<Self, Error> {
         let in_cert = |why| at(cert, why);
         let in_key = |why| at(key, why);

@@ -1,10 +1,9 @@
-//! A leaf in the form in which webpki takes one.
+//! Adapts leaf certificates to a form that webpki accepts.
 //!
-//! Go, and etcd with it, takes two kinds of leaves that webpki refuses: those before X.509 version 3, which
-//! `openssl x509 -req` makes when it is given no extensions, and those that say they are an authority's.
-//! Neither changes who vouches for them. Webpki is given them as version 3 and without that claim, and
-//! verifies path, times, purposes and names as for any other; only where it checks the signature over the
-//! leaf, what was signed is put back.
+//! Go, and therefore etcd, accepts two kinds of leaf certificates that webpki rejects: those older than X.509 v3, which
+//! `openssl x509 -req` creates when given no extensions, and those marked as a CA. Neither property affects the chain
+//! of trust. webpki gets a copy rewritten as v3 without basic constraints, and verifies its path, validity period, key
+//! usages and names as usual. Only the check of the leaf's signature uses the original signed bytes.
 
 use rustls::pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm,
@@ -16,31 +15,31 @@ use x509_parser::x509::X509Version;
 
 /// `[0] { INTEGER 2 }`: version 3 (RFC 5280, section 4.1).
 const VERSION_3: &[u8] = &[0xa0, 3, 2, 1, 2];
-/// The context tags of the version and the extensions there.
+/// The context-specific tags of the version and extensions fields in RFC 5280.
 const VERSION: u32 = 0;
 const EXTENSIONS: u32 = 3;
-/// How an extension of basic constraints begins: its object identifier, 2.5.29.19.
+/// The start of a basic constraints extension: its OID, 2.5.29.19.
 const BASIC_CONSTRAINTS: &[u8] = &[6, 3, 0x55, 0x1d, 0x13];
 
-/// A certificate that somebody shows for himself.
+/// The end-entity certificate that a peer presented.
 pub(crate) struct Leaf<'a> {
     der: CertificateDer<'a>,
-    /// Where it is not as it was shown: the part that was signed, before and after.
+    /// If the certificate was rewritten: its original and its rewritten `TBSCertificate`.
     changed: Option<(&'a [u8], Vec<u8>)>,
 }
 
 impl<'a> Leaf<'a> {
     pub(crate) fn new(shown: &'a CertificateDer<'_>) -> Self {
-        // What cannot be read is webpki's to refuse.
+        // An unparsable certificate is passed on unchanged, for webpki to reject.
         adapt(shown).unwrap_or(Self { der: shown.as_ref().into(), changed: None })
     }
 
-    /// What webpki can read. Its key and its names are those of the one that was shown.
+    /// The certificate to give to webpki. Its key and names are those of the original.
     pub(crate) fn der(&self) -> &CertificateDer<'a> {
         &self.der
     }
 
-    /// Verifies it with algorithms that know what was signed.
+    /// Calls `verify` with algorithms that check the leaf's signature against the original signed bytes.
     pub(crate) fn verify<T>(
         &self,
         algorithms: &[&'static dyn SignatureVerificationAlgorithm],
@@ -55,7 +54,7 @@ impl<'a> Leaf<'a> {
     }
 }
 
-/// None for one that webpki takes as it is.
+/// Rewrites a certificate for webpki; `None` if it needs no change or cannot be parsed.
 fn adapt<'a>(shown: &'a CertificateDer<'_>) -> Option<Leaf<'a>> {
     let (_, certificate) = X509Certificate::from_der(shown).ok()?;
     if certificate.version() == X509Version::V3 && !certificate.is_ca() {
@@ -88,7 +87,7 @@ fn fields(content: &[u8]) -> Option<Vec<u8>> {
     Some(fields)
 }
 
-/// What stands one after the other, each also as its bytes.
+/// Splits concatenated DER elements, returning each one parsed and as raw bytes.
 fn elements(mut content: &[u8]) -> Option<Vec<(Any<'_>, &[u8])>> {
     let mut elements = Vec::new();
     while !content.is_empty() {
@@ -103,7 +102,7 @@ fn with_content(element: &Any<'_>, content: &[u8]) -> Option<Vec<u8>> {
     Any::new(element.header.clone(), content).to_der_vec().ok()
 }
 
-/// An algorithm that looks at what was signed where it is given what webpki was.
+/// Wraps a signature algorithm to verify the original bytes (`signed`) in place of the rewritten ones (`given`).
 #[derive(Debug)]
 struct Restoring<'a> {
     algorithm: &'static dyn SignatureVerificationAlgorithm,

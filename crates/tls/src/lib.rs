@@ -1,23 +1,23 @@
 //! Certificates and TLS: load, reload while running, verify, make.
 //!
-//! The only crate that names rustls, so that everybody has the same provider ([`install_provider`],
-//! docs/decisions/0009), the same rules for certificates and the same words when a file is wrong. It
-//! must never fall back to something weaker: a file that is missing, half written or does not fit
-//! leaves what was loaded before in use, and a handshake that fails any check ends the connection.
-//! It must never write a key that others can read, or put one into a log or an error.
+//! This is the only crate that uses rustls directly, so all programs share one crypto provider ([`install_provider`],
+//! docs/decisions/0009), one set of certificate rules and the same error messages. It must never fall back to something
+//! weaker: if a file is missing, half written or mismatched, the previous configuration stays in use, and a handshake
+//! that fails any check closes the connection. It must never write a key that other users can read, or put a key into a
+//! log or an error.
 //!
 //! Called by the agent and by raft (listeners and connections), and by the charm's short programs
 //! ([`make`] and [`BlockingClient`] only, with `default-features = false`). Decisions and invariants are in DESIGN.md.
 //!
-//! - [`Server`], [`Client`]: the two ends of a connection; [`Stream`] is plain or TLS.
-//! - [`BlockingClient`]: the end that a program without a runtime has.
-//! - [`Policy`], [`Version`], [`CipherSuite`], [`Alpn`]: what is spoken and with whom.
-//! - [`Door`], [`Openings`]: what a listener lets in, and how many may be at the door.
-//! - [`Reloader`]: notices that files were replaced.
-//! - [`Expiry`]: until when what is loaded is valid.
+//! - [`Server`], [`Client`]: the two ends of a connection; [`Stream`] is plaintext or TLS.
+//! - [`BlockingClient`]: a client for programs without an async runtime.
+//! - [`Policy`], [`Version`], [`CipherSuite`], [`Alpn`]: protocol settings and allowed peers.
+//! - [`Door`], [`Openings`]: which connections a listener accepts, and how many may be pending.
+//! - [`Reloader`]: reloads files that were replaced.
+//! - [`Expiry`]: when the loaded certificates expire.
 //! - [`shared_ca()`]: whether one CA bundle accepts the certificates of another.
-//! - [`pem`]: PEM text, taken apart; the one reader of it.
-//! - [`make`]: keys, requests, certificates and authorities; reading and comparing them.
+//! - [`pem`]: the project's only PEM parser.
+//! - [`make`]: creates, inspects and compares keys, CSRs, certificates and CAs.
 
 mod blocking;
 #[cfg(feature = "connections")]

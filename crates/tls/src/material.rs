@@ -1,16 +1,16 @@
-//! What files of certificates, keys and revocations hold: which blocks count in which file, and the
-//! reason in words when there is none or one that does not belong there.
+//! Parses certificate, key and CRL files: which PEM blocks each may contain, and the error for a missing or misplaced
+//! block.
 
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer, PrivateKeyDer};
 
 use crate::facts::Facts;
 use crate::pem::{self, Block};
 
-/// How everything here starts in DER: a SEQUENCE.
+/// The DER tag of a SEQUENCE, the first byte of every certificate, key and CRL.
 const SEQUENCE: u8 = 0x30;
 
-/// All certificates of the text; at least one, and every one can be read. Keys and requests may stand
-/// beside them. One certificate in DER is taken as well.
+/// Returns all certificates in the PEM text; there must be at least one, and all must parse. Keys and CSRs in the text
+/// are ignored. A single DER certificate is also accepted.
 pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     const WHAT: &str = "certificate";
     if let Some(der) = binary(text) {
@@ -33,8 +33,8 @@ pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, 
     found.into_iter().map(readable).collect()
 }
 
-/// What `read` makes of every revocation list of the text; at least one, and nothing else: a certificate
-/// among them would look revoked and not be. One list in DER is taken as well.
+/// Applies `read` to every CRL in the PEM text. There must be at least one CRL and no other block: a certificate in the
+/// file would look revoked but not be. A single DER CRL is also accepted.
 #[cfg(feature = "connections")]
 pub(crate) fn revocation_lists<T>(
     text: &[u8],
@@ -75,7 +75,7 @@ pub(crate) fn private_key(text: &[u8]) -> Result<PrivateKeyDer<'static>, String>
     }
 }
 
-/// The one signing request of the text, which is all that is in it.
+/// Returns the CSR in the PEM text, which must contain exactly one CSR and no other block.
 pub(crate) fn signing_request(
     text: &[u8],
 ) -> Result<CertificateSigningRequestDer<'static>, String> {
@@ -99,7 +99,7 @@ fn binary(file: &[u8]) -> Option<&[u8]> {
     (file.first() == Some(&SEQUENCE) && !pem::has_mark(file)).then_some(file)
 }
 
-/// The blocks of a text that must have some, in words that say which of the usual mistakes it is.
+/// Parses the PEM blocks of a text that must have at least one. The errors tell an empty file from a non-PEM file.
 fn blocks(text: &[u8], what: &str) -> Result<Vec<Block>, String> {
     if text.iter().all(u8::is_ascii_whitespace) {
         return Err(format!("the file is empty: write a {what} into it"));
@@ -111,8 +111,8 @@ fn blocks(text: &[u8], what: &str) -> Result<Vec<Block>, String> {
     Ok(blocks)
 }
 
-/// Those that are wanted, at least one. Another must be of a kind that may stand beside them: who put it
-/// there expects something of it.
+/// Returns the wanted blocks; there must be at least one. Any other block must satisfy `may_stand_beside`, because the
+/// operator who added it expects it to have an effect.
 fn choose(
     blocks: Vec<Block>,
     what: &str,
@@ -142,7 +142,7 @@ fn at(block: &Block, why: &str) -> String {
     format!("line {}: {why}", block.line)
 }
 
-/// How to get at what a block holds, for kinds that hold certificates in another form.
+/// A hint for the error about a misplaced block, such as how to convert it to a plain certificate.
 fn remedy(block: &Block) -> &'static str {
     match &*block.label {
         "TRUSTED CERTIFICATE" => ", or write it as a plain one (openssl x509 -in FILE)",

@@ -1,5 +1,5 @@
-//! Connections that were accepted and have not said yet what they want: their number has a bound of
-//! its own, so that clients that say nothing keep nobody out.
+//! Limits pending connections: those accepted whose client has not yet completed its opening exchange. They have a
+//! separate limit so that silent clients cannot lock others out.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -10,11 +10,11 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
-/// How long an opening goes on undisturbed when all places are taken: many times what a handshake
-/// takes on a busy machine, so that a crowd of honest clients waits instead of pushing itself out.
+/// How long a pending connection is safe from eviction when all slots are taken. Many times the duration of a handshake
+/// on a busy machine, so that a burst of legitimate clients queues instead of evicting each other.
 const GRACE: Duration = Duration::from_secs(1);
 
-/// The places of one listener.
+/// One listener's slots for pending connections.
 #[derive(Debug)]
 pub struct Openings {
     places: usize,
@@ -25,7 +25,7 @@ pub struct Openings {
 #[derive(Debug, Default)]
 struct Taken {
     next: u64,
-    /// In the order in which they came.
+    /// The pending connections, in arrival order.
     waiting: BTreeMap<u64, Place>,
     pushed_out: u64,
 }
@@ -33,11 +33,11 @@ struct Taken {
 #[derive(Debug)]
 struct Place {
     since: Instant,
-    /// Dropped to push the holder out.
+    /// Dropping this sender evicts the connection.
     _stay: oneshot::Sender<()>,
 }
 
-/// The place of one connection, free again when dropped.
+/// One pending connection's slot, released on drop.
 #[derive(Debug)]
 pub struct Opening {
     openings: Arc<Openings>,
@@ -46,13 +46,13 @@ pub struct Opening {
 }
 
 impl Openings {
-    /// This many at once.
+    /// Allows `places` pending connections at a time.
     pub fn new(places: usize) -> Arc<Self> {
         Arc::new(Self { places, taken: Mutex::default(), left: Notify::new() })
     }
 
-    /// Takes a place. When there is none, the one who has taken longest is pushed out, once a
-    /// second has passed since it came; until then this waits.
+    /// Takes a slot. If none is free, waits until one is released or the oldest pending connection is one second old,
+    /// and in that case evicts it.
     pub async fn enter(self: &Arc<Self>) -> Opening {
         loop {
             let left = self.left.notified();
@@ -60,17 +60,17 @@ impl Openings {
                 Ok(opening) => return opening,
                 Err(free_at) => free_at,
             };
-            // Whichever comes first: the loop looks again.
+            // Retry when a slot is released or the grace period ends, whichever is first.
             let _ = tokio::time::timeout_at(free_at, left).await;
         }
     }
 
-    /// Those who were pushed out since the start.
+    /// The number of connections evicted since startup.
     pub fn pushed_out(&self) -> u64 {
         self.taken.lock().pushed_out
     }
 
-    /// Takes a place, or says when one can be taken at the latest.
+    /// Takes a slot, or returns the time by which one will be available.
     fn try_enter(self: &Arc<Self>, now: Instant) -> Result<Opening, Instant> {
         let mut taken = self.taken.lock();
         if taken.waiting.len() >= self.places
@@ -92,7 +92,7 @@ impl Openings {
 }
 
 impl Opening {
-    /// Waits for what opens the connection, and gives the place back; none when pushed out before.
+    /// Awaits `opened` and releases the slot. Returns `None` if the connection is evicted first.
     pub async fn wait_for<F: Future>(mut self, opened: F) -> Option<F::Output> {
         tokio::select! {
             biased;

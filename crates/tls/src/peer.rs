@@ -1,20 +1,20 @@
-//! Who is at the other end.
+//! The peer's identity, from its certificate.
 
 use std::net::IpAddr;
 
 use crate::facts::{Facts, hex};
 
-/// What the verified certificate of the other side says.
+/// Fields of the peer's verified certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerCertificate {
     /// Common name of the subject: etcd's user name under `--client-cert-auth`. The last one when
     /// there are several, as Go reads it.
     pub common_name: Option<String>,
-    /// DNS names it may stand for.
+    /// The DNS SANs.
     pub dns_names: Vec<String>,
-    /// Addresses it may stand for.
+    /// The IP address SANs.
     pub ip_addresses: Vec<IpAddr>,
-    /// End of validity, in seconds since 1970.
+    /// Expiry time, in seconds since the Unix epoch.
     pub not_after: i64,
     /// Serial number, lower-case hexadecimal.
     pub serial: String,

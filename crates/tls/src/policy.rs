@@ -1,4 +1,4 @@
-//! What is spoken and with whom.
+//! TLS protocol settings and allowed peers.
 
 use std::fmt;
 use std::str::FromStr;
@@ -11,11 +11,11 @@ use rustls::crypto::CryptoProvider;
 use crate::provider::provider;
 use crate::{CipherSuite, Error};
 
-/// Longest time a handshake may take unless the policy says otherwise: a client that connects and
-/// says nothing must not hold a connection (GHSA-6vch-q96h-7gc3).
+/// The default handshake timeout: a client that connects and sends nothing must not hold a connection
+/// (GHSA-6vch-q96h-7gc3).
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Versions of TLS that are spoken.
+/// The supported TLS versions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Version {
     /// TLS 1.2.
@@ -69,20 +69,20 @@ impl Alpn {
     }
 }
 
-/// What one side speaks and whom it lets in.
+/// The protocol settings and allowed peers of a client or server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Policy {
-    /// Oldest version.
+    /// Minimum TLS version.
     pub min: Version,
-    /// Newest version; none is the newest there is.
+    /// Maximum TLS version; `None` means the newest supported.
     pub max: Option<Version>,
-    /// Cipher suites; empty is the usual ones. Suites for TLS 1.3 are restricted only when one of
-    /// them is named: etcd's lists name those of TLS 1.2, and go on speaking 1.3.
+    /// Cipher suites; empty means the defaults. TLS 1.3 suites are restricted only if the list names one: etcd
+    /// configurations list TLS 1.2 suites and still allow TLS 1.3.
     pub cipher_suites: Vec<CipherSuite>,
-    /// Common names of which the other side's certificate must carry one; empty lets every one in.
+    /// The peer's certificate must have one of these common names; empty allows any.
     pub allowed_cn: Vec<String>,
-    /// Host names or addresses of which the other side's certificate must be valid for one; empty
-    /// lets every one in. Not together with `allowed_cn`.
+    /// The peer's certificate must be valid for one of these host names or IP addresses; empty allows any. Mutually
+    /// exclusive with `allowed_cn`.
     pub allowed_hostnames: Vec<String>,
     /// Application protocols, most wanted first; empty negotiates none.
     pub alpn: Vec<Alpn>,
@@ -91,7 +91,7 @@ pub struct Policy {
 }
 
 impl Default for Policy {
-    /// TLS 1.2 and newer, usual suites, everybody, no application protocol, [`HANDSHAKE_TIMEOUT`].
+    /// TLS 1.2 and newer, the default suites, no name restrictions, no ALPN, and [`HANDSHAKE_TIMEOUT`].
     fn default() -> Self {
         Self {
             min: Version::Tls12,
@@ -111,9 +111,9 @@ impl Policy {
     ///
     /// # Errors
     ///
-    /// [`Error::Options`]: oldest version newer than the newest, suites for TLS 1.3 alone (etcd
-    /// refuses this too), suites that leave a version without any, names and host names at once, or a
-    /// time limit of zero.
+    /// [`Error::Options`] if `min` exceeds `max`, suites are set although only TLS 1.3 is allowed (etcd rejects this
+    /// too), no suite fits the only allowed version, both `allowed_cn` and `allowed_hostnames` are set, or the timeout
+    /// is zero.
     pub fn check(&self) -> Result<(), Error> {
         let refuse = |why: String| Err(Error::Options(why));
         if let Some(max) = self.max.filter(|max| *max < self.min) {
@@ -151,7 +151,7 @@ impl Policy {
         versions
     }
 
-    /// The provider with the suites that are left.
+    /// The crypto provider, restricted to this policy's cipher suites.
     pub(crate) fn provider(&self) -> Arc<CryptoProvider> {
         if self.cipher_suites.is_empty() {
             return Arc::clone(provider());

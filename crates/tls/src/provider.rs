@@ -16,15 +16,15 @@ static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| {
     Arc::new(provider)
 });
 
-/// What everything in this crate computes with.
+/// The crypto provider that this whole crate uses.
 pub(crate) fn provider() -> &'static Arc<CryptoProvider> {
     &PROVIDER
 }
 
-/// Makes ring the provider of the process, for libraries that take the process's (reqwest). Does
-/// nothing when there is one already.
+/// Installs ring as the process-wide default provider, for libraries that use the default (reqwest). Does nothing if
+/// one is already installed.
 pub fn install_provider() {
-    // Fails when the process has a provider already: then that one serves.
+    // Fails only if the process already has a provider, which then stays in use.
     let _ = rustls::crypto::ring::default_provider().install_default();
 }
 
@@ -34,8 +34,8 @@ pub fn is_certificate_error(error: &(dyn std::error::Error + 'static)) -> bool {
     matches!(rustls_error(error), Some(rustls::Error::InvalidCertificate(_)))
 }
 
-/// The first error of rustls in a chain of causes. What an I/O error wraps is not its `source`, which is
-/// already that one's: it is stepped into.
+/// Finds the first rustls error in a chain of causes. `io::Error::source` skips the wrapped error and returns that
+/// error's source, so I/O errors are unwrapped with `get_ref` instead.
 pub(crate) fn rustls_error<'a>(
     error: &'a (dyn std::error::Error + 'static),
 ) -> Option<&'a rustls::Error> {

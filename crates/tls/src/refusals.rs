@@ -1,4 +1,4 @@
-//! Connections that were turned away, in the log: a flood of them costs a bounded number of lines.
+//! Rate-limited logging of rejected connections.
 
 use std::collections::HashSet;
 use std::net::{IpAddr, SocketAddr};
@@ -9,26 +9,26 @@ use tracing::field;
 
 use crate::{HandshakeError, Refused};
 
-/// For so long one refusal is told once, however often it happens.
+/// Identical rejections are logged once per period.
 const PERIOD: Duration = Duration::from_secs(60);
 
-/// Different ones told within that time; the rest is counted.
+/// Distinct rejections logged per period; further ones are only counted.
 const TOLD_MAX: usize = 10;
 
-/// Where a connection came from, and what it came to; none for a socket of this machine.
+/// A connection's remote and local address; `None` for a Unix socket.
 pub(crate) type Ends = Option<(SocketAddr, SocketAddr)>;
 
-/// What is said of a connection that was turned away.
+/// The fields by which rejections are deduplicated.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Refusal {
-    /// Without the port, which is another each time.
+    /// The client's address without the port, which differs for each connection.
     from: Option<IpAddr>,
     why: String,
-    /// Whose certificate was shown.
+    /// The subject of the presented certificate.
     subject: Option<String>,
 }
 
-/// Those of one listening side.
+/// The rejection log state of one TLS server.
 #[derive(Debug, Default)]
 pub(crate) struct Refusals(Mutex<Period>);
 
@@ -40,7 +40,7 @@ struct Period {
 }
 
 impl Refusals {
-    /// One warning for a connection that was turned away, unless there were enough.
+    /// Logs a warning for a rejected connection, unless the rate limit suppresses it.
     pub(crate) fn tell(&self, ends: Ends, why: &Refused) {
         self.tell_left_out();
         let subject = match why {
@@ -56,7 +56,7 @@ impl Refusals {
         }
     }
 
-    /// Says how many were left out, once their time is over.
+    /// Logs the number of suppressed warnings once the period has ended.
     pub(crate) fn tell_left_out(&self) {
         if let Some(count) = self.left_out(Instant::now()) {
             tracing::warn!(count, "turned more connections away, not told one by one");
@@ -71,7 +71,7 @@ impl Refusals {
         is_told
     }
 
-    /// Begins anew when the time is over; says how many were not told, if any.
+    /// If the period has ended, resets it and returns the number of suppressed warnings, if any.
     fn left_out(&self, now: Instant) -> Option<u64> {
         let mut period = self.0.lock();
         if period.began.is_none_or(|began| now < began + PERIOD) {

@@ -1,4 +1,4 @@
-//! A thread that notices replaced files and has them read again.
+//! A thread that reloads certificate files when they change.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,37 +11,37 @@ use parking_lot::Mutex;
 use crate::watch::{Look, Watched, Worsened};
 use crate::{Client, Error, Server};
 
-/// Time between two looks at the files.
+/// Interval between polls of the files.
 pub const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// What reading the files again came to.
+/// The result of a successful reload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reloaded {
     /// The content is what was loaded already.
     Unchanged,
-    /// New content serves from the next handshake on.
+    /// The files changed; new handshakes use the new contents.
     Changed,
 }
 
-/// One side whose files are watched.
+/// A server or client whose files are watched.
 #[derive(Debug, Clone)]
 pub enum Side {
-    /// A listening side.
+    /// A TLS server.
     Server(Server),
-    /// A connecting side.
+    /// A TLS client.
     Client(Client),
 }
 
-/// Watches the files of its sides. They are polled, because notifications do not cross every file
-/// system that certificates are mounted from. The thread ends within one look after this is dropped;
-/// it is not waited for, since a file system may hang.
+/// Watches the files of servers and clients. It polls, because change notifications do not work on every file system
+/// that certificates are mounted from. After a drop the thread exits within one poll; it is not joined, since a file
+/// system may hang.
 pub struct Reloader {
-    /// Holds at most one order: a second look at once would find nothing new.
+    /// Reload requests. The capacity is one: a second immediate reload would find nothing new.
     orders: SyncSender<()>,
     last: Arc<Mutex<LastLook>>,
 }
 
-/// What the last look that has ended came to.
+/// The result of the last completed poll.
 #[derive(Debug, Default)]
 struct LastLook {
     began: Option<SystemTime>,
@@ -55,13 +55,13 @@ impl fmt::Debug for Reloader {
 }
 
 impl Reloader {
-    /// Starts the thread. It looks at once, and then every `interval` (usually [`RELOAD_INTERVAL`]). A
-    /// problem is logged once, and what was loaded stays; so is that a certificate ends within 30
-    /// days, within 7, or has ended.
+    /// Starts the thread, which polls immediately and then every `interval` (usually [`RELOAD_INTERVAL`]). A reload
+    /// error is logged once, and the loaded certificates stay in use. Expiry is logged once at each stage: within 30
+    /// days, within 7 days, and expired.
     ///
     /// # Errors
     ///
-    /// [`Error::Options`] when the system gives no thread.
+    /// [`Error::Options`] if the thread cannot be spawned.
     pub fn start(sides: Vec<Side>, interval: Duration) -> Result<Self, Error> {
         let (orders, ordered) = sync_channel(1);
         let last = Arc::new(Mutex::new(LastLook::default()));
@@ -74,19 +74,19 @@ impl Reloader {
         Ok(Self { orders, last })
     }
 
-    /// Has the files read at once, changed or not. Does not wait.
+    /// Requests an immediate reload, whether or not the files changed. Does not wait.
     pub fn look_now(&self) {
-        // Full: a look is about to begin. Disconnected: it cannot be, the thread outlives this.
+        // A full channel means a reload is already pending. It cannot be disconnected: the thread outlives `self`.
         let _ = self.orders.try_send(());
     }
 
-    /// What was wrong at the last look, at most one for each side.
+    /// The errors of the last poll, at most one per server or client.
     pub fn problems(&self) -> Vec<Error> {
         self.last.lock().problems.clone()
     }
 
-    /// When the last look began that has ended: what was in the files then is in use, or among the
-    /// problems. `None` before the first has ended.
+    /// The start time of the last completed poll: the files' contents at that time are either in use or reported as a
+    /// problem. `None` until the first poll completes.
     pub fn looked_at(&self) -> Option<SystemTime> {
         self.last.lock().began
     }
@@ -98,7 +98,7 @@ fn watch(
     ordered: &Receiver<()>,
     last: &Mutex<LastLook>,
 ) {
-    // What opened the sides may have read files that were replaced since.
+    // Force the first reload: the files may have been replaced since they were first loaded.
     let mut is_ordered = true;
     loop {
         let began = SystemTime::now();
@@ -129,7 +129,7 @@ fn report(side: &mut Watched, is_ordered: bool, now: i64) {
     }
 }
 
-/// Since 1970.
+/// Seconds since the Unix epoch.
 fn seconds(time: SystemTime) -> i64 {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_secs()).unwrap_or(i64::MAX)

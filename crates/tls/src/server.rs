@@ -1,4 +1,4 @@
-//! The listening side.
+//! The TLS server.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,42 +20,42 @@ use crate::{
     Error, Expiry, HandshakeError, PeerCertificate, Policy, Reloaded, ServerStream, sources,
 };
 
-/// Where the material of the listening side comes from. Files are read again while running.
+/// A TLS server's files and client authentication mode. The files can be reloaded at run time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServerFiles {
-    /// Certificate, followed by those between it and the authority, PEM.
+    /// The server certificate followed by any intermediate CA certificates, PEM.
     pub cert: PathBuf,
-    /// Its key, PEM, not encrypted.
+    /// The certificate's private key, unencrypted PEM.
     pub key: PathBuf,
-    /// Authorities that may vouch for clients, PEM, several for a change from one to the next. None
-    /// with a `client_auth` that asks means those of the system, as in etcd.
+    /// PEM bundle of the CAs trusted to issue client certificates; it may hold several during a CA rotation. If `None`
+    /// and `client_auth` requests a certificate, the system's CAs are used, as in etcd.
     pub client_ca: Option<PathBuf>,
     /// Revoked client certificates, PEM or DER.
     pub crl: Option<PathBuf>,
-    /// Whether clients must show a certificate.
+    /// Whether clients must present a certificate.
     pub client_auth: ClientAuth,
 }
 
-/// Whether clients must show a certificate.
+/// Whether clients must present a certificate (mTLS).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClientAuth {
-    /// They are not asked for one.
+    /// No client certificate is requested.
     None,
-    /// They are asked; one that is given must verify.
+    /// A client certificate is requested, and verified if presented.
     Optional,
-    /// They must.
+    /// A valid client certificate is required.
     Required,
 }
 
 impl ClientAuth {
-    /// What etcd's options come to: either of them alone makes clients show a certificate (seen with
-    /// etcd 3.4.23 and 3.5.1).
+    /// Maps etcd's flags: `--client-cert-auth` or `--trusted-ca-file` alone makes client certificates mandatory
+    /// (observed with etcd 3.4.23 and 3.5.1).
     pub fn from_options(client_cert_auth: bool, has_trusted_ca: bool) -> Self {
         if client_cert_auth || has_trusted_ca { Self::Required } else { Self::None }
     }
 }
 
-/// The listening side. Cheap to clone; clones share what is loaded.
+/// A TLS server. Cheap to clone; clones share the loaded certificates.
 #[derive(Debug, Clone)]
 pub struct Server(Arc<Shared>);
 
@@ -69,7 +69,7 @@ struct Shared {
     refusals: Refusals,
 }
 
-/// What the next handshake uses.
+/// The configuration for new handshakes.
 #[derive(Debug)]
 struct Loaded {
     config: Arc<ServerConfig>,
@@ -82,19 +82,19 @@ struct Loaded {
 pub struct Accepted<S> {
     /// The connection.
     pub stream: ServerStream<S>,
-    /// The verified certificate of the client, when it showed one.
+    /// The client's verified certificate, if it presented one.
     pub peer: Option<PeerCertificate>,
     /// The protocol agreed on, when the client asked for any.
     pub alpn: Option<Alpn>,
 }
 
 impl Server {
-    /// Reads the files. Blocks. A certificate that has expired is taken, as etcd does: connections
-    /// that do not look at it go on working; [`crate::Reloader`] warns.
+    /// Reads the files. Blocks. As in etcd, an expired certificate is accepted, so clients that skip verification keep
+    /// working; [`crate::Reloader`] logs a warning.
     ///
     /// # Errors
     ///
-    /// [`Error::File`] for a file that cannot be used, [`Error::Options`] for a policy that cannot.
+    /// [`Error::File`] for an unusable file, [`Error::Options`] for an invalid policy.
     pub fn open(files: ServerFiles, policy: Policy) -> Result<Self, Error> {
         policy.check()?;
         if files.client_ca.is_none() && files.client_auth != ClientAuth::None {
@@ -111,7 +111,8 @@ impl Server {
     ///
     /// # Errors
     ///
-    /// The connection is closed then. Refusals are counted ([`Server::refused`]); [`crate::Door`] logs them.
+    /// When the handshake fails or times out; the connection is closed. Failures are counted ([`Server::refused`]), and
+    /// [`crate::Door`] logs them.
     pub async fn accept<S>(&self, stream: S) -> Result<Accepted<S>, HandshakeError>
     where
         S: AsyncRead + AsyncWrite + Unpin,
@@ -127,7 +128,7 @@ impl Server {
     ///
     /// # Errors
     ///
-    /// As [`Server::open`]; then what was loaded before stays in use.
+    /// As [`Server::open`]. The previous configuration then stays in use.
     pub fn reload(&self) -> Result<Reloaded, Error> {
         let new = load(&self.0.files, &self.0.policy)?;
         let mut loaded = self.0.loaded.write();
@@ -138,7 +139,7 @@ impl Server {
         Ok(Reloaded::Changed)
     }
 
-    /// Until when what is loaded is valid.
+    /// When the loaded certificates expire.
     pub fn expiry(&self) -> Expiry {
         self.0.loaded.read().expiry
     }
@@ -148,7 +149,7 @@ impl Server {
         self.0.refused.load(Ordering::Relaxed)
     }
 
-    /// What the log says of those turned away.
+    /// The rate-limited log of rejected connections.
     pub(crate) fn refusals(&self) -> &Refusals {
         &self.0.refusals
     }
@@ -176,8 +177,8 @@ fn load(files: &ServerFiles, policy: &Policy) -> Result<Loaded, Error> {
     let mut config = builder.with_cert_resolver(identity.shown);
     config.alpn_protocols = policy.alpn_names();
     if is_asking {
-        // A resumed session brings the certificate of the first one unchecked: what was revoked or has
-        // expired since would get in.
+        // A resumed session reuses the original client certificate without verifying it again, which would admit a
+        // certificate that has since been revoked or has expired.
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
     }
@@ -197,7 +198,7 @@ fn verifier(
     let revoked = sources::revoked(files.crl.as_deref(), contents)?;
     let is_mandatory = files.client_auth == ClientAuth::Required;
     let verifier = Verifier::new(Some(trust), revoked, policy, is_mandatory)?;
-    // The system's authorities are too many to name in every handshake.
+    // The system's CAs are too many to list in every handshake.
     Ok(Some(if files.client_ca.is_some() { verifier.with_hints() } else { verifier }))
 }
 

@@ -1,4 +1,4 @@
-//! Authorities and revocations from the files that name them.
+//! Loads trusted CAs and CRLs.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use crate::crl::{CRL_BYTES_MAX, Revoked};
 use crate::file::{FILE_BYTES_MAX, at};
 use crate::trust::Trust;
 
-/// The bundle in the file, or the system's when there is none: Go's rule.
+/// Loads the CA bundle in `file`, or the system's CAs if there is no file, as Go does.
 pub(crate) fn trust(file: Option<&Path>, contents: &mut Contents) -> Result<Trust, Error> {
     match file {
         Some(file) => {
@@ -18,7 +18,7 @@ pub(crate) fn trust(file: Option<&Path>, contents: &mut Contents) -> Result<Trus
     }
 }
 
-/// Nobody revoked without a file.
+/// Loads the CRLs in `file`. Without a file, no certificate is revoked.
 pub(crate) fn revoked(file: Option<&Path>, contents: &mut Contents) -> Result<Revoked, Error> {
     match file {
         Some(file) => {
@@ -30,8 +30,8 @@ pub(crate) fn revoked(file: Option<&Path>, contents: &mut Contents) -> Result<Re
 
 fn system(contents: &mut Contents) -> Result<Trust, Error> {
     crate::check_system_ca_file()?;
-    // Some of what a system carries is older than the rules: what cannot be used is left out here,
-    // unlike in a file that somebody wrote for us.
+    // System stores contain some old, non-conforming certificates. Skip those here; in a configured CA file they are an
+    // error.
     let found = rustls_native_certs::load_native_certs().certs;
     let usable: Vec<_> =
         found.into_iter().filter(|der| Trust::from_der(vec![der.clone()]).is_ok()).collect();

@@ -15,14 +15,14 @@ pub type ClientStream<S> = tokio_rustls::client::TlsStream<S>;
 /// A connection with or without TLS. `tokio::io::split` divides it.
 #[derive(Debug)]
 pub enum Stream<S = TcpStream> {
-    /// Without.
+    /// A plaintext connection.
     Plain(S),
-    /// With; boxed because its state is many times the size of a socket.
+    /// A TLS connection, boxed because its state is many times the size of a socket.
     Tls(Box<tokio_rustls::TlsStream<S>>),
 }
 
 impl<S> Stream<S> {
-    /// The connection below.
+    /// The underlying transport.
     pub fn inner(&self) -> &S {
         match self {
             Self::Plain(stream) => stream,

@@ -1,4 +1,4 @@
-//! The authorities that are believed, and the check that a certificate leads to one of them.
+//! The trusted CAs, and certificate chain verification.
 
 use std::time::Duration;
 
@@ -11,14 +11,14 @@ use crate::make::Usage;
 use crate::material;
 use crate::provider::provider;
 
-/// Why a certificate does not lead to an authority.
+/// Why a certificate failed chain verification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Untrusted {
     Expired,
     NotYetValid,
     UnknownIssuer,
     WrongPurpose(Usage),
-    /// It cannot be read.
+    /// The certificate cannot be parsed.
     Unreadable(String),
     Other(String),
 }
@@ -40,18 +40,18 @@ impl std::fmt::Display for Untrusted {
     }
 }
 
-/// A bundle of authorities.
+/// A bundle of trusted CAs.
 #[derive(Debug)]
 pub(crate) struct Trust {
     certificates: Vec<CertificateDer<'static>>,
-    /// What they say of themselves, which anchors leave out. Same index as the anchor.
+    /// The CA certificates' fields that trust anchors omit. Indexed like `anchors`.
     authorities: Vec<Facts>,
     anchors: Vec<TrustAnchor<'static>>,
 }
 
 impl Trust {
-    /// Every certificate of the text is believed; one that cannot be read spoils the bundle, so that a
-    /// damaged file is noticed rather than half used.
+    /// Trusts every certificate in the text. One unparsable certificate fails the whole bundle, so that a damaged file
+    /// is noticed rather than half used.
     pub(crate) fn from_pem(text: &[u8]) -> Result<Self, String> {
         Self::from_der(material::certificates(text)?)
     }
@@ -70,19 +70,19 @@ impl Trust {
         Ok(Self { certificates, authorities, anchors })
     }
 
-    /// Distinguished names of the authorities, without the SEQUENCE around them.
+    /// The CAs' distinguished names, without the enclosing SEQUENCE.
     #[cfg(feature = "connections")]
     pub(crate) fn subjects(&self) -> impl Iterator<Item = &[u8]> {
         self.anchors.iter().map(|anchor| anchor.subject.as_ref())
     }
 
-    /// The soonest end among the authorities.
+    /// The earliest expiry among the CAs.
     #[cfg(feature = "connections")]
     pub(crate) fn not_after(&self) -> Option<i64> {
         self.authorities.iter().map(|authority| authority.not_after).min()
     }
 
-    /// Checks that the certificate is valid at `now` for `usage` and leads to one of the bundle.
+    /// Checks that the certificate is valid at `now` for `usage` and chains to a CA in the bundle.
     pub(crate) fn verify(
         &self,
         leaf: &CertificateDer<'_>,
@@ -90,8 +90,8 @@ impl Trust {
         usage: Usage,
         now: i64,
     ) -> Result<(), Untrusted> {
-        // One of the bundle itself is believed, as in Go: a self-signed pair is given as its own
-        // authority.
+        // As in Go, a certificate that is itself in the bundle is trusted: a self-signed certificate is configured as
+        // its own CA.
         if self.certificates.iter().any(|trusted| trusted == leaf) {
             return verify_itself(leaf, usage, now);
         }
@@ -133,10 +133,9 @@ impl Trust {
             .map_err(|error| reason(error, usage))
     }
 
-    /// Webpki takes whatever it starts from for an authority without end or limit, and between it and
-    /// the leaf does not look at the key usage. Go does both: a leaf that stands in the bundle is
-    /// believed and vouches for nobody. One authority can be there twice, with one key and a newer
-    /// certificate: one that may is enough.
+    /// Adds the checks that Go makes and webpki does not. webpki treats every trust anchor as a CA without expiry or
+    /// constraints, and ignores the key usage of intermediates. In Go, a leaf in the bundle is trusted itself but
+    /// cannot issue others. A CA may be in the bundle twice, renewed with the same key: one valid copy is enough.
     fn vouches(
         &self,
         path: &VerifiedPath<'_>,
@@ -164,7 +163,7 @@ impl Trust {
     }
 }
 
-/// Whether a chain with so many certificates between it and the leaf may begin at an authority.
+/// Checks that `authority` may be the root of a chain with `between` intermediate CAs.
 fn may_begin(
     authority: &Facts,
     between: usize,
@@ -172,7 +171,7 @@ fn may_begin(
     now: i64,
 ) -> Result<(), webpki::Error> {
     if !(authority.not_before..=authority.not_after).contains(&now) {
-        // The times in the error are not shown, and the end that matters is another one's.
+        // The error's times are placeholders: they are never displayed, and the CA rather than the leaf is out of date.
         let time = UnixTime::since_unix_epoch(Duration::from_secs(now.max(0).unsigned_abs()));
         return Err(webpki::Error::CertExpired { time, not_after: time });
     }
@@ -199,7 +198,7 @@ fn verify_itself(leaf: &[u8], usage: Usage, now: i64) -> Result<(), Untrusted> {
     Ok(())
 }
 
-/// What the certificate must be for. Unlike webpki's own, `anyExtendedKeyUsage` counts, as in Go.
+/// The required extended key usage. Unlike webpki's validator, this accepts `anyExtendedKeyUsage`, as Go does.
 struct Purpose(Usage);
 
 /// `1.3.6.1.5.5.7.3.1`
@@ -220,7 +219,7 @@ impl ExtendedKeyUsageValidator for Purpose {
                 return Ok(());
             }
         }
-        // The variant with context cannot be made here; `reason` turns either into words.
+        // webpki's error variant with context cannot be constructed here; `reason` maps this one to a message.
         if is_free { Ok(()) } else { Err(webpki::Error::EmptyEkuExtension) }
     }
 }

@@ -1,4 +1,4 @@
-//! The checks on the other side's certificate, the same in both directions.
+//! Verification of the peer's certificate, shared by clients and servers.
 
 use std::sync::Arc;
 
@@ -22,10 +22,10 @@ use crate::make::Usage;
 use crate::provider::provider;
 use crate::trust::{Trust, Untrusted};
 
-/// Checks certificates of one direction.
+/// Verifies either client certificates or server certificates.
 #[derive(Debug)]
 pub(crate) struct Verifier {
-    /// None believes everybody (`skip_verify`).
+    /// `None` accepts any certificate (`skip_verify`).
     trust: Option<Trust>,
     revoked: Revoked,
     allowed: Allowed,
@@ -33,7 +33,7 @@ pub(crate) struct Verifier {
     hints: Vec<DistinguishedName>,
 }
 
-/// Whom the policy lets in among those that verify.
+/// The names that the policy allows in a verified certificate.
 #[derive(Debug)]
 enum Allowed {
     Everybody,
@@ -41,7 +41,7 @@ enum Allowed {
     Hosts(Vec<ServerName<'static>>),
 }
 
-/// A reason in words, on its way through rustls.
+/// A rejection message, wrapped as an error so that it can pass through rustls.
 #[derive(Debug)]
 struct Refused(String);
 
@@ -63,7 +63,7 @@ impl Verifier {
         Ok(Self { trust, revoked, allowed: Allowed::new(policy)?, is_mandatory, hints: Vec::new() })
     }
 
-    /// Tells clients which authorities are believed, so that one with several certificates can choose.
+    /// Sends clients the names of the trusted CAs, so that a client with several certificates can choose.
     pub(crate) fn with_hints(mut self) -> Self {
         let subjects = self.trust.iter().flat_map(Trust::subjects);
         self.hints = subjects.map(DistinguishedName::in_sequence).collect();
@@ -137,7 +137,7 @@ impl Allowed {
     }
 }
 
-/// A host as a URL or an option says it: a name, an address, an IPv6 address in brackets.
+/// Parses a host from a URL or flag: a DNS name, an IP address, or an IPv6 address in brackets.
 pub(crate) fn server_name(host: &str) -> Result<ServerName<'static>, crate::Error> {
     let bare = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
     let bare = bare.strip_suffix('.').unwrap_or(bare);
@@ -150,7 +150,7 @@ fn refused(why: String) -> TlsError {
     CertificateError::Other(OtherError(Arc::new(Refused(why)))).into()
 }
 
-/// Those that TLS has an alert for keep their kind, so that the other side learns it.
+/// Converts to a rustls error. Reasons that have a TLS alert keep their variant, so that the peer learns the reason.
 fn untrusted(why: Untrusted) -> TlsError {
     match why {
         Untrusted::Expired => CertificateError::Expired.into(),
@@ -161,14 +161,14 @@ fn untrusted(why: Untrusted) -> TlsError {
     }
 }
 
-/// What a certificate was refused for, in words.
+/// A readable message for a certificate error.
 pub(crate) fn words(error: &CertificateError) -> String {
     match error {
         CertificateError::Expired => Untrusted::Expired.to_string(),
         CertificateError::NotValidYet => Untrusted::NotYetValid.to_string(),
         CertificateError::UnknownIssuer => Untrusted::UnknownIssuer.to_string(),
         CertificateError::BadEncoding => "it cannot be read".to_owned(),
-        // Of the handshake's signature; those between certificates come as words already.
+        // These concern the handshake signature; errors in the chain's signatures already arrive as messages.
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
         | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
             format!("its kind of key is not supported: use {KEYS}")

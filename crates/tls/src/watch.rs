@@ -1,4 +1,4 @@
-//! Whether the files of one side changed, and what reading them came to.
+//! Detects changes to one server's or client's files and reloads them.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -6,24 +6,24 @@ use std::path::{Path, PathBuf};
 
 use crate::{Error, Reloaded, Side, Standing};
 
-/// One side, and what was seen of its files.
+/// A server or client, and the last observed state of its files.
 #[derive(Debug)]
 pub(crate) struct Watched {
     side: Side,
     files: Vec<PathBuf>,
     stamps: Vec<Option<Stamp>>,
-    /// The files are read once more at the look after a change: two writes within one tick of the file
-    /// system's clock look like one, and the second may have come after the reading.
+    /// Forces one more reload at the poll after a change: two writes within one tick of the file system's clock have
+    /// the same timestamp, and the second may have followed the read.
     is_settling: bool,
     problem: Option<Error>,
-    /// The worst that was warned of, for what is loaded. Apart for both, because a bundle may keep an
-    /// expired authority for long.
+    /// The most severe expiry warning logged for the loaded certificates. Tracked separately for the leaf and the CAs,
+    /// because a bundle may keep an expired CA for a long time.
     warned_leaf: Standing,
     warned_ca: Standing,
 }
 
-/// What differs when a file was written or replaced. The change time covers copies that keep the time of
-/// writing, and permissions.
+/// File metadata that changes when a file is written or replaced. The ctime catches permission changes and copies that
+/// preserve the mtime.
 #[derive(Debug, PartialEq, Eq)]
 struct Stamp {
     device: u64,
@@ -33,26 +33,26 @@ struct Stamp {
     changed: (i64, i64),
 }
 
-/// An end that came nearer.
+/// A certificate that has reached a more severe expiry stage.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Worsened {
-    /// Whose end.
+    /// Which certificate expires, as the log names it.
     pub(crate) whose: &'static str,
     pub(crate) standing: Standing,
-    /// Seconds since 1970.
+    /// Expiry time, in seconds since the Unix epoch.
     pub(crate) end: i64,
 }
 
-/// What a look came to.
+/// The result of one poll.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Look {
-    /// Nothing new, or a problem that was told before.
+    /// No change, or an error that was already reported.
     Nothing,
-    /// New content serves.
+    /// New contents were loaded.
     Changed,
-    /// A problem is over, and the content is what was loaded before it.
+    /// The previous error is resolved, and the files again hold the loaded contents.
     Usable,
-    /// A problem that was not told before; what was loaded stays.
+    /// A new error; the loaded certificates stay in use.
     Problem(Error),
 }
 
@@ -73,7 +73,7 @@ impl Watched {
 
     /// Reads the files again when they changed, when the last reading failed, or when `is_ordered`.
     pub(crate) fn look(&mut self, is_ordered: bool) -> Look {
-        // Before reading: a change during it shows at the next look.
+        // Stat before reading, so that a change during the read is detected at the next poll.
         let stamps = stamps(&self.files);
         let is_changed = stamps != self.stamps;
         let is_due = is_ordered || is_changed || self.is_settling || self.problem.is_some();
@@ -94,7 +94,7 @@ impl Watched {
         }
     }
 
-    /// The ends that are nearer than what was said before.
+    /// Returns the certificates whose expiry stage is more severe than at the last warning.
     pub(crate) fn worsened(&mut self, now: i64) -> Vec<Worsened> {
         let expiry = self.side.expiry();
         let leaf = worse(&mut self.warned_leaf, expiry.leaf, now, "certificate");
@@ -102,7 +102,7 @@ impl Watched {
         leaf.into_iter().chain(ca).collect()
     }
 
-    /// Has a listening side say whom the log left out.
+    /// For a server, logs the number of suppressed rejection warnings.
     pub(crate) fn tell_left_out(&self) {
         if let Side::Server(server) = &self.side {
             server.refusals().tell_left_out();
@@ -135,13 +135,13 @@ fn worse(
     Some(Worsened { whose, standing, end })
 }
 
-/// One for each file; none for one that cannot be looked at.
+/// One stamp per file; `None` where `stat` fails.
 fn stamps(files: &[PathBuf]) -> Vec<Option<Stamp>> {
     files.iter().map(|file| Stamp::of(file)).collect()
 }
 
 impl Stamp {
-    /// Follows links: Kubernetes and others replace a link to a folder.
+    /// Follows symlinks: Kubernetes and others update files by replacing a symlink to their directory.
     fn of(path: &Path) -> Option<Self> {
         let found = fs::metadata(path).ok()?;
         Some(Self {
@@ -188,7 +188,7 @@ mod tests {
     const NOW: i64 = 1_000_000_000;
     const DAY_S: i64 = 24 * 3600;
 
-    /// A side with a certificate that ends 40 days after `NOW`.
+    /// A watched server whose certificate expires 40 days after `NOW`.
     fn watched(directory: &TempDir) -> (Watched, ServerFiles) {
         let validity = Validity::days(NOW, 40);
         let hosts = ["localhost".to_owned()];
@@ -235,7 +235,7 @@ mod tests {
         renew();
         assert_eq!(side.look(false), Look::Changed);
         renew();
-        // As if it had come in the tick of the first.
+        // Pretend that the second write had the same timestamp as the first.
         side.stamps = stamps(&side.files);
         assert_eq!(side.look(false), Look::Changed);
         renew();

@@ -1,4 +1,4 @@
-//! An authority that issues certificates.
+//! A CA that issues certificates.
 
 use std::fmt;
 
@@ -8,20 +8,20 @@ use super::pair::{generate, key};
 use super::{Pair, Usage, Validity, inspect, matches, request, subject};
 use crate::{Error, material};
 
-/// What a certificate is to say.
+/// The contents of a certificate to issue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {
     /// Common name of the subject; empty for none.
     pub common_name: String,
-    /// DNS names and addresses it may stand for.
+    /// The SANs: DNS names and IP addresses.
     pub sans: Vec<String>,
-    /// What it is for.
+    /// The extended key usage.
     pub usage: Usage,
-    /// When it is valid.
+    /// The validity period.
     pub validity: Validity,
 }
 
-/// Issues certificates. Debug shows no key.
+/// A CA certificate and its private key. The `Debug` output omits the key.
 pub struct Authority {
     pair: Pair,
     issuer: Issuer<'static, KeyPair>,
@@ -34,11 +34,11 @@ impl fmt::Debug for Authority {
 }
 
 impl Authority {
-    /// Makes a new authority with a new key. It issues leaves only.
+    /// Creates a self-signed CA with a new key. The CA can issue only leaf certificates.
     ///
     /// # Errors
     ///
-    /// [`Error::Material`] for a name or times that a certificate cannot say.
+    /// [`Error::Material`] if the name or validity period cannot be encoded in a certificate.
     pub fn new(name: &str, validity: Validity) -> Result<Self, Error> {
         if name.is_empty() {
             return Err(Error::Material("an authority needs a name".to_owned()));
@@ -53,11 +53,11 @@ impl Authority {
         Self::from_pem(&certificate.pem(), &key.serialize_pem())
     }
 
-    /// Takes up an authority that was made before.
+    /// Loads an existing CA.
     ///
     /// # Errors
     ///
-    /// [`Error::Material`] when it is not an authority or the key is another's.
+    /// [`Error::Material`] if the certificate is not a CA certificate or the key does not match it.
     pub fn from_pem(cert_pem: &str, key_pem: &str) -> Result<Self, Error> {
         if !inspect(cert_pem)?.is_ca {
             return Err(Error::Material(
@@ -77,12 +77,12 @@ impl Authority {
         Ok(Self { pair, issuer })
     }
 
-    /// Its certificate, for bundles.
+    /// The CA certificate, for trust bundles.
     pub fn cert_pem(&self) -> &str {
         &self.pair.cert_pem
     }
 
-    /// Its key. Whoever has it can issue.
+    /// The CA's private key. Anyone who holds it can issue certificates.
     pub fn key_pem(&self) -> &str {
         &self.pair.key_pem
     }
@@ -91,7 +91,7 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// [`Error::Material`] for a name that a certificate cannot say.
+    /// [`Error::Material`] if a name cannot be encoded in a certificate.
     pub fn issue(&self, request: &Request) -> Result<Pair, Error> {
         let mut params = subject::params(&request.common_name, &request.sans)?;
         subject::valid(&mut params, request.validity)?;
@@ -103,10 +103,9 @@ impl Authority {
         Ok(Pair { cert_pem: certificate.pem(), key_pem: key.serialize_pem() })
     }
 
-    /// Makes a certificate for a request, whose signature is checked. Of the request it takes the key,
-    /// the common name and the alternative names; what the certificate is for and when it is valid is
-    /// the authority's to say. Who signs decides first whether the names are the asker's
-    /// ([`super::requested`]).
+    /// Issues a certificate for a CSR after checking the CSR's signature. Only the key, common name and SANs come from
+    /// the CSR; the CA sets the usage and validity. The caller must first check that the requester is entitled to those
+    /// names ([`super::requested`]).
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! The self-signed pair behind `--auto-tls` and `--peer-auto-tls`.
+//! The self-signed certificate and key for `--auto-tls` and `--peer-auto-tls`.
 
 use std::fs::DirBuilder;
 use std::net::IpAddr;
@@ -16,26 +16,24 @@ use crate::file::{FILE_BYTES_MAX, at, read};
 const CERT_FILE: &str = "cert.pem";
 const KEY_FILE: &str = "key.pem";
 
-/// A self-signed pair of files.
+/// The paths of a self-signed certificate and its key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AutoPair {
     /// The certificate.
     pub cert: PathBuf,
-    /// Its key, readable by the owner only.
+    /// The private key, readable only by the owner.
     pub key: PathBuf,
-    /// Whether it was made now, rather than found.
+    /// Whether the files were just created rather than reused.
     pub is_new: bool,
 }
 
-/// A self-signed pair in `directory` (`cert.pem`, `key.pem`), for `--auto-tls` and `--peer-auto-tls`.
-/// One that is there is kept when certificate and key belong together, it names all hosts and is
-/// valid at `now`; etcd keeps any that is there. A wildcard address among the hosts is a name like
-/// others, as in etcd.
+/// Returns a self-signed certificate and key in `directory` (`cert.pem`, `key.pem`), for `--auto-tls` and
+/// `--peer-auto-tls`. Existing files are reused if the key matches and the certificate covers all `hosts` and is valid
+/// at `now`; etcd reuses them unconditionally. As in etcd, a wildcard address in `hosts` is treated like any other.
 ///
 /// # Errors
 ///
-/// [`Error::File`] when the directory cannot be written, [`Error::Material`] for hosts that a
-/// certificate cannot say.
+/// [`Error::File`] if the directory cannot be written, [`Error::Material`] for a host that is not a valid SAN.
 pub fn auto(
     directory: &Path,
     hosts: &[String],
@@ -61,7 +59,7 @@ fn self_signed(hosts: &[String], usage: Usage, validity: Validity) -> Result<Pai
     let mut params = subject::params("quorate", hosts)?;
     subject::valid(&mut params, validity)?;
     subject::used_for(&mut params, usage);
-    // Said outright, so that who trusts the file trusts this server and nobody it might vouch for.
+    // Explicitly not a CA, so that trusting this certificate trusts only this server.
     params.is_ca = IsCa::ExplicitNoCa;
     let key = generate()?;
     let certificate =

@@ -1,4 +1,4 @@
-//! Reading certificates and comparing them with keys and authorities.
+//! Inspects certificates and checks them against keys and CAs.
 
 use sha2::{Digest, Sha256};
 
@@ -7,22 +7,22 @@ use crate::facts::{Facts, hex};
 use crate::trust::Trust;
 use crate::{Error, material, provider};
 
-/// What a certificate says.
+/// The main fields of a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inspected {
     /// Common name of the subject, the last one when there are several.
     pub common_name: Option<String>,
-    /// DNS names and addresses, as text.
+    /// The SANs (DNS names and IP addresses), as text.
     pub sans: Vec<String>,
-    /// First second of validity, since 1970.
+    /// Start of the validity period, in seconds since the Unix epoch.
     pub not_before: i64,
-    /// Last second of validity, since 1970.
+    /// End of the validity period (inclusive), in seconds since the Unix epoch.
     pub not_after: i64,
     /// Serial number, lower-case hexadecimal.
     pub serial: String,
     /// Issuer's distinguished name, as text.
     pub issuer: String,
-    /// Whether it may issue others.
+    /// Whether this is a CA certificate.
     pub is_ca: bool,
     /// SHA-256 of the public key (SubjectPublicKeyInfo), lower-case hexadecimal.
     pub public_key_sha256: String,
@@ -32,7 +32,7 @@ pub struct Inspected {
 ///
 /// # Errors
 ///
-/// [`Error::Material`] when there is none or it cannot be read.
+/// [`Error::Material`] if the text has no certificate or cannot be parsed.
 pub fn inspect(cert_pem: &str) -> Result<Inspected, Error> {
     let facts = first(cert_pem).map_err(Error::Material)?;
     let addresses = facts.ip_addresses.iter().map(ToString::to_string);
@@ -58,8 +58,8 @@ pub fn matches(cert_pem: &str, key_pem: &str) -> bool {
     public.is_some_and(|public| public == facts.public_key)
 }
 
-/// Checks that a certificate, helped by those that follow it in `leaf_pem`, leads to one of the
-/// bundle and is valid at `now` for `usage`.
+/// Checks that the first certificate in `leaf_pem` chains to a CA in the bundle and is valid at `now` for `usage`.
+/// Further certificates in `leaf_pem` serve as intermediates.
 ///
 /// # Errors
 ///

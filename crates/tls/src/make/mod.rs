@@ -1,7 +1,7 @@
-//! Keys, requests, certificates and authorities: made, read and compared.
+//! Creates, inspects and compares keys, CSRs, certificates and CAs.
 //!
-//! No clock: times come in, as seconds since 1970. Keys are ECDSA P-256 unless RSA is asked for. Nothing
-//! here waits or needs a runtime, so that hooks can use it.
+//! This module never reads the clock: callers pass times as seconds since the Unix epoch. Keys are ECDSA P-256 unless
+//! RSA is requested. Nothing here waits or needs an async runtime, so charm hooks can use it.
 
 mod authority;
 mod auto;
@@ -28,9 +28,9 @@ const DAY_S: i64 = 24 * 3600;
 /// When a certificate is valid, in seconds since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Validity {
-    /// First second.
+    /// The first valid second.
     pub not_before: i64,
-    /// Last second.
+    /// The last valid second.
     pub not_after: i64,
 }
 
@@ -50,13 +50,13 @@ impl Validity {
     }
 }
 
-/// What a certificate is for.
+/// A certificate's extended key usage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Usage {
-    /// A server shows it.
+    /// Server authentication.
     Server,
-    /// A client shows it.
+    /// Client authentication.
     Client,
-    /// Both: members show one certificate in both directions.
+    /// Both: a member uses one certificate for incoming and outgoing peer connections.
     Both,
 }

@@ -16,12 +16,12 @@ use crate::{Error, material};
 const KEY_MODE: u32 = 0o600;
 const CERT_MODE: u32 = 0o644;
 
-/// A certificate and its key. Debug shows no key.
+/// A certificate and its key. The `Debug` output omits the key.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Pair {
     /// The certificate.
     pub cert_pem: String,
-    /// Its key, PKCS#8.
+    /// The private key, PKCS#8.
     pub key_pem: String,
 }
 
@@ -32,12 +32,12 @@ impl fmt::Debug for Pair {
 }
 
 impl Pair {
-    /// Writes both files, each at once and durably, the key readable by the owner only. The key comes
-    /// first: who reads in between sees two that do not match, and keeps what it has.
+    /// Writes both files, each atomically and durably; only the owner can read the key. The key is written first. A
+    /// reload between the two writes sees a mismatched pair and keeps its loaded certificate.
     ///
     /// # Errors
     ///
-    /// [`Error::File`] when one cannot be written.
+    /// [`Error::File`] if either file cannot be written.
     pub fn write(&self, cert: &Path, key: &Path) -> Result<(), Error> {
         replace(key, &self.key_pem, KEY_MODE)?;
         replace(cert, &self.cert_pem, CERT_MODE)
@@ -48,7 +48,7 @@ impl Pair {
 ///
 /// # Errors
 ///
-/// [`Error::Material`] when the system gives no randomness.
+/// [`Error::Material`] if the system's random number generator fails.
 pub fn new_key() -> Result<String, Error> {
     Ok(generate()?.serialize_pem())
 }
@@ -57,7 +57,7 @@ pub(super) fn generate() -> Result<KeyPair, Error> {
     KeyPair::generate().map_err(subject::cannot("a key"))
 }
 
-/// A key to sign with.
+/// Parses a PEM private key for signing.
 pub(super) fn key(key_pem: &str) -> Result<KeyPair, Error> {
     let der = material::private_key(key_pem.as_bytes()).map_err(Error::Material)?;
     KeyPair::try_from(&der).map_err(|error| {
@@ -70,7 +70,7 @@ pub(super) fn key(key_pem: &str) -> Result<KeyPair, Error> {
 fn replace(path: &Path, text: &str, mode: u32) -> Result<(), Error> {
     let failed = |error: std::io::Error| at(path, format!("cannot be written: {error}"));
     let beside = beside(path);
-    // A leftover may have another mode, and opening it would keep that.
+    // A leftover temporary file may have other permissions, which opening it would keep.
     match fs::remove_file(&beside) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(failed(error)),
         _ => {}

@@ -1,16 +1,16 @@
-//! Requests for a certificate (PKCS#10).
+//! Certificate signing requests (CSRs, PKCS#10).
 
 use rcgen::{CertificateSigningRequestParams, DnType, DnValue, SanType};
 
 use super::{pair, subject};
 use crate::{Error, material};
 
-/// Whom a request asks a certificate for.
+/// The names that a CSR requests.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Requested {
     /// Common name; empty for none.
     pub common_name: String,
-    /// DNS names and addresses, as text. Other kinds are left out, and are not signed.
+    /// The DNS and IP address SANs, as text. Other SAN types are omitted, and are never signed.
     pub sans: Vec<String>,
 }
 
@@ -26,11 +26,11 @@ pub fn signing_request(key_pem: &str, common_name: &str, sans: &[String]) -> Res
     request.pem().map_err(&failed)
 }
 
-/// Reads a request and checks that its key signed it.
+/// Parses a CSR and verifies its signature.
 ///
 /// # Errors
 ///
-/// [`Error::Material`] when it cannot be read or was not signed by its key.
+/// [`Error::Material`] if the CSR cannot be parsed or its signature is invalid.
 pub fn requested(request_pem: &str) -> Result<Requested, Error> {
     Ok(names(&read(request_pem)?))
 }

@@ -1,4 +1,4 @@
-//! RSA keys: for authorities that sign nothing else. ring uses them and makes none.
+//! RSA key generation, for CAs that sign only RSA keys. ring can use RSA keys but cannot generate them.
 
 use getrandom::SysRng;
 use rsa::PrivateKey;
@@ -6,14 +6,14 @@ use rsa::pkcs8::{EncodePrivateKey, LineEnding};
 
 use crate::Error;
 
-/// What every authority accepts; a longer key makes each handshake slower.
+/// A size that every CA accepts; a longer key slows each handshake.
 const BITS: usize = 2048;
 
 /// A new RSA key of 2048 bits, PKCS#8 PEM. Takes up to a second.
 ///
 /// # Errors
 ///
-/// [`Error::Material`] when the system gives no randomness.
+/// [`Error::Material`] if the system's random number generator fails.
 pub fn new_rsa_key() -> Result<String, Error> {
     let failed =
         |error: &dyn std::fmt::Display| Error::Material(format!("cannot make an RSA key: {error}"));

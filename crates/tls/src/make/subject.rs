@@ -1,4 +1,4 @@
-//! What goes into a certificate or a request for one.
+//! Builds the parameters of a certificate or CSR.
 
 use rcgen::{
     CertificateParams, DnType, ExtendedKeyUsagePurpose, KeyUsagePurpose, SanType, SerialNumber,
@@ -13,10 +13,10 @@ use crate::provider::provider;
 /// Longest common name that X.509 allows (RFC 5280, appendix A.1).
 const COMMON_NAME_CHARS_MAX: usize = 64;
 
-/// Within the 20 that X.509 allows (RFC 5280, section 4.1.2.2).
+/// Below the limit of 20 bytes that X.509 sets (RFC 5280, section 4.1.2.2).
 const SERIAL_BYTES: usize = 16;
 
-/// Parameters that say who, and nothing else yet.
+/// Certificate parameters with only the common name and SANs set.
 pub(super) fn params(common_name: &str, sans: &[String]) -> Result<CertificateParams, Error> {
     if common_name.chars().count() > COMMON_NAME_CHARS_MAX {
         return Err(Error::Material(format!(
@@ -48,7 +48,7 @@ fn san(name: &str) -> Result<SanType, Error> {
     Ok(SanType::DnsName(name.try_into().map_err(|_| refused())?))
 }
 
-/// Adds when it is valid, and a serial number.
+/// Sets the validity period and a random serial number.
 pub(super) fn valid(params: &mut CertificateParams, validity: Validity) -> Result<(), Error> {
     let time = |second: i64| {
         OffsetDateTime::from_unix_timestamp(second)
@@ -66,7 +66,7 @@ pub(super) fn valid(params: &mut CertificateParams, validity: Validity) -> Resul
     Ok(())
 }
 
-/// Adds what it is for.
+/// Sets the key usage and extended key usage.
 pub(super) fn used_for(params: &mut CertificateParams, usage: Usage) {
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = match usage {
@@ -78,8 +78,8 @@ pub(super) fn used_for(params: &mut CertificateParams, usage: Usage) {
     };
 }
 
-/// A random serial number: what rcgen takes otherwise follows from the key, and a renewed certificate
-/// of one key would be revoked with the earlier ones.
+/// A random serial number. rcgen's default is derived from the key, so revoking a certificate would also revoke its
+/// renewals with the same key.
 fn serial() -> Result<SerialNumber, Error> {
     let mut bytes = [0; SERIAL_BYTES];
     let failed = |_| Error::Material("the system gives no randomness".to_owned());
@@ -89,7 +89,7 @@ fn serial() -> Result<SerialNumber, Error> {
     Ok(SerialNumber::from_slice(&bytes))
 }
 
-/// Says what rcgen could not make.
+/// Maps an rcgen error to "cannot make `what`".
 pub(super) fn cannot(what: &str) -> impl Fn(rcgen::Error) -> Error + '_ {
     move |error| Error::Material(format!("cannot make {what}: {error}"))
 }

@@ -1,4 +1,4 @@
-//! Text as editors and shells save it, to bytes in which ASCII is ASCII.
+//! Converts text as editors and shells save it to an ASCII-compatible encoding.
 
 use std::borrow::Cow;
 
@@ -12,7 +12,7 @@ const MIXED: &str = "parts of the file are in UTF-16 and others are not: save ea
 ///
 /// # Errors
 ///
-/// When some of the text can only be read another way than the rest: its blocks would be missed.
+/// When the text mixes UTF-16 with another encoding or byte order, since some blocks would be missed.
 pub(super) fn decode(text: &[u8]) -> Result<Cow<'_, [u8]>, String> {
     let unit: fn([u8; 2]) -> u16 = match text {
         [0xff, 0xfe, ..] => u16::from_le_bytes,

@@ -1,9 +1,9 @@
-//! PEM text, taken apart into its blocks.
+//! Splits PEM text into its blocks.
 //!
-//! Every block is read, or the text is refused with the line that is wrong: a block that is passed over
-//! is an authority that vouches for nobody, or a revocation that lets somebody in. Libraries look for
-//! `BEGIN` at the start of a line and take the rest for comments, so that it is enough to put two files
-//! together of which the first has no line end at its end. Their decoding is used all the same.
+//! Either every block is parsed, or the text is rejected with the number of the bad line: a skipped block could be a CA
+//! that is then not trusted, or a CRL that is then not enforced. Libraries look for `BEGIN` only at the start of a line
+//! and treat other text as comments, so they lose a block when a file without a final newline is concatenated with
+//! another. A library still does the base64 decoding.
 
 mod encoding;
 #[cfg(test)]
@@ -13,10 +13,10 @@ use rustls::pki_types::pem::{PemObject, SectionKind};
 
 const BEGIN: &[u8] = b"-----BEGIN ";
 const END: &[u8] = b"-----END ";
-/// What ends either line, and begins it.
+/// The dashes on both sides of a `BEGIN` or `END` marker.
 const DASHES: &[u8] = b"-----";
 
-/// Labels by which a mark is known whose dashes an editor has changed.
+/// Labels used to recognize a `BEGIN` marker whose dashes an editor has changed.
 const KNOWN: &[&str] = &[
     "CERTIFICATE",
     "X509 CERTIFICATE",
@@ -29,13 +29,13 @@ const KNOWN: &[&str] = &[
     "RSA PUBLIC KEY",
 ];
 
-/// One block. Debug shows no content: it may be a key.
+/// One PEM block. The `Debug` output omits the content, which may be a key.
 pub struct Block {
-    /// What it says it is: `CERTIFICATE`, `PRIVATE KEY`.
+    /// The block's type, such as `CERTIFICATE` or `PRIVATE KEY`.
     pub label: String,
     /// The line of its `BEGIN`, from 1.
     pub line: usize,
-    /// What it holds, decoded.
+    /// The base64-decoded content.
     pub der: Vec<u8>,
     /// A header says that the content is encrypted (RFC 1421, section 4.6.1.1).
     pub is_encrypted: bool,
@@ -48,13 +48,13 @@ impl std::fmt::Debug for Block {
     }
 }
 
-/// All blocks of a text, of every kind and in order; none where there is no mark of one. What stands
-/// around them is passed over, and so are blocks behind comment signs. Takes any line ends, blocks that
-/// are indented or share a line, and UTF-8 and UTF-16 with or without a byte-order mark.
+/// Returns all blocks of any type, in order; empty if the text has no PEM markers. Text between blocks and
+/// commented-out blocks are skipped. Accepts any line endings, blocks that are indented or share a line, and UTF-8 or
+/// UTF-16 with or without a byte-order mark.
 ///
 /// # Errors
 ///
-/// One line that begins with the number of the line in the text.
+/// When the text is malformed. The message is one line and starts with the line number, where there is one.
 pub fn blocks(text: &[u8]) -> Result<Vec<Block>, String> {
     let text = encoding::decode(text)?;
     let mut reader = Reader::default();
@@ -67,7 +67,7 @@ pub fn blocks(text: &[u8]) -> Result<Vec<Block>, String> {
     }
 }
 
-/// Whether there is the mark of a block, in an encoding that has ASCII.
+/// Whether the text contains a `BEGIN` marker in an ASCII-compatible encoding.
 pub(crate) fn has_mark(text: &[u8]) -> bool {
     find(text, BEGIN).is_some()
 }
@@ -82,13 +82,13 @@ struct Reader {
 struct Open {
     label: String,
     line: usize,
-    /// Base64, without what stands between.
+    /// The base64 text so far, without whitespace.
     body: Vec<u8>,
     is_encrypted: bool,
 }
 
 impl Reader {
-    /// A block may begin and end anywhere in a line, and several times.
+    /// Parses one line. Blocks may begin and end anywhere in a line, even several times.
     fn read(&mut self, line: &[u8], number: usize) -> Result<(), String> {
         let mut rest = line;
         loop {
@@ -118,7 +118,7 @@ impl Reader {
     }
 }
 
-/// The block that begins in this text between blocks, and what follows its mark.
+/// Looks for a `BEGIN` marker in text outside any block. Returns the opened block and the text after the marker.
 fn begin(text: &[u8], number: usize) -> Result<Option<(Open, &[u8])>, String> {
     let Some(at) = find(text, BEGIN) else {
         return check_between(text, number).map(|()| None);
@@ -136,7 +136,7 @@ fn begin(text: &[u8], number: usize) -> Result<Option<(Open, &[u8])>, String> {
 
 impl Open {
     fn add(&mut self, text: &[u8], number: usize) -> Result<(), String> {
-        // Headers stand before the content, and have what it never has.
+        // Headers precede the content and contain a colon, which base64 never does.
         if self.body.is_empty() && text.contains(&b':') {
             self.is_encrypted |= find(text, b"ENCRYPTED").is_some();
             return Ok(());
@@ -154,7 +154,7 @@ impl Open {
         Ok(())
     }
 
-    /// Takes the mark that stands at the start of the text, and gives what follows it.
+    /// Consumes the `END` marker at the start of `text` and returns the rest.
     fn end<'a>(&self, text: &'a [u8], number: usize) -> Result<&'a [u8], String> {
         let Some(rest) = text.strip_prefix(END) else { return Err(self.has_no_end()) };
         let Some(end) = find(rest, DASHES) else { return Err(damaged_mark("END", number)) };
@@ -176,8 +176,8 @@ impl Open {
         format!("line {line}: damaged PEM: the {label} block has no END line; write the file again")
     }
 
-    /// By the library, which takes the same time for every key. It knows some labels only, and these
-    /// two for secrets and for the rest.
+    /// Decodes with the library's constant-time base64 decoder. The library knows only some labels, so keys are passed
+    /// as `PRIVATE KEY` and everything else as `CERTIFICATE`.
     fn decode(self) -> Result<Block, String> {
         let Self { label, line, body, is_encrypted } = self;
         let kind: &[u8] = if label.ends_with("KEY") { b"PRIVATE KEY" } else { b"CERTIFICATE" };
@@ -191,7 +191,7 @@ impl Open {
     }
 }
 
-/// Refuses what was a mark before somebody changed it: its block would be taken for a comment.
+/// Rejects a damaged marker in text outside any block: its block would otherwise be skipped as a comment.
 fn check_between(text: &[u8], number: usize) -> Result<(), String> {
     if let Some(at) = find(text, END)
         && !is_comment_sign(&text[..at])
@@ -209,7 +209,8 @@ fn damaged_mark(which: &str, number: usize) -> String {
     )
 }
 
-/// A known label between dashes, but not five plain ones: mail programs and word processors make others.
+/// Whether the text is a `BEGIN` marker with a known label but altered dashes, as mail programs and word processors
+/// produce.
 fn is_changed_mark(text: &[u8]) -> bool {
     const WORD: &[u8] = b"BEGIN ";
     let is_dash = |byte: &u8| *byte == b'-' || !byte.is_ascii();
@@ -224,8 +225,8 @@ fn is_changed_mark(text: &[u8]) -> bool {
     before.last().is_some_and(is_dash) && KNOWN.iter().any(|known| known.as_bytes() == label)
 }
 
-/// Whether what stands before a mark makes a comment of it. Words do not: they may be the last line of
-/// another file.
+/// Whether the text before a marker comments it out. Ordinary words do not: they may be the last line of a concatenated
+/// file.
 fn is_comment_sign(before: &[u8]) -> bool {
     let signs = before.trim_ascii();
     !signs.is_empty() && signs.iter().all(|byte| b"#;/ \t".contains(byte))
@@ -248,7 +249,7 @@ fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 fn find(text: &[u8], part: &[u8]) -> Option<usize> {
     let first = part.first()?;
-    // Most lines have no dash at all, and a list of revocations has hundreds of thousands.
+    // Search for the first byte only: most lines have no dash, and a CRL can have hundreds of thousands of lines.
     let mut from = 0;
     while let Some(at) = text[from..].iter().position(|byte| byte == first) {
         if text[from + at..].starts_with(part) {

@@ -19,8 +19,8 @@ fn refusal(text: impl AsRef<[u8]>) -> String {
     blocks(text).map(|found| panic!("{}: {found:?}", text.escape_ascii())).unwrap_err()
 }
 
-/// `cat a.pem b.pem` where a has no line end at its end: the second one was taken for a comment, so that
-/// a revoked client was let in.
+/// Regression test for `cat a.pem b.pem` where `a.pem` has no final newline: the second block was skipped as a comment,
+/// so a revoked client was accepted.
 #[test]
 fn files_put_together_lose_no_block() {
     for between in [
@@ -102,7 +102,7 @@ fn a_block_that_cannot_be_read_is_refused_with_its_line() {
     }
 }
 
-/// What Windows' shell appends to a file is in UTF-16, whatever the file was in.
+/// The Windows shell appends to a file in UTF-16, regardless of the file's encoding.
 #[test]
 fn a_file_in_two_encodings_is_refused() {
     let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
