@@ -1,4 +1,4 @@
-//! What every command has: the flags that are for all, and the way out for its output.
+//! State shared by all commands: the global flags and the output printer.
 
 use crate::cli::Global;
 use crate::failure::Failure;
@@ -6,16 +6,16 @@ use crate::output::{Format, Printer};
 use crate::session::Session;
 use crate::target::Target;
 
-/// Given to each command.
+/// The global flags and the printer, passed to each command.
 pub struct Context {
-    /// Flags for every command.
+    /// The global flags.
     pub global: Global,
-    /// What is printed.
+    /// Writes to stdout in the selected format.
     pub printer: Printer,
 }
 
 impl Context {
-    /// For one command.
+    /// Builds the context from the global flags.
     ///
     /// # Errors
     /// When there is no such output format.
@@ -25,7 +25,7 @@ impl Context {
         Ok(Self { global, printer })
     }
 
-    /// The cluster that is meant. A password that is missing is asked for.
+    /// The connection settings from the global flags. Prompts for a missing password.
     ///
     /// # Errors
     /// When certificates, endpoints or the user cannot be used.
@@ -33,10 +33,10 @@ impl Context {
         Target::of(&self.global).await
     }
 
-    /// A connection to the cluster that is meant.
+    /// Opens a session with the cluster that the global flags select.
     ///
     /// # Errors
-    /// As [`target`](Self::target); also when the server gives no token.
+    /// As [`target`](Self::target); also when authentication fails.
     pub async fn session(&self) -> Result<Session, Failure> {
         self.target().await?.open().await
     }

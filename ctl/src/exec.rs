@@ -1,4 +1,4 @@
-//! Programs that commands start.
+//! Runs child processes on behalf of commands.
 
 use std::ffi::OsString;
 use std::io;
@@ -8,10 +8,12 @@ use tokio::process::Command;
 
 use crate::failure::Failure;
 
-/// Runs a program with more variables, and waits for it. Our output and errors are its own; it has no input.
+/// Runs a program with extra environment variables and waits for it. The child inherits stdout and stderr; its stdin is
+/// `/dev/null`.
 ///
 /// # Errors
-/// [`Failure::Child`] when it did not end with 0, [`Failure::Other`] when it cannot be started.
+/// [`Failure::Child`] for a non-zero exit code, [`Failure::Other`] if the program cannot start or is killed by a
+/// signal.
 pub async fn run(words: &[OsString], variables: &[(&str, OsString)]) -> Result<(), Failure> {
     let (program, arguments) = words.split_first().expect("a program is named");
     let mut command = Command::new(program);

@@ -1,4 +1,4 @@
-//! What went wrong: one line in etcd's own words, what to do about it, and etcdctl's exit code.
+//! Command errors: a one-line message with etcd's error text and a remedy, and etcdctl's exit code.
 
 use std::io;
 
@@ -6,37 +6,37 @@ use api::Error as Known;
 use client::{CallError, SetupError};
 use thiserror::Error;
 
-/// Why a command did not do what it was told.
+/// Why a command failed.
 #[derive(Debug, Error)]
 pub enum Failure {
-    /// The words of the command line are not what the command takes.
+    /// The command's arguments are invalid.
     #[error("{0}")]
     Arguments(String),
-    /// What was asked for does not exist.
+    /// The requested feature or option is not supported.
     #[error("{0}")]
     Feature(String),
-    /// What came on stdin cannot be read.
+    /// The command's input is invalid or unreadable.
     #[error("{0}")]
     Input(String),
-    /// Nobody let us in.
+    /// Connecting or authenticating to the cluster failed.
     #[error("{0}")]
     Connection(String),
-    /// It ended before it was done.
+    /// The operation was interrupted before it completed.
     #[error("{0}")]
     Interrupted(String),
     /// Anything else.
     #[error("{0}")]
     Other(String),
-    /// A call failed.
+    /// An RPC failed.
     #[error("{}", explained(.0))]
     Call(#[from] CallError),
-    /// Nobody reads our output, or it cannot be written.
+    /// The output is closed or cannot be written.
     #[error("output: {0}")]
     Output(#[from] io::Error),
-    /// A program that was started ended with this.
+    /// A child process exited with this code.
     #[error("exit status {0}")]
     Child(i32),
-    /// Everything was said before.
+    /// The error was already printed; only the exit code remains.
     #[error("")]
     Said,
 }
@@ -50,14 +50,14 @@ impl Failure {
             Self::Input(_) => 3,
             Self::Feature(_) => 4,
             Self::Interrupted(_) => 5,
-            Self::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => 141, // as SIGPIPE ends others
+            Self::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => 141, // 128 + SIGPIPE
             Self::Output(_) => 6,
             Self::Child(code) => *code,
             Self::Arguments(_) => 128,
         }
     }
 
-    /// Whether it is to be said on stderr. Who closes our stdout has read enough.
+    /// Whether to print the error on stderr. A broken pipe is silent: the reader of stdout has read all it wants.
     pub fn is_to_be_said(&self) -> bool {
         match self {
             Self::Said => false,
@@ -66,12 +66,12 @@ impl Failure {
         }
     }
 
-    /// A call that failed before there was anything to ask: nobody was let in.
+    /// Wraps an RPC error that occurred while connecting or authenticating.
     pub fn at_the_door(error: &CallError) -> Self {
         Self::Connection(explained(error))
     }
 
-    /// A call that failed in the middle of something longer.
+    /// Wraps an RPC error that interrupted a longer operation.
     pub fn on_the_way(error: &CallError) -> Self {
         Self::Interrupted(explained(error))
     }
@@ -86,12 +86,13 @@ impl From<SetupError> for Failure {
     }
 }
 
-/// What a call failed with as etcdctl says it, and what to do.
+/// Formats an RPC error as etcdctl does, and appends a remedy if one is known.
 pub fn explained(error: &CallError) -> String {
     if let CallError::Late(why) = error {
         let why = without_number(why);
         let comma = if why.is_empty() { "" } else { "; " };
-        // A refused certificate shows as either, by whether the alert is read before the next write.
+        // A rejected certificate appears as either error, depending on whether the TLS alert is read before the next
+        // write.
         let remedy = match why.contains("broken pipe") || why.contains("fatal alert") {
             true => "does it speak TLS, or want a certificate? See --cacert, --cert and --key",
             false => "is the cluster running, and --endpoints right?",
@@ -99,7 +100,7 @@ pub fn explained(error: &CallError) -> String {
         return CallError::Late(format!("{why}{comma}{remedy}")).to_string();
     }
     let text = plain(error);
-    // Some come under the name of another part of etcd.
+    // Some errors arrive with a prefix other than `etcdserver:`.
     let is = |known: &Known| text.ends_with(known.text().trim_start_matches("etcdserver: "));
     match REMEDIES.iter().find(|(known, _)| is(known)) {
         Some((_, remedy)) => format!("{text} ({remedy})"),
@@ -107,7 +108,7 @@ pub fn explained(error: &CallError) -> String {
     }
 }
 
-/// What a call failed with as etcdctl says it: the bare text of errors that etcd has a name for.
+/// Formats an RPC error as etcdctl does: etcd's named errors as their bare text, others with the gRPC code.
 pub fn plain(error: &CallError) -> String {
     match error {
         CallError::Status { code, message } if has_name(*code, message) => message.clone(),
@@ -123,7 +124,7 @@ pub fn plain(error: &CallError) -> String {
     }
 }
 
-/// As [`plain`], but of a call that had no answer in time only what was in its way.
+/// As [`plain`], but for a timeout returns only the underlying cause, if known.
 pub fn cause(error: &CallError) -> String {
     match error {
         CallError::Late(why) if !why.is_empty() => without_number(why),
@@ -131,7 +132,7 @@ pub fn cause(error: &CallError) -> String {
     }
 }
 
-/// As [`plain`], without what we add to etcd's words: for programs to compare.
+/// As [`plain`], but without the cause of a timeout, so that scripts can compare the text with etcd's.
 pub fn bare(error: &CallError) -> String {
     match error {
         CallError::Late(_) => CallError::Late(String::new()).to_string(),
@@ -139,7 +140,8 @@ pub fn bare(error: &CallError) -> String {
     }
 }
 
-/// etcd's client knows errors by their text. Most that come as `Unknown` have no name there.
+/// Whether etcd's Go client maps this error to a named one. It matches by text, and names few errors with code
+/// `Unknown`.
 fn has_name(code: u32, message: &str) -> bool {
     const UNKNOWN: u32 = 2;
     let known = || (0..).map_while(Known::from_table_index).any(|error| error.text() == message);
@@ -152,7 +154,7 @@ fn has_name(code: u32, message: &str) -> bool {
     }
 }
 
-/// A system's error without its number, which nobody looks up.
+/// Strips the `(os error N)` suffix from an error message.
 pub fn without_number(text: &str) -> String {
     text.split(" (os error").next().unwrap_or(text).to_owned()
 }

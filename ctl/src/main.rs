@@ -1,11 +1,11 @@
-//! `quoratectl`: what people ask of a cluster, with the commands and outputs of etcdctl.
+//! `quoratectl`: the command-line client, with the commands and output formats of etcdctl.
 //!
-//! It knows a cluster only through etcd's API (`crates/client`), so it works with etcd too. Called as `etcdctl`
-//! it says that name. What goes to stdout, what to stderr and the exit codes are etcdctl's; a failure is one
-//! line that begins with etcd's own words.
+//! It reaches a cluster only through etcd's API (`crates/client`), so it works with etcd too. When invoked as `etcdctl`
+//! it uses that name. Its use of stdout and stderr and its exit codes match etcdctl's; an error is one line that begins
+//! with etcd's own error text.
 //!
-//! - [`cli`]: flags and variables. [`commands`]: one file for each command. [`output`]: the formats.
-//! - [`session`]: the way to a cluster; [`watcher`] and [`tenure`]: streams that outlive a connection.
+//! - [`cli`]: flags and environment variables. [`commands`]: one module per command. [`output`]: the output formats.
+//! - [`session`]: RPCs to a cluster; [`watcher`] and [`tenure`]: watches and leases that survive reconnects.
 //! - [`v2`]: the separate command set of `ETCDCTL_API=2`.
 
 mod cli;
@@ -46,14 +46,14 @@ fn main() {
             ran.and_then(|()| Ok(context.printer.flush()?))
         }
     });
-    // Not by returning: a thread may still wait for stdin.
+    // Exit instead of returning: a thread may still be blocked on stdin.
     exit(outcome.map_or_else(|failure| report(&failure), |()| 0));
 }
 
-/// Says what went wrong and gives the exit code.
+/// Prints the error and returns the exit code.
 fn report(failure: &Failure) -> i32 {
     if failure.is_to_be_said() {
-        // Nobody is left to be told when stderr is closed.
+        // If stderr is closed, the error cannot be reported anywhere.
         let _ = output::complain(&format!("Error: {failure}"));
     }
     failure.code()

@@ -1,4 +1,4 @@
-//! What a member says in its metrics.
+//! Fetches and parses a member's Prometheus metrics.
 
 use std::time::Duration;
 
@@ -9,21 +9,21 @@ use tokio::time::timeout;
 
 use crate::target::Target;
 
-/// A page of metrics has some hundred KiB.
+/// Size limit of the response; a typical one has a few hundred KiB.
 const PAGE_BYTES_MAX: usize = 16 << 20;
 
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
-/// The page of an endpoint.
+/// Fetches an endpoint's metrics page.
 ///
 /// # Errors
-/// Why there is none.
+/// When the request fails or times out.
 pub async fn page(target: &Target, endpoint: &str) -> Result<String, String> {
     let page = timeout(ANSWER_MAX, fetch(target, endpoint)).await;
     page.map_err(|_| format!("{endpoint} does not answer"))?.map_err(|error| error.to_string())
 }
 
-/// The figures of a metric, whatever labels they have.
+/// The values of all series of a metric, regardless of labels.
 pub fn values<'a>(page: &'a str, name: &'a str) -> impl Iterator<Item = f64> + 'a {
     page.lines().filter_map(move |line| {
         let rest = line.strip_prefix(name)?;

@@ -1,4 +1,4 @@
-//! Passwords: from flags, or asked for without showing what is typed.
+//! Reads passwords from flags, or prompts for them without echo.
 
 use std::io::{self, IsTerminal, Write};
 
@@ -10,10 +10,10 @@ use crate::target::Login;
 /// Longest line that is read as a password.
 const LINE_BYTES_MAX: u64 = 64 << 10;
 
-/// Who the flags for user and password mean; asks for a password that is in neither.
+/// The credentials from `--user` and `--password`; `None` without a user. Prompts if neither flag has the password.
 ///
 /// # Errors
-/// When it cannot be asked for.
+/// When the password prompt fails.
 pub fn login(user: &str, password: Option<&str>, prompt: &str) -> Result<Option<Login>, Failure> {
     if user.is_empty() {
         return Ok(None);
@@ -30,7 +30,7 @@ pub fn login(user: &str, password: Option<&str>, prompt: &str) -> Result<Option<
 /// A new password, typed twice.
 ///
 /// # Errors
-/// When it is empty, or the two differ.
+/// When the password is empty, or the two entries differ.
 pub fn new(user: &str) -> Result<String, Failure> {
     let first = ask(&format!("Password of {user}: "))?;
     if first.is_empty() {
@@ -44,7 +44,7 @@ pub fn new(user: &str) -> Result<String, Failure> {
     Ok(first)
 }
 
-/// One line of stdin, without its end.
+/// Reads one line from stdin, without the line ending.
 ///
 /// # Errors
 /// When stdin cannot be read.
@@ -69,7 +69,7 @@ pub fn ask(prompt: &str) -> Result<String, Failure> {
     answer
 }
 
-/// A line that the terminal does not show.
+/// Reads a line with terminal echo turned off.
 fn hidden() -> Result<String, Failure> {
     let stdin = io::stdin();
     let before = tcgetattr(&stdin).map_err(io::Error::from)?;

@@ -1,13 +1,13 @@
-//! The name this program was called by.
+//! The name under which this program was invoked.
 
 use std::path::Path;
 
 const OURS: &str = "quoratectl";
 
-/// The tools of etcd in whose place it can stand.
+/// The etcd tools that this program can replace.
 const ETCDS: [&str; 2] = ["etcdctl", "etcdutl"];
 
-/// That of etcd's tool for who calls it so, else `quoratectl`.
+/// `etcdctl` or `etcdutl` if invoked under that name, otherwise `quoratectl`.
 pub fn name() -> &'static str {
     let first = std::env::args_os().next().unwrap_or_default();
     let stem = Path::new(&first).file_stem().unwrap_or_default();
@@ -19,7 +19,7 @@ pub fn version() -> &'static str {
     if name() == OURS { env!("CARGO_PKG_VERSION") } else { api::ETCD_VERSION }
 }
 
-/// How a command is typed, after the program's name.
+/// Prefixes a command's usage text with the program name.
 pub fn usage(words: &str) -> String {
     format!("{} {words}", name())
 }

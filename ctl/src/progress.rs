@@ -1,4 +1,4 @@
-//! A bar for long work, on stderr, when a person looks at it.
+//! Progress bars, drawn on stderr when it is a terminal.
 
 use std::time::Duration;
 
@@ -6,17 +6,17 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 const TICK: Duration = Duration::from_millis(200);
 
-/// Counts bytes.
+/// A progress bar for `total` bytes.
 pub fn bytes(total: u64) -> ProgressBar {
     bar(total, "{bar:40} {bytes}/{total_bytes} {bytes_per_sec}, {eta} left")
 }
 
-/// Counts other things.
+/// A progress bar for `total` items, labelled `what`.
 pub fn things(total: u64, what: &str) -> ProgressBar {
     bar(total, &format!("{{bar:40}} {{pos}}/{{len}} {what}, {{eta}} left"))
 }
 
-/// Counts what has no end.
+/// A counter with a rate, for work without a known total.
 pub fn endless(what: &str) -> ProgressBar {
     let bar = ProgressBar::no_length();
     let style = ProgressStyle::with_template(&format!("{{spinner}} {{pos}} {what}, {{per_sec}}"));
@@ -25,7 +25,7 @@ pub fn endless(what: &str) -> ProgressBar {
     bar
 }
 
-/// Shows that work goes on which cannot be counted.
+/// Shows a spinner while `work` runs.
 pub fn during<T>(doing: &'static str, work: impl FnOnce() -> T) -> T {
     let bar = bar(0, "{spinner} {msg}, {elapsed}").with_message(doing);
     bar.enable_steady_tick(TICK);

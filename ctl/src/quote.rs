@@ -1,8 +1,8 @@
-//! Text in quotes, as Go writes and reads it: what `fields` prints and transactions are typed in.
+//! Go-style string quoting, used by the `fields` output format and by `txn` input.
 
 use std::fmt::Write;
 
-/// In double quotes, with escapes for all that cannot be seen.
+/// Wraps bytes in double quotes and escapes all unprintable characters.
 pub fn quoted(bytes: impl AsRef<[u8]>) -> String {
     let mut text = String::from("\"");
     for chunk in bytes.as_ref().utf8_chunks() {
@@ -38,14 +38,14 @@ fn push_hex(text: &mut String, byte: u8) {
     write!(text, "\\x{byte:02x}").expect("a string takes all");
 }
 
-/// Rust knows which letters can be printed, but says so only by escaping the others. A letter in front keeps it
-/// from escaping accents too.
+/// Whether a character is printable. Rust exposes this only through `escape_debug`; a leading letter stops it from also
+/// escaping combining accents.
 fn is_visible(letter: char) -> bool {
     !String::from_iter(['a', letter]).escape_debug().any(|letter| letter == '\\')
 }
 
-/// What stands in quotes at the beginning of `text`, and what follows it. Double quotes have escapes, back
-/// quotes none.
+/// Parses the quoted string at the start of `text`, and returns it with the remaining text. Escapes apply within double
+/// quotes but not within backquotes.
 pub fn unquoted(text: &[u8]) -> Option<(Vec<u8>, &[u8])> {
     let (&quote, mut rest) = text.split_first()?;
     let mut bytes = Vec::new();
@@ -69,7 +69,7 @@ pub fn unquoted(text: &[u8]) -> Option<(Vec<u8>, &[u8])> {
     }
 }
 
-/// Reads what follows a backslash; gives what is behind it.
+/// Decodes the escape after a backslash into `bytes`, and returns the remaining text.
 fn escape<'a>(text: &'a [u8], bytes: &mut Vec<u8>) -> Option<&'a [u8]> {
     let (&kind, rest) = text.split_first()?;
     let plain = match kind {

@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 
-/// As an end: no end. As a key: the first one.
+/// As `range_end`: no upper bound. As `key`: the smallest key.
 const ZERO: Bytes = Bytes::from_static(b"\0");
 
-/// A key, and the end of its range; empty for the key alone.
+/// `key` and `range_end`; an empty `range_end` selects the single key.
 pub type Range = (Bytes, Bytes);
 
 /// All keys that begin with `prefix`.
@@ -22,7 +22,7 @@ pub fn from(key: Bytes) -> Range {
     (if key.is_empty() { ZERO } else { key }, ZERO)
 }
 
-/// The first key behind all that begin with `prefix`.
+/// The smallest key greater than all keys that begin with `prefix`.
 pub fn after(prefix: &[u8]) -> Bytes {
     match prefix.iter().rposition(|&byte| byte < u8::MAX) {
         None => ZERO,

@@ -1,4 +1,4 @@
-//! Calls to a cluster, each with its time limit.
+//! RPCs to a cluster, with timeouts.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use http::HeaderValue;
 use crate::failure::Failure;
 use crate::target::{Login, Target};
 
-/// For what waits for others: a lock, an election, a member that is away.
+/// An effectively infinite timeout, for calls that wait for a lock, an election or an unavailable member.
 pub const PATIENTLY: Duration = Duration::from_secs(365 * 24 * 3600);
 
 const RESOURCE_EXHAUSTED: u32 = 8;
 
-/// A way in.
+/// A client with the command's timeout and request size limit.
 pub struct Session {
     client: Client,
     call_max: Duration,
@@ -28,10 +28,10 @@ impl Session {
         Self { client, call_max: target.call_max, request_bytes_max }
     }
 
-    /// Asks as this user from now on. A cluster without authentication lets everybody in.
+    /// Authenticates as this user for all later requests. Succeeds if the cluster has authentication disabled.
     ///
     /// # Errors
-    /// When it does not know the user with this password, or nobody answers.
+    /// When the credentials are rejected or no endpoint responds.
     pub async fn login(&self, (name, password): &Login, within: Duration) -> Result<(), Failure> {
         match self.client.login(name, password, within).await {
             Err(CallError::Status { message, .. })
@@ -43,17 +43,17 @@ impl Session {
         }
     }
 
-    /// What the login fetched, for other connections.
+    /// The auth token from the login, for reuse on other connections.
     pub fn token(&self) -> Option<String> {
         self.client.token()
     }
 
-    /// Has watches end when there is no leader, as etcd's tools do.
+    /// Makes watches fail when the member has no leader, as etcd's tools do.
     pub fn require_leader(&self) {
         self.client.add_metadata("hasleader", &HeaderValue::from_static("true"));
     }
 
-    /// One question within the time of a command.
+    /// Sends one request with the command timeout.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -61,7 +61,7 @@ impl Session {
         self.ask_within(request, self.call_max).await
     }
 
-    /// One question within a time of its own.
+    /// Sends one request with the timeout `within`.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -77,16 +77,16 @@ impl Session {
         self.client.ask(request, within).await
     }
 
-    /// The next message of a stream within the time of a command.
+    /// Receives a stream's next message within the command timeout.
     ///
     /// # Errors
-    /// When it is late, or the stream fails.
+    /// On a timeout, or when the stream fails.
     pub async fn next_of(&self, stream: &mut Stream) -> Result<Option<Bytes>, CallError> {
         let next = tokio::time::timeout(self.call_max, stream.next()).await;
         next.unwrap_or_else(|_| Err(CallError::Late(String::new())))
     }
 
-    /// Opens a stream within the time of a command.
+    /// Opens a stream within the command timeout.
     ///
     /// # Errors
     /// As [`Client::stream`].

@@ -1,26 +1,26 @@
-//! Ctrl-C, and the signal that asks a program to end.
+//! Handles SIGINT (Ctrl-C) and SIGTERM.
 
 use std::io;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// Takes both signals away from the system, which would end us at once.
+/// Catches SIGINT and SIGTERM, which would otherwise terminate the process immediately.
 pub struct Interrupt {
     typed: Signal,
     sent: Signal,
 }
 
 impl Interrupt {
-    /// From now on.
+    /// Installs the signal handlers.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// When a handler cannot be installed.
     pub fn new() -> io::Result<Self> {
         let (typed, sent) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
         Ok(Self { typed, sent })
     }
 
-    /// Waits for one of them.
+    /// Waits for SIGINT or SIGTERM.
     pub async fn comes(&mut self) {
         tokio::select! {
             _ = self.typed.recv() => {}

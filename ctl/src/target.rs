@@ -1,4 +1,4 @@
-//! A cluster and how to get in.
+//! Connection settings for a cluster.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,40 +12,40 @@ use crate::failure::Failure;
 use crate::password;
 use crate::session::Session;
 
-/// How long a call may take, unless told otherwise.
+/// The default timeout of a request.
 const CALL_MAX: Duration = Duration::from_secs(5);
 
 /// Name and password.
 pub type Login = (String, String);
 
-/// What a connection is made from.
+/// The endpoints, TLS settings, credentials and timeouts for connecting to a cluster.
 #[derive(Clone, Debug)]
 pub struct Target {
     /// Addresses or URLs of the members.
     pub endpoints: Vec<String>,
-    /// Certificates and authorities.
+    /// The client certificate and trusted CAs.
     pub files: ClientFiles,
     /// Whether an endpoint without a scheme speaks TLS.
     pub secure: bool,
-    /// Who is asking.
+    /// The user name and password, if any.
     pub login: Option<Login>,
-    /// A token that somebody else fetched.
+    /// An auth token obtained elsewhere (`--auth-jwt-token`).
     pub token: Option<String>,
     /// How long connecting and the login may take.
     pub dial_max: Duration,
     /// How long a call may take.
     pub call_max: Duration,
-    /// Whether connections are still there.
+    /// The keepalive ping settings.
     pub keepalive: KeepAlive,
     /// Longest request that is sent.
     pub request_bytes_max: usize,
 }
 
 impl Target {
-    /// The cluster that the flags name.
+    /// Builds the settings from the global flags.
     ///
     /// # Errors
-    /// When flags contradict one another, or a domain names no endpoints.
+    /// When flags conflict, or SRV discovery finds no endpoints.
     pub async fn of(global: &Global) -> Result<Self, Failure> {
         let mut files = files(&global.cert, &global.key, &global.cacert)?;
         files.skip_verify = global.insecure_skip_tls_verify;
@@ -76,13 +76,13 @@ impl Target {
         })
     }
 
-    /// One endpoint of the same cluster.
+    /// The same settings, restricted to one endpoint.
     #[must_use]
     pub fn at(&self, endpoint: &str) -> Self {
         Self { endpoints: vec![endpoint.to_owned()], ..self.clone() }
     }
 
-    /// A connection; made when something is asked, but for a login.
+    /// Opens a session. It connects on the first request, or immediately if it has to log in.
     ///
     /// # Errors
     /// When endpoints or certificates cannot be used, or the login fails.
@@ -105,7 +105,7 @@ impl Target {
         Ok(session)
     }
 
-    /// Whether any endpoint takes a connection, at the first attempt.
+    /// Whether any endpoint accepts a connection, with one attempt each.
     ///
     /// # Errors
     /// When endpoints or certificates cannot be used.
@@ -136,13 +136,13 @@ impl Target {
                 })?);
         }
         let channel = Channel::new(endpoint, &credentials)?;
-        // By this name a gRPC proxy knows to list the members instead of itself.
+        // The gRPC proxy recognizes this user agent and lists the real members instead of itself.
         channel.add_metadata("user-agent", "quoratectl".parse().expect("a header value"));
         Ok(channel.connecting_within(self.dial_max).kept_alive(self.keepalive))
     }
 }
 
-/// The files that three flags name.
+/// The TLS files from a certificate, a key and a CA flag.
 ///
 /// # Errors
 /// When a certificate comes without its key, or a key without its certificate.
@@ -169,7 +169,8 @@ pub fn files(
     Ok(ClientFiles { ca: ca.clone(), cert_and_key, ..ClientFiles::default() })
 }
 
-/// `[a,b]` as `a,b`: etcdctl's help shows its default so, early releases took it, and guides still have it.
+/// Accepts `[a,b]` as `a,b`: etcdctl's help prints its default that way, early releases accepted it, and guides still
+/// use it.
 fn without_brackets(endpoints: &[String]) -> Vec<String> {
     let list = endpoints.join(",");
     let is_address = |inner: &str| {

@@ -1,4 +1,4 @@
-//! A lease that is kept alive for as long as something lasts: a lock, an office.
+//! A lease that is kept alive while a lock or an election's leadership is held.
 
 use std::time::Duration;
 
@@ -13,18 +13,18 @@ use crate::failure::Failure;
 use crate::output::complain;
 use crate::session::Session;
 
-/// Renewals within the life of a lease.
+/// Keep-alive requests per TTL.
 const RENEWALS: u32 = 3;
 
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// How long giving it back may take.
+/// The timeout for revoking the lease.
 const REVOKE_MAX: Duration = Duration::from_secs(2);
 
-/// A lease of ours.
+/// A lease granted to this process.
 pub struct Tenure<'a> {
     session: &'a Session,
-    /// Its id.
+    /// The lease ID.
     pub lease: i64,
     life: Duration,
 }
@@ -33,17 +33,18 @@ impl<'a> Tenure<'a> {
     /// A new lease for `ttl_s` seconds.
     ///
     /// # Errors
-    /// When it is not granted.
+    /// When the grant request fails.
     pub async fn begin(session: &'a Session, ttl_s: i64) -> Result<Self, Failure> {
         let granted = session.ask(&LeaseGrantRequest { ttl: ttl_s, id: 0 }).await?.message;
         let life = Duration::from_secs(granted.ttl.max(1).unsigned_abs());
         Ok(Self { session, lease: granted.id, life })
     }
 
-    /// Does the work while the lease is kept alive, and gives the lease back in the end.
+    /// Runs `work` while keeping the lease alive, then revokes the lease.
     ///
     /// # Errors
-    /// Those of the work; `lost` when the lease ran out before, unless the work `goes_on` then.
+    /// The errors of `work`, or the message `lost` if the lease expires first. With `goes_on`, `lost` is only printed
+    /// and the work continues.
     pub async fn during<T>(
         self,
         work: impl Future<Output = Result<T, Failure>>,
@@ -61,13 +62,13 @@ impl<'a> Tenure<'a> {
                 }
             },
         };
-        // Otherwise it runs out by itself.
+        // If the revocation fails, the lease expires by itself.
         let revoke = LeaseRevokeRequest { id: self.lease };
         let _ = self.session.ask_within(&revoke, REVOKE_MAX).await;
         outcome
     }
 
-    /// Renews it until that fails for as long as it lives.
+    /// Keeps the lease alive. Returns when the lease is gone or renewals have failed for a whole TTL.
     async fn ends(&self) {
         let mut until = Instant::now() + self.life;
         let mut stream = None;
@@ -86,7 +87,7 @@ impl<'a> Tenure<'a> {
         }
     }
 
-    /// The seconds that it has from now on; none when it is gone.
+    /// Renews the lease and returns its TTL in seconds; 0 if the lease no longer exists.
     async fn renew(&self, stream: &mut Option<Stream>) -> Result<i64, CallError> {
         if stream.is_none() {
             *stream = Some(self.session.stream(Method::LeaseKeepAlive).await?);

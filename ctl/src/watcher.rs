@@ -1,4 +1,4 @@
-//! A watch that goes on where it was when its connection breaks.
+//! A watch that resumes from its last revision after a disconnect.
 
 use std::time::Duration;
 
@@ -12,35 +12,35 @@ use crate::failure::plain;
 use crate::output::complain;
 use crate::session::Session;
 
-/// Between two attempts to go on.
+/// The delay between reconnection attempts.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// How often it is tried before it is given up: for weeks.
+/// The limit on reconnection attempts; in practice, weeks of retrying.
 const ATTEMPTS_MAX: u32 = 1 << 20;
 
 const COMPACTED: &str = "etcdserver: mvcc: required revision has been compacted";
 
 const FUTURE: &str = "etcdserver: mvcc: required revision is a future revision";
 
-/// One watch.
+/// A watch that reconnects automatically.
 pub struct Watcher<'a> {
     session: &'a Session,
-    /// With the revision that comes next.
+    /// `start_revision` is kept at the next revision to receive.
     request: WatchCreateRequest,
     stream: Option<Stream>,
 }
 
 impl<'a> Watcher<'a> {
-    /// Watches what `request` says, from the first call of [`next`](Self::next) on.
+    /// Creates a watcher for `request`. The watch opens on the first call of [`next`](Self::next).
     pub fn new(session: &'a Session, request: WatchCreateRequest) -> Self {
         Self { session, request, stream: None }
     }
 
-    /// Waits for changes, for a word on progress, or for the end: then `canceled` is set. Nothing is lost when the
-    /// waiting is given up.
+    /// Waits for events, a progress notification, or the watch's cancellation (`canceled` is set). Cancel-safe:
+    /// dropping the future loses no events.
     ///
     /// # Errors
-    /// What the cluster refuses with; that nobody is there is waited out.
+    /// When the cluster rejects the watch. Unreachable members are retried.
     pub async fn next(&mut self) -> Result<WatchResponse, CallError> {
         for _ in 0..ATTEMPTS_MAX {
             let Some(stream) = &mut self.stream else {
@@ -66,7 +66,7 @@ impl<'a> Watcher<'a> {
         Err(CallError::Late("the connection broke too often".to_owned()))
     }
 
-    /// Asks up to where everything has been seen; the answer comes as a response without events.
+    /// Requests a progress notification, which arrives as a response without events.
     pub fn ask_progress(&mut self) {
         let request = RequestUnion::ProgressRequest(WatchProgressRequest {});
         if let Some(stream) = &mut self.stream {
@@ -75,7 +75,7 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    /// Waits for a member, and says so when it takes longer than a command may.
+    /// Opens the watch, waiting for a reachable member. Warns once if that exceeds the command timeout.
     async fn open(&mut self) -> Result<(), CallError> {
         for attempt in 0..ATTEMPTS_MAX {
             match self.session.stream(Method::Watch).await {
@@ -94,11 +94,11 @@ impl<'a> Watcher<'a> {
         Err(CallError::Late("no member is there".to_owned()))
     }
 
-    /// Notes from where to go on.
+    /// Records the revision from which to resume.
     fn advance(&mut self, response: &WatchResponse) {
         let seen = match response.events.last().and_then(|event| event.kv.as_ref()) {
             Some(pair) => pair.mod_revision,
-            // A new watch from now on, or a word on progress.
+            // The creation of a watch at the current revision, or a progress notification.
             None if self.request.start_revision == 0 || !response.created => {
                 response.header.as_ref().map_or(0, |header| header.revision)
             }
@@ -110,7 +110,7 @@ impl<'a> Watcher<'a> {
     }
 }
 
-/// Why a watch was ended, in etcd's words.
+/// Why a watch was canceled, as etcd's error text.
 pub fn reason(response: &WatchResponse) -> String {
     let given = &response.cancel_reason;
     match given.rsplit_once(" desc = ") {
@@ -125,7 +125,7 @@ fn frame(request: RequestUnion) -> bytes::Bytes {
     encode(&WatchRequest { request_union: Some(request) })
 }
 
-/// The connection, or the member at its other end, is gone; or there is no leader now.
+/// Whether the error is transient: the connection or member is gone, or there is currently no leader.
 fn is_passing(error: &CallError) -> bool {
     const INTERNAL: u32 = 13;
     const UNAVAILABLE: u32 = 14;

@@ -1,14 +1,14 @@
-//! The words of a line that was typed into a command.
+//! Splits a line of interactive input into arguments.
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 
 use crate::quote::unquoted;
 
-/// Splits at spaces, but not within quotes. A quote without its end is passed over.
+/// Splits at whitespace outside quotes. An unmatched quote is skipped.
 ///
 /// # Errors
-/// On an escape that does not exist: what stands there.
+/// On an invalid escape sequence; the message quotes the argument.
 pub fn split(line: &[u8]) -> Result<Vec<OsString>, String> {
     let (mut words, mut rest) = (Vec::new(), line);
     while let Some((&first, after)) = rest.split_first() {
@@ -42,7 +42,7 @@ pub fn split(line: &[u8]) -> Result<Vec<OsString>, String> {
     Ok(words)
 }
 
-/// Where the double quote is that ends a word, which escaped ones do not.
+/// The position of the first unescaped double quote.
 fn closed(text: &[u8]) -> Option<usize> {
     let mut escaped = false;
     text.iter().position(|&byte| {

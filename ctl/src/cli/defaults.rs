@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-/// The words of a `snapshot restore` that names no directory, with etcd's default `<name>.etcd`.
+/// For a `snapshot restore` without `--data-dir`, returns the arguments with etcd's default `<name>.etcd` added.
 pub fn completed(words: &[OsString]) -> Option<Vec<OsString>> {
     if words.iter().any(|word| word.to_string_lossy().starts_with("--data-dir")) {
         return None;

@@ -1,5 +1,5 @@
-//! The man page `deploy/quoratectl.1`, from the definition of the commands. What shells complete is made when somebody
-//! asks for it: `quoratectl completion`.
+//! Generates the man page `deploy/quoratectl.1` from the command definitions. Shell completions are generated on demand
+//! by `quoratectl completion`.
 
 use clap::{Arg, Args, Command};
 use clap_complete::{Shell, generate};
@@ -64,7 +64,7 @@ fn flag(flag: &Arg) -> String {
     format!(".TP\n\\fB\\-\\-{name}\\fR{}\n{}.\n", value.unwrap_or_default(), escaped(&help))
 }
 
-/// Text that troff prints letter by letter.
+/// Escapes text so that troff prints it literally.
 fn escaped(text: &str) -> String {
     let text = text.replace('\\', "\\e").replace('-', "\\-").replace('\'', "\\(aq");
     if text.starts_with('.') { format!("\\&{text}") } else { text }

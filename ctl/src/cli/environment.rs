@@ -1,4 +1,4 @@
-//! The variables `ETCDCTL_*`: flags that were not typed.
+//! The `ETCDCTL_*` environment variables, which supply flags missing from the command line.
 
 use std::ffi::OsString;
 
@@ -9,7 +9,7 @@ use super::Global;
 use crate::failure::Failure;
 use crate::output::complain;
 
-/// What chose between the versions of the API until etcd 3.5.
+/// The variable that selected the API version up to etcd 3.5.
 const API: &str = "ETCDCTL_API";
 
 /// Whether the v2 commands are selected.
@@ -20,7 +20,7 @@ pub fn is_v2() -> bool {
 /// Refuses an API version that does not exist.
 ///
 /// # Errors
-/// When the variable names one.
+/// When `ETCDCTL_API` is set to anything but 2 or 3.
 pub fn check_api() -> Result<(), Failure> {
     let chosen = std::env::var_os(API).unwrap_or_default();
     match chosen.to_str() {
@@ -32,7 +32,7 @@ pub fn check_api() -> Result<(), Failure> {
     }
 }
 
-/// The flags for all commands that are not in `typed`, from their variables. Empty ones count as unset.
+/// The global flags that are set in the environment and absent from `typed`. Empty variables count as unset.
 pub fn flags(typed: &ArgMatches) -> Vec<OsString> {
     let all = Global::augment_args(Command::new("flags"));
     let flags = all.get_arguments().filter_map(|flag| {
@@ -46,7 +46,7 @@ pub fn flags(typed: &ArgMatches) -> Vec<OsString> {
     flags.collect()
 }
 
-/// Says on stderr what the flags for all commands came to, but for secrets.
+/// Prints the effective global flags on stderr, except secrets.
 pub fn show(matches: &ArgMatches) {
     const SECRETS: [&str; 3] = ["user", "password", "auth-jwt-token"];
     for flag in Global::augment_args(Command::new("flags")).get_arguments() {

@@ -1,4 +1,4 @@
-//! The flags of every command.
+//! The global flags.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Lines that are typed into a command and have the flags of others.
+//! Parses lines of interactive input that use another command's flags.
 
 use std::ffi::OsString;
 
@@ -6,12 +6,12 @@ use clap::{CommandFactory, FromArgMatches, Parser};
 
 use super::{each_flag, tolerant};
 
-/// Reads words as the command line itself is read.
+/// Parses arguments by the same rules as the command line.
 pub trait Line: Parser + CommandFactory + FromArgMatches {
-    /// From the words of a line, without a program's name.
+    /// Parses a line's arguments, which do not include a program name.
     ///
     /// # Errors
-    /// As clap has them.
+    /// When clap rejects the arguments.
     fn read(words: Vec<OsString>) -> Result<Self, clap::Error> {
         let definition = Self::command().no_binary_name(true).disable_help_flag(true);
         let definition = each_flag(definition, tolerant);

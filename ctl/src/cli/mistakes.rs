@@ -1,4 +1,4 @@
-//! What is wrong with a command line, in one line and in the words of etcdctl.
+//! Formats command-line errors as one line, in etcdctl's wording.
 
 use std::error::Error as _;
 
@@ -8,7 +8,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use super::environment::variable;
 use crate::program;
 
-/// The mistake, and where to look.
+/// Describes a parse error, with a hint on where to find help.
 pub fn explained(error: &Error) -> String {
     let word = |kind| match error.get(kind) {
         Some(ContextValue::String(text)) => text.as_str(),
@@ -27,7 +27,7 @@ pub fn explained(error: &Error) -> String {
     }
 }
 
-/// What clap lists of arguments, or of values that are possible.
+/// The argument names or possible values that a clap error lists.
 fn names(error: &Error) -> String {
     let listed = [ContextKind::InvalidArg, ContextKind::ValidValue].map(|kind| error.get(kind));
     let listed = listed.into_iter().flatten().find_map(|value| match value {

@@ -1,4 +1,4 @@
-//! Flags, variables and words: what this process was told to do.
+//! Parses this process's command line and environment.
 
 mod defaults;
 #[cfg(test)]
@@ -29,9 +29,9 @@ use crate::program;
 
 /// What the command line asks for.
 pub enum Request {
-    /// Print this and stop.
+    /// Print this help or version text and exit.
     Print(String),
-    /// Do this.
+    /// Run this command with these global flags.
     Run(Box<Global>, commands::Command),
 }
 
@@ -83,19 +83,19 @@ fn parse(words: &[OsString]) -> Result<Tool, clap::Error> {
     Ok(tool)
 }
 
-/// Help without what only the parser needs to know of flags.
+/// Renders help from a definition without the parser-only flag settings.
 fn help(words: &[OsString], error: &clap::Error) -> String {
     let plain = each_flag(Tool::command(), tidy).try_get_matches_from(words).err();
     let plain = plain.filter(|plain| plain.kind() == ErrorKind::DisplayHelp);
     format!("{}\n", plain.as_ref().unwrap_or(error).render().to_string().trim_end())
 }
 
-/// Everything that can be typed, as it is parsed.
+/// The command definition used for parsing.
 fn definition() -> Command {
     each_flag(Tool::command(), tolerant)
 }
 
-/// The flags for all commands, for who asks.
+/// The help text for the global flags.
 pub fn options() -> String {
     let shown = Global::augment_args(Command::new("options"));
     let shown = shown.mut_args(|flag| tidy(flag).hide(false));
@@ -103,12 +103,12 @@ pub fn options() -> String {
     shown.render_help().to_string()
 }
 
-/// As [`Tool::command`], with the flags that are for all commands listed at each.
+/// As [`Tool::command`], with the global flags visible in every command.
 pub fn complete() -> Command {
     Tool::command().mut_args(|arg| arg.hide(false))
 }
 
-/// Changes the flags of a command, and of those below it.
+/// Applies `change` to the flags of a command and of all its subcommands.
 pub fn each_flag(command: Command, change: fn(Arg) -> Arg) -> Command {
     let names: Vec<String> =
         command.get_subcommands().map(|command| command.get_name().to_owned()).collect();
@@ -117,14 +117,14 @@ pub fn each_flag(command: Command, change: fn(Arg) -> Arg) -> Command {
     })
 }
 
-/// Does not say of a flag that it is empty unless it is given.
+/// Hides an empty default value from the help.
 fn tidy(flag: Arg) -> Arg {
     let is_empty = flag.get_default_values().iter().all(|value| value.is_empty());
     if is_empty && flag.get_action().takes_values() { flag.hide_default_value(true) } else { flag }
 }
 
-/// Takes flags as etcdctl does: switches may have a value (`--hex=false`), and the word behind a flag that wants a
-/// value is that value, whatever it looks like.
+/// Makes a flag parse as in etcdctl: boolean flags may have a value (`--hex=false`), and the argument after a flag that
+/// takes a value is always that value, even if it begins with a dash.
 pub fn tolerant(flag: Arg) -> Arg {
     match flag.get_action() {
         ArgAction::SetTrue => flag

@@ -1,4 +1,4 @@
-//! Values of flags and arguments, with Go's words for those that are none.
+//! Parsers for flag and argument values, with Go's error texts.
 
 use std::num::{IntErrorKind, ParseIntError};
 use std::path::PathBuf;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::builder::{OsStringValueParser, TypedValueParser};
 
-/// A path, also an empty one, which is refused with a reason later.
+/// Parses a path. An empty path is accepted here and rejected later with a specific message.
 pub fn path() -> impl TypedValueParser<Value = PathBuf> {
     OsStringValueParser::new().map(PathBuf::from)
 }
@@ -26,7 +26,7 @@ pub fn switch(text: &str) -> Result<bool, String> {
 /// A time with its unit, as `5s`, `1m30s` or `1.5h`.
 ///
 /// # Errors
-/// When it is none, or negative.
+/// When the text is not a duration, or is negative.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let wrong = || format!("time: invalid duration {text:?} (as 5s, 100ms or 1m30s)");
     if text == "0" {
@@ -59,7 +59,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
 /// A whole number; hex and octal ones with `0x` and `0o`.
 ///
 /// # Errors
-/// When it is none, or too large.
+/// When the text is not an integer, or is out of range.
 pub fn number(text: &str) -> Result<i64, String> {
     let (sign, digits) = text.strip_prefix('-').map_or(("", text), |digits| ("-", digits));
     let (digits, base) = match digits.get(..2) {
@@ -71,18 +71,18 @@ pub fn number(text: &str) -> Result<i64, String> {
     parsed.map_err(|error| wrong("ParseInt", text, &error))
 }
 
-/// An id as etcd prints it: of a lease.
+/// Parses a lease ID in hexadecimal, as etcd prints it.
 ///
 /// # Errors
-/// When it is none.
+/// When the text is not a hexadecimal `i64`.
 pub fn hex(text: &str) -> Result<i64, String> {
     i64::from_str_radix(text, 16).map_err(|error| wrong("ParseInt", text, &error))
 }
 
-/// An id as etcd prints it: of a member.
+/// Parses a member ID in hexadecimal, as etcd prints it.
 ///
 /// # Errors
-/// When it is none.
+/// When the text is not a hexadecimal `u64`.
 pub fn unsigned_hex(text: &str) -> Result<u64, String> {
     u64::from_str_radix(text, 16).map_err(|error| wrong("ParseUint", text, &error))
 }

@@ -24,7 +24,7 @@ pub enum Alarm {
 }
 
 impl Alarm {
-    /// Does it.
+    /// Lists or clears alarms.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(MESSAGE)?;
         let answer = match &self {
@@ -47,11 +47,11 @@ async fn disarm(session: &Session) -> Result<Answer<AlarmResponse>, Failure> {
     for alarm in std::mem::take(&mut raised.message.alarms) {
         ended.alarms.extend(ask(session, AlarmAction::Deactivate, alarm).await?.message.alarms);
     }
-    // As etcdctl has it: of several answers only what was ended, without a header.
+    // As in etcdctl, the merged response lists only the cleared alarms and has no header.
     Ok(Answer { bytes: ended.encode_to_vec().into(), message: ended, ..raised })
 }
 
-/// One question about alarms; an empty one means all of them.
+/// Sends one alarm request. An empty `alarm` selects all alarms.
 pub async fn ask(
     session: &Session,
     action: AlarmAction,
@@ -61,7 +61,7 @@ pub async fn ask(
     Ok(session.ask(&AlarmRequest { action: action.into(), member_id, alarm }).await?)
 }
 
-/// What an alarm is called.
+/// The name of an alarm's type, such as `NOSPACE`.
 pub fn name(alarm: &AlarmMember) -> &'static str {
     AlarmType::try_from(alarm.alarm).map_or("UNKNOWN", |alarm| alarm.as_str_name())
 }

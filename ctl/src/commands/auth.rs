@@ -28,7 +28,7 @@ pub enum Auth {
 }
 
 impl Auth {
-    /// Does it.
+    /// Runs the selected `auth` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Enable(nothing) => {
@@ -49,7 +49,7 @@ impl Auth {
     }
 }
 
-/// A user root that has not the role of this name is given it.
+/// Enables authentication. If the `root` user lacks the `root` role, creates and grants the role first.
 async fn enable(session: &Session) -> Result<(), CallError> {
     match session.ask(&AuthEnableRequest {}).await {
         Err(error) if is(&error, &Error::RootRoleNotExist) => {}

@@ -21,7 +21,7 @@ pub struct Compaction {
 }
 
 impl Compaction {
-    /// Forgets, and says so.
+    /// Compacts the history up to the given revision and prints a confirmation.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let [revision] = &self.words[..] else {
             return Err(wrong("compaction command needs 1 argument"));

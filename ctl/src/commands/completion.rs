@@ -20,7 +20,7 @@ pub struct Completion {
 }
 
 impl Completion {
-    /// Prints it.
+    /// Prints the completion script for the selected shell.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
         let mut script = Vec::new();
         let mut all = if self.no_descriptions { bare(cli::complete()) } else { cli::complete() };

@@ -26,7 +26,7 @@ pub struct Defrag {
 }
 
 impl Defrag {
-    /// Does it, also when one of them fails.
+    /// Defragments each endpoint in turn, continuing after a failure.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         if let Some(data_dir) = &self.data_dir {
             return offline::defragment(data_dir);

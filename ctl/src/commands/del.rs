@@ -35,7 +35,7 @@ pub struct Del {
 }
 
 impl Del {
-    /// Deletes, and prints how many.
+    /// Deletes the keys and prints their number.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(MESSAGE)?;
         let request = self.request()?;
@@ -44,7 +44,7 @@ impl Del {
         Ok(context.printer.answer(&answer, |out, gone| simple(out, gone, pairs), fields)?)
     }
 
-    /// What to ask.
+    /// Builds the request from the flags and arguments.
     pub fn request(self) -> Result<DeleteRangeRequest, Failure> {
         let need = "del command needs one argument as key and an optional argument as range_end";
         let mut words = self.words.into_iter().map(bytes);
@@ -67,13 +67,13 @@ impl Del {
     }
 }
 
-/// For people.
+/// Prints the response in the `simple` format.
 pub fn simple(out: &mut dyn Write, gone: &DeleteRangeResponse, pairs: Pairs) -> io::Result<()> {
     writeln!(out, "{}", gone.deleted)?;
     pairs.write(out, &gone.prev_kvs)
 }
 
-/// What is printed behind the header.
+/// Prints the response after its header, in the `fields` format.
 pub fn fields(out: &mut dyn Write, gone: &DeleteRangeResponse) -> io::Result<()> {
     field(out, "Deleted", gone.deleted)?;
     gone.prev_kvs.iter().try_for_each(|pair| pair_fields(out, "Prev", pair))

@@ -44,7 +44,7 @@ impl Version {
 }
 
 impl Downgrade {
-    /// Asks, and prints which version the cluster has.
+    /// Sends the downgrade request and prints the cluster version.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(BARE)?;
         let (word, action, version) = match self {

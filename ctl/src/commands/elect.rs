@@ -18,7 +18,7 @@ use crate::session::{PATIENTLY, Session};
 use crate::signals::Interrupt;
 use crate::tenure::Tenure;
 
-/// Seconds after which others may win when we are gone.
+/// The candidate's lease TTL: other candidates can win this many seconds after this process dies.
 const TTL_S: i64 = 60;
 
 /// An election, and our proposal.
@@ -33,7 +33,7 @@ pub struct Elect {
 }
 
 impl Elect {
-    /// Takes part, or watches.
+    /// Campaigns in the election, or observes it with `--listen`.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let mut words = self.words.into_iter().map(super::bytes);
         let (election, proposal) = (words.next(), words.next());
@@ -91,7 +91,7 @@ async fn observe(context: &mut Context, election: Bytes) -> Result<(), Failure> 
         let message = message.ok_or_else(|| Failure::Other("elect: observer lost".to_owned()))?;
         let elected = LeaderResponse::decode(message);
         let elected = elected.map_err(|_| CallError::Reply("it cannot be read"))?;
-        // Printed as what a read would find.
+        // Print the leader key in the format of `get`.
         let kvs = elected.kv.into_iter().collect();
         let found = RangeResponse { header: elected.header, kvs, ..RangeResponse::default() };
         let bytes = found.encode_to_vec().into();

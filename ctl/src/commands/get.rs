@@ -71,7 +71,7 @@ pub struct Get {
 }
 
 impl Get {
-    /// Prints what is there.
+    /// Reads the keys and prints them.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let (values_only, is_streamed) = (self.print_value_only, self.stream);
         context.printer.takes(MESSAGE)?;
@@ -91,7 +91,7 @@ impl Get {
         show(&mut context.printer, &answer, values_only)
     }
 
-    /// What to ask.
+    /// Builds the request from the flags and arguments.
     pub fn request(self) -> Result<RangeRequest, Failure> {
         let mut request = RangeRequest {
             limit: self.limit,
@@ -106,7 +106,7 @@ impl Get {
             ..RangeRequest::default()
         };
         let (target, order) = (self.target()?, self.order()?);
-        // In the order of keys they come anyway, and then a limit costs less.
+        // Results come in ascending key order anyway, and a limit is cheaper without an explicit sort.
         let order = match (target, order) {
             (SortTarget::Key, SortOrder::Ascend) => SortOrder::None,
             _ => order,
@@ -164,7 +164,7 @@ impl Get {
     }
 }
 
-/// The pieces of a RangeStream as one answer; each has the time of a command.
+/// Merges the chunks of a RangeStream into one response. The command timeout applies to each chunk.
 async fn streamed(
     session: &Session,
     request: &RangeRequest,
@@ -182,12 +182,12 @@ async fn streamed(
     Ok(Answer { method: Method::Range, bytes: message.encode_to_vec().into(), message })
 }
 
-/// Two flags that exclude one another.
+/// The error for two mutually exclusive flags.
 pub fn both(one: &str, other: &str) -> Failure {
     wrong(format!("`{one}` and `{other}` cannot be set at the same time, choose one"))
 }
 
-/// A key that stands for a range has no end.
+/// The error for a `range_end` argument combined with `--prefix` or `--from-key`.
 pub fn one_alone() -> Failure {
     let text =
         "too many arguments, only accept one argument when `--prefix` or `--from-key` is set";
@@ -205,7 +205,7 @@ pub fn show(
     Ok(printer.answer(answer, simple, fields)?)
 }
 
-/// What of a range is printed behind its header.
+/// Prints a range response after its header, in the `fields` format.
 pub fn fields(out: &mut dyn std::io::Write, found: &RangeResponse) -> std::io::Result<()> {
     found.kvs.iter().try_for_each(|pair| pair_fields(out, "", pair))?;
     field(out, "More", found.more)?;

@@ -30,7 +30,7 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// Takes it, and gives it back.
+    /// Acquires the lock and holds it until the given program exits or, without a program, until a signal arrives.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let Some((name, program)) = self.words.split_first() else {
             let text = "lock takes a lock name argument and an optional command to execute";
@@ -41,7 +41,7 @@ impl Lock {
         let tenure = Tenure::begin(&session, self.ttl).await?;
         let request = LockRequest { name: bytes(name.clone()), lease: tenure.lease };
         let work = hold(&session, &request, program, &mut context.printer);
-        // What was begun under the lock is not cut off in the middle.
+        // A command started under the lock keeps running if the lease expires.
         let lost = "session expired (others may have the lock now)";
         tenure.during(work, lost, !program.is_empty()).await
     }

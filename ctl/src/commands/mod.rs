@@ -150,10 +150,10 @@ pub enum Command {
 }
 
 impl Command {
-    /// Does it.
+    /// Runs the selected command.
     ///
     /// # Errors
-    /// Each command's own.
+    /// When the command fails.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Get(command) => command.run(context).await,
@@ -198,16 +198,16 @@ pub struct Nothing {
 }
 
 impl Nothing {
-    /// Refuses any word.
+    /// Rejects any positional argument.
     ///
     /// # Errors
-    /// When there is one, with this text.
+    /// When there is an argument; `text` is the message.
     pub fn checked(&self, text: &str) -> Result<(), Failure> {
         if self.words.is_empty() { Ok(()) } else { Err(wrong(text)) }
     }
 }
 
-/// The words do not fit the command.
+/// An error for invalid arguments.
 fn wrong(text: impl Into<String>) -> Failure {
     Failure::Arguments(text.into())
 }

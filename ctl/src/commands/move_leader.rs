@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::output::BARE;
 use crate::program::usage;
 
-/// Connections to one endpoint. Behind a gateway each reaches another member.
+/// The maximum connections to try per endpoint. Behind a gateway, each may reach a different member.
 const CONNECTIONS_MAX: usize = 16;
 
 /// Hands the leadership to the member with this id. One of the endpoints must be the leader's.
@@ -25,7 +25,7 @@ pub struct MoveLeader {
 }
 
 impl MoveLeader {
-    /// Finds the leader, and has it go.
+    /// Finds the leader and requests a leadership transfer.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let [target_id] = &self.words[..] else {
             return Err(wrong("move-leader command needs 1 argument"));

@@ -38,7 +38,7 @@ pub struct Put {
 }
 
 impl Put {
-    /// Writes, and says so.
+    /// Writes the key and prints the response.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(MESSAGE)?;
         let request = self.request(|| stdin(context.global.max_request_bytes))?;
@@ -47,7 +47,7 @@ impl Put {
         Ok(context.printer.answer(&answer, |out, put| simple(out, put, pairs), fields)?)
     }
 
-    /// What to ask; `read` gives the value that was not typed.
+    /// Builds the request. `read` supplies the value if it is not an argument.
     pub fn request(
         self,
         read: impl FnOnce() -> Result<Option<Bytes>, Failure>,
@@ -86,13 +86,13 @@ fn stdin(bytes_max: usize) -> Result<Option<Bytes>, Failure> {
     }
 }
 
-/// For people.
+/// Prints the response in the `simple` format.
 pub fn simple(out: &mut dyn Write, put: &PutResponse, pairs: Pairs) -> std::io::Result<()> {
     writeln!(out, "OK")?;
     pairs.write(out, &put.prev_kv)
 }
 
-/// What is printed behind the header.
+/// Prints the response after its header, in the `fields` format.
 pub fn fields(out: &mut dyn Write, put: &PutResponse) -> std::io::Result<()> {
     put.prev_kv.iter().try_for_each(|pair| pair_fields(out, "Prev", pair))
 }

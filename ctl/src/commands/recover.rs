@@ -9,7 +9,7 @@ use clap::Args;
 
 use crate::failure::Failure;
 
-/// The program whose data it is.
+/// The server binary, which performs the recovery.
 const STORE: &str = "quorate";
 
 /// Hands the words to `quorate recover`, which knows what a member was started with.
@@ -21,7 +21,7 @@ pub struct Recover {
 }
 
 impl Recover {
-    /// Becomes the other program; returns only when it cannot.
+    /// Replaces this process with `quorate recover`; returns only if the exec fails.
     pub fn run(self) -> Result<(), Failure> {
         let program = std::env::current_exe().ok().and_then(|own| beside(&own));
         let program = program.unwrap_or_else(|| STORE.into());
@@ -33,7 +33,7 @@ impl Recover {
     }
 }
 
-/// The one that was installed together with this tool.
+/// The `quorate` binary in the same directory as this tool, if there is one.
 fn beside(own: &Path) -> Option<PathBuf> {
     Some(own.with_file_name(STORE)).filter(|program| program.is_file())
 }

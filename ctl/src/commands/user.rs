@@ -91,7 +91,7 @@ impl Words {
 }
 
 impl User {
-    /// Does it.
+    /// Runs the selected `user` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Add(command) => command.run(context).await,

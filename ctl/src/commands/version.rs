@@ -16,7 +16,7 @@ pub struct Version {
 }
 
 impl Version {
-    /// Prints both. As a tool of etcd it has the version of that release.
+    /// Prints the program and API versions. Under an etcd tool's name, reports the etcd release that it replaces.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
         let (name, version) = (program::name(), program::version());
         context.printer.line(&format!("{name} version: {version}"))?;

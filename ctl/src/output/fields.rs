@@ -19,7 +19,7 @@ pub fn field(out: &mut dyn Write, name: &str, value: impl Display) -> io::Result
     writeln!(out, "\"{name}\" : {value}")
 }
 
-/// A header; without one, its zeros.
+/// Prints a response header; a missing header is printed as zeros.
 ///
 /// # Errors
 /// When stdout is closed.
@@ -31,13 +31,13 @@ pub fn header(out: &mut dyn Write, header: Option<&ResponseHeader>) -> io::Resul
     field(out, "RaftTerm", header.raft_term)
 }
 
-/// The header of an encoded answer: its first field.
+/// Prints the header of an encoded response, which is its field 1.
 pub fn header_of(out: &mut dyn Write, answer: &[u8]) -> io::Result<()> {
     let found = Fields::bytes(answer, 1).and_then(|bytes| ResponseHeader::decode(bytes).ok());
     header(out, found.as_ref())
 }
 
-/// A key with all that is known of it; `prefix` begins the names.
+/// Prints all fields of a key-value pair, with `prefix` before each field name.
 ///
 /// # Errors
 /// When stdout is closed.
@@ -51,7 +51,7 @@ pub fn pair(out: &mut dyn Write, prefix: &str, pair: &KeyValue) -> io::Result<()
     field(out, &name("Lease"), pair.lease)
 }
 
-/// What a watch saw.
+/// Prints watch events.
 ///
 /// # Errors
 /// When stdout is closed.

@@ -1,5 +1,5 @@
-//! JSON as Go's own encoder writes etcd's messages: names of the .proto files, numbers as numbers, bytes in
-//! base64, and nothing that is zero.
+//! JSON as Go's `encoding/json` writes etcd's messages: field names from the .proto files, unquoted numbers, bytes in
+//! base64, and zero values omitted.
 
 use std::fmt::Write;
 
@@ -8,25 +8,25 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::{Fields, Value};
 
-/// What Go calls the choice between the answers of a transaction.
+/// Go's field name for the `oneof` in a transaction's responses.
 const CHOICE: &str = "Response";
 
-/// Numbers that people know as hex.
+/// The ID fields that `--hex` prints in hexadecimal.
 const IDS: [&str; 3] = ["ID", "cluster_id", "member_id"];
 
-/// An encoded message; ids of members and the cluster as hex, if so asked.
+/// Converts an encoded message to JSON. With `hex_ids`, member and cluster IDs are hexadecimal.
 pub fn message(schema: &Message, bytes: &[u8], hex_ids: bool) -> String {
     let mut json = Json { text: String::new(), hex_ids };
     json.object(schema, bytes);
     json.text
 }
 
-/// A message that did not come as it is.
+/// Converts a decoded message to JSON.
 pub fn of(schema: &Message, message: &impl prost::Message) -> String {
     self::message(schema, &message.encode_to_vec(), false)
 }
 
-/// A string with its quotes, safe within HTML as Go has it.
+/// Quotes a JSON string, escaping HTML characters as Go does.
 pub fn text(value: &str) -> String {
     let mut text = String::from("\"");
     for letter in value.chars() {
@@ -44,7 +44,7 @@ pub fn text(value: &str) -> String {
     text + "\""
 }
 
-/// What is written so far.
+/// A JSON writer and its output so far.
 struct Json {
     text: String,
     hex_ids: bool,
@@ -76,7 +76,7 @@ impl Json {
         self.text.push('}');
     }
 
-    /// Of a field in the object that begins there.
+    /// Writes a field name, after a comma unless it is the first in the object that starts at offset `begin`.
     fn name(&mut self, begin: usize, name: &str) {
         let comma = if self.text.len() > begin { "," } else { "" };
         self.push(format_args!("{comma}\"{name}\":"));
@@ -120,7 +120,7 @@ impl Json {
     }
 }
 
-/// Messages are there or not; everything else is left out when it is zero.
+/// Whether to print a field: a message whenever it is present, other values only if non-zero.
 fn counts(field: &Field, value: &Value<'_>) -> bool {
     match (field.kind, value) {
         (Kind::Message(_), _) => true,

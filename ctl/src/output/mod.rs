@@ -1,4 +1,4 @@
-//! What is printed, in etcdctl's formats.
+//! Prints responses in etcdctl's output formats.
 
 mod fields;
 mod json;
@@ -21,26 +21,26 @@ use prost::Message;
 
 use crate::failure::Failure;
 
-/// How answers are printed.
+/// The output format (`--write-out`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// For people.
+    /// Human-readable text; the default.
     Simple,
-    /// All fields, one a line.
+    /// All fields, one per line.
     Fields,
     /// JSON as Go writes etcd's messages.
     Json,
-    /// The message itself.
+    /// The encoded protobuf message.
     Protobuf,
-    /// For people, with lines around it.
+    /// A table with borders.
     Table,
 }
 
 impl Format {
-    /// The format of a name.
+    /// Parses a `--write-out` value.
     ///
     /// # Errors
-    /// When there is none.
+    /// When the format is unknown.
     pub fn named(name: &str) -> Result<Self, Failure> {
         Ok(match name {
             "simple" => Self::Simple,
@@ -66,25 +66,25 @@ impl Format {
     }
 }
 
-/// The formats of most answers.
+/// The formats that most responses support.
 pub const MESSAGE: &[Format] = &[Format::Simple, Format::Fields, Format::Json, Format::Protobuf];
 
-/// All of them.
+/// All formats.
 pub const EVERY: &[Format] =
     &[Format::Simple, Format::Fields, Format::Json, Format::Protobuf, Format::Table];
 
-/// The formats of answers that etcdctl has no fields for.
+/// The formats of responses for which etcdctl has no `fields` output.
 pub const BARE: &[Format] = &[Format::Simple, Format::Json, Format::Protobuf];
 
-/// The formats of what is put together from several answers.
+/// The formats of output that combines several responses.
 pub const ROWS: &[Format] = &[Format::Simple, Format::Fields, Format::Json, Format::Table];
 
-/// The calls that are about members.
+/// The method prefix of the membership RPCs.
 const MEMBERS: &str = "/etcdserverpb.Cluster/";
 
-/// The way to stdout.
+/// A buffered writer to stdout, with the output settings.
 pub struct Printer {
-    /// How answers are printed.
+    /// The output format.
     pub format: Format,
     /// Whether keys and values are shown as hex.
     pub hex: bool,
@@ -92,15 +92,15 @@ pub struct Printer {
 }
 
 impl Printer {
-    /// To stdout, which is closed to others from now on.
+    /// Creates a printer, which holds the stdout lock until it is dropped.
     pub fn new(format: Format, hex: bool) -> Self {
         Self { format, hex, out: BufWriter::new(io::stdout().lock()) }
     }
 
-    /// Refuses a format that an answer has not, before anything is done.
+    /// Rejects a format that the command does not support. Call it before sending any request.
     ///
     /// # Errors
-    /// When the format is none of these.
+    /// When the selected format is not in `formats`.
     pub fn takes(&self, formats: &[Format]) -> Result<(), Failure> {
         if formats.contains(&self.format) {
             return Ok(());
@@ -110,7 +110,7 @@ impl Printer {
         Err(Failure::Feature(format!("{text} (here: {})", others.join(", "))))
     }
 
-    /// An answer of which people want to know only that it came; `text` says so.
+    /// Prints a response whose `simple` output is just the confirmation `text`.
     ///
     /// # Errors
     /// When stdout is closed.
@@ -118,7 +118,8 @@ impl Printer {
         self.answer(answer, |out, _| writeln!(out, "{text}"), |_, _| Ok(()))
     }
 
-    /// An answer; `simple` and `fields` print it for people, the latter behind its header.
+    /// Prints a response in the selected format. `simple` and `fields` render the formats of those names; `fields` is
+    /// called after the header is printed.
     ///
     /// # Errors
     /// When stdout is closed.
@@ -142,13 +143,13 @@ impl Printer {
         }
     }
 
-    /// An answer as JSON. With --hex members have their ids as people know them.
+    /// Formats a response as JSON. With `--hex`, membership responses have hexadecimal IDs.
     pub fn as_json<T>(&self, answer: &Answer<T>) -> String {
         let hex_ids = self.hex && answer.method.name().starts_with(MEMBERS);
         json::message(answer.method.schema().response, &answer.bytes, hex_ids)
     }
 
-    /// A message that is no answer of its own.
+    /// Writes an encoded message that is not a whole response.
     ///
     /// # Errors
     /// When stdout is closed.
@@ -156,7 +157,7 @@ impl Printer {
         self.out.write_all(&message.encode_to_vec())
     }
 
-    /// A line.
+    /// Prints a line.
     ///
     /// # Errors
     /// When stdout is closed.
@@ -164,12 +165,12 @@ impl Printer {
         writeln!(self.out, "{text}")
     }
 
-    /// Everything else.
+    /// The underlying writer, for custom output.
     pub fn out(&mut self) -> &mut dyn Write {
         &mut self.out
     }
 
-    /// Sends what was printed on its way; before others print, and before waiting.
+    /// Flushes the buffer. Call it before waiting, and before anything else prints.
     ///
     /// # Errors
     /// When stdout is closed.
@@ -186,7 +187,7 @@ pub fn print(text: &str) -> io::Result<()> {
     io::stdout().write_all(text.as_bytes())
 }
 
-/// A line for stderr.
+/// Prints a line on stderr.
 ///
 /// # Errors
 /// When stderr is closed.

@@ -44,7 +44,7 @@ fn seconds(time: Duration) -> String {
     }
 }
 
-/// `value / unit` without zeros at its end.
+/// Formats `value / unit` without trailing zeros.
 fn decimal(value: u128, unit: u128) -> String {
     let digits = unit.ilog10() as usize;
     let text = format!("{}.{:0digits$}", value / unit, value % unit);

@@ -1,4 +1,4 @@
-//! Keys and values for people: each on a line of its own, as they are.
+//! The `simple` format of keys and values: each unescaped on its own line.
 
 use std::io::{self, Write};
 
@@ -14,7 +14,7 @@ pub struct Pairs {
 }
 
 impl Pairs {
-    /// Prints these.
+    /// Prints the key-value pairs.
     ///
     /// # Errors
     /// When stdout is closed.

@@ -1,14 +1,14 @@
-//! Tables with lines around them.
+//! Tables with borders.
 
 use std::io::{self, Write};
 
-/// Words of a cell go to the next line behind this; a longer word makes its column wider.
+/// Cells wrap at this width; a longer word widens its column.
 const CELL_WIDTH_MAX: usize = 30;
 
-/// What a line costs that is longer than it may be.
+/// The wrapping penalty for a line that exceeds the width.
 const TOO_LONG: usize = 100_000;
 
-/// Prints rows under their titles, to the right of each column.
+/// Prints rows under their titles, with right-aligned cells.
 ///
 /// # Errors
 /// When stdout is closed.
@@ -45,18 +45,19 @@ fn width(text: &str) -> usize {
 
 fn centred(title: &str, width: usize) -> String {
     let title = title.to_uppercase();
-    // What cannot be halved goes to the right.
+    // An odd space of padding goes on the right.
     let left = (width - self::width(&title)) / 2;
     format!("{}{title:<rest$}", " ".repeat(left), rest = width - left)
 }
 
-/// The lines of a cell, so that they end as evenly as can be.
+/// Wraps a cell into lines of as even a length as possible.
 fn wrapped(cell: &str) -> Vec<String> {
     let words: Vec<&str> = cell.split(' ').collect();
     let longest = words.iter().map(|word| width(word)).max().unwrap_or_default();
     let limit = longest.max(width(cell).min(CELL_WIDTH_MAX));
     let length = |from: usize, to: usize| width(&words[from..to].join(" "));
-    // From the last word back: what the lines from here on cost, and where the first of them ends.
+    // Working backwards, `best[i]` is the lowest cost of wrapping the words from `i` on, and where their first line
+    // ends.
     let mut best = vec![(0, words.len()); words.len() + 1];
     for from in (0..words.len()).rev() {
         if length(from, words.len()) <= limit {

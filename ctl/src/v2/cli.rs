@@ -92,7 +92,7 @@ impl Global {
             .or_else(|| setting(&self.endpoint, "ETCDCTL_ENDPOINT"))
             .or_else(|| setting(&self.peers, "ETCDCTL_PEERS"));
         let list = list.as_deref().unwrap_or(DEFAULT_ENDPOINTS).split(',').map(str::trim);
-        // A password must not be sent in the clear by somebody who has configured TLS.
+        // Default to https when TLS files are configured, so that a password is not sent in the clear.
         let has_tls = self.tls_files().iter().any(Option::is_some);
         let scheme = if has_tls { "https" } else { "http" };
         let url =

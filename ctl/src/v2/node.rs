@@ -7,7 +7,7 @@ use super::error::{Error, RequestError};
 use super::say;
 use crate::output::{complain, json_text};
 
-/// What a request did, or what a watch saw.
+/// The result of a v2 key request, or a watch event.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Event {

@@ -98,7 +98,7 @@ impl ExecWatch {
                 complain(&format!("Ignored dir {} change", node.key))?;
                 continue;
             }
-            // Takes only exited programs while there is no need to wait.
+            // Reap the programs that have exited; wait only if the limit is reached.
             while running.try_join_next().is_some() {}
             if running.len() == PROGRAMS_MAX {
                 running.join_next().await;

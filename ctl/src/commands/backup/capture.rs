@@ -1,4 +1,4 @@
-//! Taking the next backup from a cluster into a temporary file: which kind, in which line, with what in it.
+//! Captures the next backup into a temporary file, and decides its kind (full or incremental) and its timeline.
 
 use std::io;
 use std::path::Path;
@@ -20,19 +20,19 @@ use crate::session::Session;
 
 /// What is needed to take one backup.
 pub struct Capture<'a> {
-    /// The cluster.
+    /// The session with the cluster to back up.
     pub session: &'a Session,
-    /// For temporary files.
+    /// The directory for temporary files.
     pub directory: &'a Path,
-    /// A chain of this age is not continued.
+    /// The chain age at which a full backup starts a new chain.
     pub full_every: Duration,
-    /// The number of the line, should a new one begin.
+    /// The number to use if a new timeline begins.
     pub next_line: u64,
 }
 
 /// A backup that is not stored yet.
 pub struct Captured {
-    /// What it is.
+    /// The backup's name and manifest.
     pub head: Head,
     /// Whether it holds nothing that its parent lacks.
     pub is_unchanged: bool,
@@ -46,11 +46,12 @@ enum Relation {
     Diverged,
 }
 
-/// The cluster when a backup begins.
+/// The cluster's state at the start of a backup.
 struct Start {
     header: ResponseHeader,
     time_ms: i64,
-    /// Read before the users themselves: a change in between is then taken twice, not never.
+    /// The auth version, read before the users themselves, so that a concurrent change is captured twice rather than
+    /// missed.
     auth: String,
 }
 
@@ -120,7 +121,8 @@ impl Capture<'_> {
         })
     }
 
-    /// In doubt the line ends: that costs room, while a wrong guess lets retention delete the lost data.
+    /// Compares sampled keys. If in doubt, starts a new timeline: that costs disk space, whereas wrongly continuing one
+    /// lets retention delete the backups of lost data.
     async fn relation_by_samples(&self, head: &Head) -> Result<Relation, Error> {
         let (samples, revision) = (&head.manifest.samples, head.entry.revision);
         // Every history begins with the empty revision 1.
@@ -148,7 +150,7 @@ impl Capture<'_> {
         }
         let mut trailer = Trailer { revision, compacted, leases, auth: None };
         if start.auth != before.auth {
-            // Only a snapshot has the hashes of passwords.
+            // Only a snapshot contains the password hashes.
             trailer.auth = Some(self.snapshot(|file| Ok(AuthState::of(file)?)).await?.1);
         }
         trailer.write(&mut data)?;
@@ -171,7 +173,7 @@ impl Capture<'_> {
         Ok(Captured::seal(Head { entry, manifest, full_time_ms: Some(time_ms) }, data))
     }
 
-    /// A snapshot whose sum is right, and what `read` finds in it.
+    /// Downloads a snapshot, verifies its checksum, and returns it with the result of `read`.
     async fn snapshot<T: Send + 'static>(
         &self,
         read: fn(&BackupFile) -> Result<T, Error>,
@@ -187,12 +189,12 @@ impl Capture<'_> {
 }
 
 impl Captured {
-    /// Stores it.
+    /// Writes the backup to `store`.
     pub async fn put(&mut self, store: &Store) -> Result<(), Error> {
         store.put(&self.head.entry, &self.head.manifest, &self.data.path()?).await
     }
 
-    /// Gives it its size and its id.
+    /// Fills in the backup's size and ID.
     fn seal(mut head: Head, data: Scratch) -> Self {
         head.entry.bytes = data.bytes;
         head.entry.id = manifest::id(&head.entry, &head.manifest.encode());

@@ -1,30 +1,30 @@
-//! What a listing of a store says: the backups in order, their chains, and which of them have expired.
+//! The listing of a backup store: its backups in order, their chains, and which have expired.
 
 use std::collections::{BTreeMap, HashMap};
 
 use super::entry::{Entry, Line};
 use super::error::Error;
 
-/// What was listed of one backup.
+/// The objects that the listing found for one backup.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Objects {
-    /// Without it, it was never finished.
+    /// A backup without a manifest is unfinished.
     pub has_manifest: bool,
-    /// The size of the data that is there.
+    /// The size of the data object, if it exists.
     pub data_bytes: Option<u64>,
 }
 
 /// The backups of a store.
 pub struct Catalog {
-    /// Those that were finished, oldest first, line by line.
+    /// The finished backups, grouped by timeline, oldest first.
     pub entries: Vec<Entry>,
     listed: BTreeMap<Entry, Objects>,
-    /// The id of the full backup behind each one whose chain is all there, with the right sizes.
+    /// Maps a backup's ID to the ID of its full backup, if the whole chain exists with the right sizes.
     roots: HashMap<u64, u64>,
 }
 
 impl Catalog {
-    /// Of a listing.
+    /// Builds the catalog from a store's listing.
     pub fn new(listed: BTreeMap<Entry, Objects>) -> Self {
         let (mut entries, mut roots) = (Vec::new(), HashMap::new());
         for (entry, objects) in listed.iter().filter(|(_, objects)| objects.has_manifest) {
@@ -38,7 +38,7 @@ impl Catalog {
         Self { entries, listed, roots }
     }
 
-    /// The backups of a line, oldest first.
+    /// The backups of a timeline, oldest first.
     pub fn of(&self, line: Line) -> impl DoubleEndedIterator<Item = &Entry> {
         self.entries.iter().filter(move |entry| entry.line == line)
     }
@@ -48,23 +48,23 @@ impl Catalog {
         self.listed.iter().filter(|(_, objects)| !objects.has_manifest).map(|(entry, _)| entry)
     }
 
-    /// The newest backup of a cluster, whole or not.
+    /// The newest backup of a cluster, even if its chain is damaged.
     pub fn newest_of(&self, cluster: u64) -> Option<&Entry> {
         self.entries.iter().rfind(|entry| entry.line.cluster == cluster)
     }
 
-    /// The number of a line that begins now.
+    /// The number for a new timeline.
     pub fn next_line(&self) -> u64 {
         self.entries.iter().map(|entry| entry.line.number).max().unwrap_or(0).saturating_add(1)
     }
 
-    /// The full backup that `entry` builds on, unless something between them is missing or cut.
+    /// The full backup that `entry` builds on; `None` if part of the chain is missing or truncated.
     pub fn root(&self, entry: &Entry) -> Option<&Entry> {
         let id = self.roots.get(&entry.id)?;
         self.entries.iter().find(|entry| entry.id == *id)
     }
 
-    /// What a restore of `last` reads, the full backup first.
+    /// The backups that a restore of `last` reads, the full backup first.
     pub fn chain(&self, last: &Entry) -> Result<Vec<Entry>, Error> {
         let (mut chain, mut older) = (vec![*last], self.of(last.line).rev());
         while let Some(id) = chain.last().and_then(|entry| entry.parent) {
@@ -75,8 +75,8 @@ impl Catalog {
         Ok(chain)
     }
 
-    /// What goes when a line keeps `keep` full backups: children before their parents, and with what was never
-    /// finished. The chain of the newest backup always stays.
+    /// The backups to delete so that a timeline keeps `keep` full backups, children before their parents, including old
+    /// unfinished backups. The newest backup's chain is always kept.
     pub fn expired(&self, line: Line, keep: usize) -> Vec<Entry> {
         let whole = || self.of(line).rev().filter(|entry| self.roots.contains_key(&entry.id));
         let mut kept: Vec<&Entry> = whole().filter(|entry| entry.is_full()).take(keep).collect();
@@ -93,7 +93,7 @@ impl Catalog {
     }
 }
 
-/// Lines of one cluster follow their numbers. Between clusters only the clock can say which was written last.
+/// Orders one cluster's timelines by number. Timelines of different clusters can be ordered only by their timestamps.
 fn sort_lines(entries: &mut [Entry]) {
     let mut ends: BTreeMap<Line, i64> = entries.iter().map(|it| (it.line, it.time_ms)).collect();
     let mut latest = HashMap::new();
@@ -111,7 +111,7 @@ mod tests {
 
     const LINE: Line = Line { number: 1, cluster: 7 };
 
-    /// The clock runs backwards, an hour for each.
+    /// A test backup whose time is one hour earlier for each higher ID, as if the clock ran backwards.
     fn entry(id: u64, parent: Option<u64>) -> Entry {
         let time_ms = 1_800_000_000_123 - id as i64 * 3_600_000;
         Entry { line: LINE, revision: id as i64 / 2, sequence: id, time_ms, bytes: 9, parent, id }

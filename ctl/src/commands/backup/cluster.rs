@@ -1,4 +1,4 @@
-//! What a backup asks of a cluster beside its history, all through etcd's API.
+//! The etcd API calls that a backup needs, other than reading the history.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -18,17 +18,17 @@ use super::scratch::Scratch;
 use crate::progress;
 use crate::session::Session;
 
-/// A member of ours writes all of a snapshot before it sends the first byte.
+/// Long, because a Quorate member writes the whole snapshot before it sends the first byte.
 const SNAPSHOT_SILENCE_MAX: Duration = Duration::from_secs(30 * 60);
 const LEASE_CALLS_MAX: usize = 32;
 const UNIMPLEMENTED: u32 = 12;
 
-/// Id and revision of the cluster. Linearizable: the member has all acknowledged writes afterwards.
+/// The cluster's ID and revision. The read is linearizable, so the member has all acknowledged writes afterwards.
 pub async fn header(session: &Session) -> Result<ResponseHeader, CallError> {
     session.ask(&probe(0)).await?.message.header.ok_or(CallError::Reply("no header"))
 }
 
-/// Whether the member that answers leads.
+/// Whether the responding member is the leader.
 pub async fn is_leader(session: &Session) -> Result<bool, CallError> {
     let status = session.ask(&StatusRequest {}).await?.message;
     Ok(status.header.is_some_and(|header| header.member_id == status.leader))
@@ -44,7 +44,7 @@ pub async fn is_compacted(session: &Session, revision: i64) -> Result<bool, Call
     }
 }
 
-/// The compaction revision, which is at least `known` and at most `limit`. No cheap call tells it: by bisection.
+/// Finds the compaction revision, between `known` and `limit`, by binary search: no cheap RPC reports it.
 pub async fn compacted(session: &Session, known: i64, limit: i64) -> Result<i64, CallError> {
     let (mut gone, mut there) = (known.max(1), limit);
     if !is_compacted(session, gone).await? {
@@ -57,7 +57,7 @@ pub async fn compacted(session: &Session, known: i64, limit: i64) -> Result<i64,
     Ok(there)
 }
 
-/// Every lease, and the seconds it was granted for.
+/// Maps every lease ID to its granted TTL in seconds.
 pub async fn leases(session: &Session) -> Result<BTreeMap<i64, i64>, CallError> {
     let listed = session.ask(&LeaseLeasesRequest {}).await?.message.leases;
     let calls = futures::stream::iter(listed).map(async |lease| {
@@ -108,7 +108,7 @@ pub async fn next<M: Message + Default>(
     message.map(M::decode).transpose().map_err(|_| CallError::Reply("it cannot be read"))
 }
 
-/// etcd 3.4 does not tell its auth revision. This covers all but passwords.
+/// A checksum of users and roles, for etcd 3.4, which does not report its auth revision. It misses password changes.
 async fn auth_sum(session: &Session) -> Result<String, CallError> {
     let mut sum = Sha256::new().chain_update([u8::from(session.token().is_some())]);
     for name in session.ask(&AuthUserListRequest {}).await?.message.users {

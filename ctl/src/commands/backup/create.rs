@@ -31,7 +31,7 @@ pub struct Create {
 }
 
 impl Create {
-    /// Returns when it is stored durably.
+    /// Takes one backup and returns once it is stored durably.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(&[Format::Simple, Format::Json])?;
         let store = self.store.open()?;

@@ -10,10 +10,10 @@ use crate::output::size;
 
 const TIME_IN_NAME: &str = "%Y%m%dT%H%M%S%.3fZ";
 
-/// One history of one cluster. Revisions can be compared only within a line.
+/// A timeline: one history of one cluster. Revisions are comparable only within a timeline.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Line {
-    /// Higher than that of the lines before it.
+    /// Greater than the numbers of all earlier timelines.
     pub number: u64,
     /// The id of the cluster.
     pub cluster: u64,
@@ -22,24 +22,24 @@ pub struct Line {
 /// A backup. The order of the fields is the order of backups: the clock only breaks ties.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Entry {
-    /// The history it belongs to.
+    /// The backup's timeline.
     pub line: Line,
-    /// Its last revision.
+    /// The last revision in the backup.
     pub revision: i64,
     /// Orders backups of one revision, which differ in leases or users.
     pub sequence: u64,
-    /// It holds no write made after this; Unix time.
+    /// Unix time in milliseconds; the backup contains no later write.
     pub time_ms: i64,
-    /// Size of its data.
+    /// The size of the data object.
     pub bytes: u64,
-    /// The backup it continues; a full one has none.
+    /// The ID of the backup that this one continues; `None` for a full backup.
     pub parent: Option<u64>,
-    /// The start of the SHA-256 of its name and manifest.
+    /// The first 8 bytes of the SHA-256 of the backup's name and manifest.
     pub id: u64,
 }
 
 impl Entry {
-    /// The backup that an object belongs to; `None` for objects of others.
+    /// Parses an object's name; `None` if the object is not part of a backup.
     pub fn parse(name: &str) -> Option<Self> {
         let parts: Vec<&str> = name.rsplit_once('.')?.0.split(['/', '-']).collect();
         let [number, cluster, revision, sequence, time, bytes, parent, id] = parts[..] else {
@@ -59,7 +59,7 @@ impl Entry {
         (name == entry.data_name() || name == entry.manifest_name()).then_some(entry)
     }
 
-    /// The names of its objects up to the id.
+    /// The common prefix of the backup's object names, up to the ID.
     pub fn stem(&self) -> String {
         let Self { line: Line { number, cluster }, revision, sequence, bytes, .. } = self;
         let time = utc(self.time_ms).format(TIME_IN_NAME);
@@ -69,17 +69,17 @@ impl Entry {
         )
     }
 
-    /// The object with the keys.
+    /// The name of the data object.
     pub fn data_name(&self) -> String {
         format!("{}{:016x}.{}", self.stem(), self.id, if self.is_full() { "db" } else { "inc" })
     }
 
-    /// The object that is written last and makes it a backup.
+    /// The name of the manifest, which is written last and marks the backup as finished.
     pub fn manifest_name(&self) -> String {
         format!("{}{:016x}.json", self.stem(), self.id)
     }
 
-    /// Whether it needs no other.
+    /// Whether this is a full backup.
     pub fn is_full(&self) -> bool {
         self.parent.is_none()
     }
@@ -89,12 +89,12 @@ impl Entry {
         if self.is_full() { "full" } else { "incremental" }
     }
 
-    /// Its time, by RFC 3339.
+    /// The backup's time in RFC 3339 format.
     pub fn time(&self) -> String {
         utc(self.time_ms).to_rfc3339_opts(SecondsFormat::Millis, true)
     }
 
-    /// For programs.
+    /// The backup's description for JSON output.
     pub fn json(&self) -> Value {
         json!({
             "id": format!("{:016x}", self.id),
@@ -115,7 +115,7 @@ impl fmt::Display for Entry {
     }
 }
 
-/// Unix time.
+/// The current Unix time in milliseconds.
 pub fn now_ms() -> i64 {
     Utc::now().timestamp_millis()
 }

@@ -7,21 +7,21 @@ use thiserror::Error;
 
 use crate::failure::{Failure, explained};
 
-/// What went wrong. Only `Damaged` says anything about a backup: no answer is not absence.
+/// A backup error. Only `Damaged` is evidence about a backup: an unreachable store does not mean that one is missing.
 #[derive(Debug, Error)]
 pub enum Error {
-    /// The store does not answer, or refuses.
+    /// The backup store is unreachable or rejected a request.
     #[error("{0}")]
     Store(String),
     /// An object is missing, or is not what was written.
     #[error("backup {id:016x} is damaged: {reason}")]
     Damaged {
-        /// The backup.
+        /// The ID of the damaged backup.
         id: u64,
-        /// What is wrong with it.
+        /// The kind of damage.
         reason: String,
     },
-    /// The cluster does not answer, or refuses.
+    /// The cluster is unreachable or rejected a request.
     #[error("{}", explained(.0))]
     Cluster(#[from] CallError),
     /// A local file cannot be written or read.
@@ -41,7 +41,7 @@ impl From<Error> for Failure {
     }
 }
 
-/// A line on stderr. Backups go on when nobody reads it.
+/// Prints a line on stderr, ignoring errors, so that backups continue if stderr is closed.
 pub fn note(text: impl AsRef<str>) {
     let _ = crate::output::complain(text.as_ref());
 }

@@ -33,14 +33,14 @@ struct Access {
 }
 
 impl To {
-    /// The store.
+    /// Opens the store given by `--to`.
     pub fn open(&self) -> Result<Store, Error> {
         Store::open(&self.to, self.access.instance_credentials)
     }
 }
 
 impl Origin {
-    /// The store.
+    /// Opens the store given by `--from`.
     pub fn open(&self) -> Result<Store, Error> {
         Store::open(&self.from, self.access.instance_credentials)
     }

@@ -10,19 +10,19 @@ use super::error::{Error, note};
 use super::manifest::Manifest;
 use super::store::Store;
 
-/// A backup, with all that is needed to continue it while the store is away.
+/// A backup, with everything needed to continue its chain while the store is unavailable.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Head {
-    /// Its name.
+    /// The fields of the backup's name.
     pub entry: Entry,
-    /// Its manifest.
+    /// The backup's manifest.
     pub manifest: Manifest,
-    /// When its chain began; `None` when nothing may be built on it.
+    /// The time of the chain's full backup; `None` if the chain must not be continued.
     pub full_time_ms: Option<i64>,
 }
 
 impl Head {
-    /// The newest backup with a readable manifest in the newest line of a cluster.
+    /// The newest backup with a readable manifest in a cluster's newest timeline.
     pub async fn find(
         store: &Store,
         catalog: &Catalog,
@@ -38,14 +38,15 @@ impl Head {
             if root.is_none() {
                 note(format!("warning: the chain of {newest} is damaged; the next backup is full"));
             }
-            // What comes next sorts behind the damaged ones too.
+            // The next backup must also sort after the damaged ones.
             let entry = Entry { sequence: newest.sequence, ..*entry };
             return Ok(Some(Self { entry, manifest, full_time_ms: root.map(|it| it.time_ms) }));
         }
         Ok(None)
     }
 
-    /// Whether an incremental backup may follow. A chain from the far future ends too: the clock was wrong.
+    /// Whether the chain is younger than `age`, so that an incremental backup may follow. A chain dated far in the
+    /// future also counts as too old: the clock was wrong.
     pub fn is_younger_than(&self, age: Duration) -> bool {
         self.full_time_ms.is_some_and(|time| Duration::from_millis(now_ms().abs_diff(time)) < age)
     }

@@ -1,7 +1,7 @@
 //! The changes between two revisions, read by a watch.
 //!
-//! Not by `Watcher`: one that reconnects in the middle of a fragmented revision would repeat its start, and
-//! might be speaking to a cluster that was restored meanwhile.
+//! This does not use `Watcher`: after a reconnect in the middle of a fragmented revision it would repeat the first
+//! fragments, and it might reconnect to a cluster that was restored meanwhile.
 
 use std::io;
 use std::time::Duration;
@@ -17,11 +17,10 @@ use super::error::Error;
 use crate::session::Session;
 use crate::{progress, watcher};
 
-/// All that is asked for has happened already: a watch that is silent so long does not have it.
+/// All requested revisions already exist, so a watch that is silent for this long cannot deliver them.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
-/// Hands `take` every change after the revision `after`, up to and with `last`. False when the cluster no longer
-/// has them all.
+/// Calls `take` for every change in the revisions `(after, last]`. Returns false if the cluster no longer has them all.
 pub async fn read(
     session: &Session,
     after: i64,
@@ -59,7 +58,7 @@ pub async fn read(
         }
         bar.set_position(seen.abs_diff(after));
     }
-    // Older releases of etcd drop the deletions of the very revision they compact, and do not tell the watch.
+    // Older etcd releases drop the deletions at the compaction revision itself without canceling the watch.
     Ok(!cluster::is_compacted(session, after).await?)
 }
 

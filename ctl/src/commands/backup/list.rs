@@ -21,7 +21,7 @@ pub async fn list(origin: &Origin, context: &mut Context) -> Result<(), Failure>
     print(context, &origin.open()?.catalog().await?.entries, &[])
 }
 
-/// Reads every backup; fails unless there are some, and each can be restored.
+/// Reads every backup. Fails if the store is empty or any backup cannot be restored.
 pub async fn verify(origin: &Origin, context: &mut Context) -> Result<(), Failure> {
     context.printer.takes(FORMATS)?;
     let store = origin.open()?;
@@ -53,7 +53,7 @@ pub async fn verify(origin: &Origin, context: &mut Context) -> Result<(), Failur
     }
 }
 
-/// `statuses` has one for each backup, or none.
+/// `statuses` is empty or has one element per backup.
 fn print(context: &mut Context, entries: &[Entry], statuses: &[String]) -> Result<(), Failure> {
     let printer = &mut context.printer;
     let all = entries.iter().enumerate().map(|(place, entry)| (entry, statuses.get(place)));

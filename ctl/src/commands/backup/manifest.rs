@@ -1,4 +1,4 @@
-//! The small object beside the data of a backup: its sum, and what the next backup starts from.
+//! A backup's manifest: the checksum of its data, and the state from which the next backup starts.
 
 use std::collections::BTreeMap;
 
@@ -10,46 +10,46 @@ use super::entry::Entry;
 use super::error::Error;
 use super::samples::Samples;
 
-/// Of names, manifest and data together.
+/// The format version, covering object names, manifest and data.
 pub const FORMAT: u32 = 1;
 
 /// Far above any manifest that is written, which has at most 16 sample keys of 4 KiB.
 pub const MANIFEST_BYTES_MAX: u64 = 4 << 20;
 
-/// Revisions by which a history is recognised.
+/// How many recent revisions are checksummed to identify a history.
 const TAIL_REVISIONS_MAX: usize = 32;
 
-/// What is known of a backup beside its name.
+/// A backup's metadata beyond what its name encodes.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Manifest {
     /// [`FORMAT`].
     pub format: u32,
-    /// Of the data.
+    /// The SHA-256 of the data object, in hexadecimal.
     pub sha256: String,
     /// The cluster's compaction revision, or 0.
     pub compacted: i64,
-    /// Changes when users or roles do.
+    /// A fingerprint that changes when users or roles change.
     pub auth: String,
-    /// Changes when leases do.
+    /// A checksum of the lease IDs and their granted TTLs.
     pub leases: String,
-    /// The end of its history.
+    /// Checksums of the backup's last revisions.
     pub tail: Tail,
-    /// Some of its keys.
+    /// Sampled keys, which identify the history after a compaction.
     #[serde(default, skip_serializing_if = "Samples::is_empty")]
     pub samples: Samples,
 }
 
-/// A CRC of each of the last revisions. A cluster can be restored or wiped and keep its id; then these differ.
+/// A CRC of each of the last revisions. Detects a cluster that was restored or wiped but kept its ID.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, PartialEq, Eq)]
 pub struct Tail(BTreeMap<i64, u32>);
 
 impl Manifest {
-    /// The object.
+    /// Serializes the manifest as JSON.
     pub fn encode(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("numbers and texts are JSON")
     }
 
-    /// Reads the object of `entry`, unless it is damaged or of a later release.
+    /// Parses the manifest of `entry`. Fails if it is damaged or was written by a newer release.
     pub fn decode(entry: &Entry, bytes: &[u8]) -> Result<Self, Error> {
         if id(entry, bytes) != entry.id {
             let reason = "its manifest has a wrong SHA-256".to_owned();
@@ -61,7 +61,7 @@ impl Manifest {
 }
 
 impl Tail {
-    /// Takes the next change.
+    /// Adds the next change, in revision order.
     pub fn add(&mut self, change: &Change) {
         let crc = self.0.entry(change.pair.mod_revision).or_default();
         *crc = change.crc(*crc);
@@ -70,12 +70,12 @@ impl Tail {
         }
     }
 
-    /// What a compaction leaves whole of it.
+    /// The part of the tail that a compaction at `compacted` leaves intact.
     pub fn after(&self, compacted: i64) -> Self {
         Self(self.0.clone().split_off(&(compacted + 1)))
     }
 
-    /// Its oldest revision.
+    /// The oldest revision in the tail.
     pub fn first(&self) -> Option<i64> {
         self.0.keys().next().copied()
     }
@@ -87,13 +87,13 @@ pub fn id(entry: &Entry, manifest: &[u8]) -> u64 {
     u64::from_be_bytes(sum[..8].try_into().expect("eight bytes"))
 }
 
-/// Stands for a list of leases.
+/// A checksum of lease IDs and their TTLs.
 pub fn leases_sum(leases: &BTreeMap<i64, i64>) -> String {
     let numbers = leases.iter().flat_map(|(id, ttl_s)| [id, ttl_s]);
     hex(numbers.fold(Sha256::new(), |sum, number| sum.chain_update(number.to_be_bytes())))
 }
 
-/// As `sha256sum` prints it.
+/// Formats a digest in hexadecimal, as `sha256sum` does.
 pub fn hex(sum: Sha256) -> String {
     sum.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }

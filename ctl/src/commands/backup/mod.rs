@@ -1,7 +1,7 @@
 //! `backup`: full and incremental backups in a directory or a bucket (docs/formats/backup-store.md).
 //!
-//! A backup names its parent by a sum, and no object is ever changed. So writers need no lock: two at once
-//! make two branches, of which each can be restored.
+//! A backup refers to its parent by checksum, and objects are never modified. Writers therefore need no lock: two
+//! concurrent writers create two branches, and each can be restored.
 
 mod capture;
 mod catalog;
@@ -46,7 +46,7 @@ pub enum Backup {
 }
 
 impl Backup {
-    /// Does it.
+    /// Runs the selected `backup` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Create(command) => command.run(context).await,

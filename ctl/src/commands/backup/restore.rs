@@ -50,7 +50,7 @@ struct Download<'a> {
 }
 
 impl Restore {
-    /// Nothing is written to the data directory before every sum was compared.
+    /// Restores a backup. Writes nothing to the data directory until every checksum has been verified.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(&[Format::Simple, Format::Json])?;
         let failed = |error: backup::RestoreError| Failure::Other(error.to_string());
@@ -93,7 +93,7 @@ impl Restore {
 }
 
 impl Download<'_> {
-    /// The backup that was asked for, and the nearest that can be used.
+    /// Returns the requested backup, and the downloaded chain of the nearest undamaged one.
     async fn best(&self, catalog: &Catalog) -> Result<(Entry, Downloaded), Error> {
         let candidates = self.selection.candidates(catalog)?;
         let (mut damaged, mut reasons) = (HashSet::new(), Vec::new());
@@ -116,7 +116,8 @@ impl Download<'_> {
         Err(Error::Other(format!("{}; backup verify tells which can be used", reasons.join("; "))))
     }
 
-    /// When a full backup is cut back: the id and the leases of the backup before that revision.
+    /// When a full backup is restored to an earlier revision: the ID and leases of the last backup at or before that
+    /// revision.
     async fn earlier_leases(
         &self,
         catalog: &Catalog,
@@ -144,7 +145,7 @@ impl Download<'_> {
         let bytes = chain.iter().map(|entry| entry.bytes).sum();
         let (mut full, bar) = (Scratch::new(self.directory, bytes)?, progress::bytes(bytes));
         let mut increments = Scratch::new(self.directory, 0)?;
-        // The small ones first: damage in them then costs no download of the large one.
+        // Fetch the small incremental backups first: if one is damaged, the large full backup need not be downloaded.
         for entry in rest {
             self.store.read(entry, &mut increments, &bar).await?;
         }
@@ -165,14 +166,14 @@ impl Download<'_> {
     }
 }
 
-/// Says what lies between the backup that was used and the one that was wanted.
+/// Reports the revisions lost by restoring `used` instead of `wanted`.
 fn report_loss(used: &Entry, wanted: &Entry) -> Value {
     let (after, until, since, till) = (used.revision, wanted.revision, used.time(), wanted.time());
     note(format!("warning: lost: all after revision {after} ({since}) up to {until} ({till})"));
     json!({ "after_revision": after, "to_revision": until, "after_time": since, "to_time": till })
 }
 
-/// Says that the TTL of a lease is a guess.
+/// Warns that a lease's TTL is unknown and a default is used.
 fn report_lease(id: i64) -> String {
     note(format!(
         "warning: the TTL of lease {id:016x} is unknown; it gets {UNKNOWN_LEASE_TTL_S} s"

@@ -6,11 +6,12 @@ use super::entry::Line;
 use super::error::{Error, note};
 use super::store::Store;
 
-/// A half-written file that is this old belongs to nobody.
+/// The age after which a partially written file counts as abandoned.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 
-/// Leaves `keep` chains of a line, or all for 0. Nothing goes before the full backup of the newest chain was read
-/// back. Other lines are never touched: a cluster that came back empty must not push out what it has lost.
+/// Keeps `keep` chains of a timeline, or all if 0. Deletes nothing until the newest chain's full backup has been
+/// verified. Other timelines are never touched: backups of a cluster that restarted empty must not displace those of
+/// its lost data.
 pub async fn apply(store: &Store, line: Line, keep: usize) -> Result<(), Error> {
     store.sweep(ABANDONED_AFTER);
     let catalog = store.catalog().await?;

@@ -16,9 +16,10 @@ use crate::failure::Failure;
 use crate::signals::Interrupt;
 use crate::target::Target;
 
-/// How often it is looked whether a full backup is due, when there are no incremental ones.
+/// How often to check whether a full backup is due, when incremental backups are off.
 const FULL_CHECK_EVERY: Duration = Duration::from_secs(60);
-/// A backup ends after the check that began it: with one check a period, every other one would be missed.
+/// Minimum checks per `--full-every` period. A backup's time is later than the check that started it, so with one check
+/// per period every second backup would be skipped.
 const FULL_CHECKS_MIN: u32 = 10;
 
 /// Backups until it is stopped.
@@ -37,7 +38,8 @@ pub struct Run {
 }
 
 impl Run {
-    /// Ends at once on wrong flags, else only on a signal: a cluster or store that is away is waited for.
+    /// Takes backups until a signal arrives. Invalid flags fail immediately; an unavailable cluster or store is
+    /// retried.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let target = context.target().await?;
         if self.policy.full_every < Duration::from_millis(1) {

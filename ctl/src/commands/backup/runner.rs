@@ -1,7 +1,7 @@
 //! One round of scheduled backups.
 //!
-//! Each round starts from what the store has, so runners need not know of one another. Only while the store is
-//! away does a runner go by its own note of the newest backup.
+//! Each round starts from the store's contents, so runners need no coordination. A runner relies on its local record of
+//! the newest backup only while the store is unavailable.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -20,7 +20,7 @@ use crate::failure::Failure;
 use crate::session::Session;
 use crate::target::Target;
 
-/// How often in a row a full backup is taken again because it read back damaged.
+/// How many times in a row a full backup is retaken after failing verification.
 const RETAKES_MAX: u32 = 3;
 
 /// How often retention is tried while backups fail: an attempt may read a full backup.
@@ -46,7 +46,7 @@ pub struct Policy {
     pub only_leader: bool,
 }
 
-/// What lasts from round to round.
+/// The state of `backup run` that persists between rounds.
 pub struct Runner<'a> {
     store: Store,
     spool: Spool,
@@ -58,16 +58,16 @@ pub struct Runner<'a> {
     is_spool_full: bool,
     is_retention_due: bool,
     make_room_at: Instant,
-    /// Full backups in a row that read back damaged.
+    /// The number of consecutive full backups that failed verification.
     damaged_fulls: u32,
-    /// When the store last had all that it should; Unix time.
+    /// When the store was last fully up to date, in seconds since the Unix epoch.
     success_s: u64,
-    /// What was last said about the store, while it is away.
+    /// The last reported store error, while the store is unavailable.
     outage: Option<String>,
 }
 
 impl<'a> Runner<'a> {
-    /// Takes the spool.
+    /// Creates a runner and locks its spool directory.
     pub fn new(store: Store, policy: &'a Policy, has_increments: bool) -> Result<Self, Error> {
         let spool = Spool::open(&policy.spool_dir, policy.spool_max_bytes, &store)?;
         store.create()?;
@@ -87,15 +87,15 @@ impl<'a> Runner<'a> {
         })
     }
 
-    /// Stores what waits, then takes the backup that is due.
+    /// Uploads spooled backups, then takes the backup that is due.
     pub async fn round(&mut self, target: &Target) -> Result<(), Failure> {
         self.is_store_away = false;
-        // Before the cluster is asked: when that is lost, the spool matters most.
+        // Drain before contacting the cluster: the spooled backups matter most when the cluster is lost.
         match self.spool.drain(&self.store).await {
             Ok(has_moved) => self.is_retention_due |= has_moved,
             Err(error) => self.store_failed(&error),
         }
-        // Anew each time: certificates are renewed, and authentication is turned on.
+        // Reconnect every round: certificates may have been renewed or authentication enabled.
         let session = target.open().await?;
         let is_idle = self.policy.only_leader && !cluster::is_leader(&session).await?;
         if is_idle != std::mem::replace(&mut self.is_idle, is_idle) {
@@ -105,7 +105,7 @@ impl<'a> Runner<'a> {
             return Ok(self.stand_by(&session).await?);
         }
         let outcome = self.back_up(&session).await;
-        // A spool on the disk of the store fails before the store is tried.
+        // If the spool shares a full disk with the store, the spool fails before the store is tried.
         let may_be_full =
             self.is_store_away || matches!(outcome, Err(Error::Local(_) | Error::Other(_)));
         if may_be_full && self.make_room_at <= Instant::now() {
@@ -126,7 +126,7 @@ impl<'a> Runner<'a> {
         ])
     }
 
-    /// Keeps the line in mind, but not the chain: another runner may remove that.
+    /// While idle, remembers the timeline but marks the chain as not continuable: another runner may delete it.
     async fn stand_by(&mut self, session: &Session) -> Result<(), Error> {
         let head = match self.spool.head() {
             None => self.find_head(session).await?.0,
@@ -157,7 +157,8 @@ impl<'a> Runner<'a> {
         if self.is_store_away { Ok(()) } else { self.finish(&head).await }
     }
 
-    /// A store that is full still lists and deletes. Only what it holds counts for `--keep`.
+    /// Applies retention to free space: a full store can still list and delete. Spooled backups do not count for
+    /// `--keep`.
     async fn make_room(&self, session: &Session) -> Result<(), Error> {
         let cluster = cluster::header(session).await?.cluster_id;
         let catalog = self.store.catalog().await?;
@@ -167,14 +168,14 @@ impl<'a> Runner<'a> {
 
     fn full_every(&self) -> Duration {
         match self.is_store_away {
-            // The chain grows on: a full backup would use up the spool.
+            // Keep extending the chain: a full backup would fill the spool.
             true if self.has_increments => Duration::MAX,
             false if (1..=RETAKES_MAX).contains(&self.damaged_fulls) => Duration::ZERO,
             _ => self.policy.full_every,
         }
     }
 
-    /// The backup to start from, and the number of a new line.
+    /// Returns the backup to continue from, and the number for a new timeline.
     async fn find_head(&mut self, session: &Session) -> Result<(Option<Head>, u64), Error> {
         let cluster = cluster::header(session).await?.cluster_id;
         if !self.is_store_away {
@@ -187,7 +188,7 @@ impl<'a> Runner<'a> {
                 found => return found,
             }
         }
-        // The numbers in the store are unknown, but below the time.
+        // The store's timeline numbers are unknown, but all are below the current Unix time.
         let head = self.spool.head();
         let next_line = head.as_ref().map_or(0, |head| head.entry.line.number + 1).max(now_s());
         Ok((head, next_line))
@@ -212,12 +213,12 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// The store has everything.
+    /// Completes a round in which the store is up to date: applies retention and records the success.
     async fn finish(&mut self, head: &Head) -> Result<(), Error> {
         if self.outage.take().is_some() {
             note("the store is back and has caught up");
         }
-        // Once for each full backup, also when it fails: each attempt reads that backup.
+        // Apply retention once per full backup, even if it fails, because each attempt reads that backup.
         if std::mem::take(&mut self.is_retention_due) {
             let applied = retention::apply(&self.store, head.entry.line, self.policy.keep).await;
             let is_damaged = matches!(applied, Err(Error::Damaged { .. }));

@@ -1,26 +1,26 @@
-//! A bucket, by the variables that AWS's own tools read.
+//! The S3 client, configured by the same environment variables as AWS's own tools.
 
 use std::time::Duration;
 
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::{Certificate, ClientOptions, RetryConfig};
 
-/// Few: a runner has its spool, and a person wants an answer.
+/// Few retries: `backup run` falls back to its spool, and an interactive user wants a prompt error.
 const RETRIES_MAX: usize = 3;
-/// Covers sending one part. A download as a whole has no limit.
+/// The read timeout, long enough to upload one part. A download as a whole has no limit.
 const SILENCE_MAX: Duration = Duration::from_secs(120);
 
 /// The CA bundles of distributions have about 200 KiB.
 const CA_BUNDLE_BYTES_MAX: u64 = 16 << 20;
 
-/// Connects to nothing yet. The metadata service is asked only when that was wished for.
+/// Builds the client without connecting. The instance metadata service is used only if `may_ask_instance`.
 pub fn open(bucket: &str, may_ask_instance: bool) -> Result<AmazonS3, String> {
     if !may_ask_instance {
         require_keys(|name| variable(name).is_some())?;
     }
     tls::install_provider();
     let mut builder = AmazonS3Builder::new().with_client_options(options()?);
-    // Not `from_env`: an empty variable is one that is not set.
+    // Unlike `from_env`, treat empty variables as unset.
     for name in std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()) {
         let key = name.to_lowercase().parse::<AmazonS3ConfigKey>();
         if let (true, Ok(key), Some(value)) = (name.starts_with("AWS_"), key, variable(&name)) {
@@ -36,7 +36,7 @@ pub fn open(bucket: &str, may_ask_instance: bool) -> Result<AmazonS3, String> {
     builder
         .with_virtual_hosted_style_request(is_virtual)
         .with_bucket_name(bucket)
-        // Objects go one by one, and not every S3-compatible server has the other call.
+        // Objects are deleted one by one, and not every S3-compatible server supports bulk deletion.
         .with_disable_bulk_delete(true)
         .with_retry(RetryConfig { max_retries: RETRIES_MAX, ..RetryConfig::default() })
         .build()
@@ -54,7 +54,7 @@ fn options() -> Result<ClientOptions, String> {
     let options = ClientOptions::new().with_allow_http(true);
     let options = options.with_timeout_disabled().with_read_timeout(SILENCE_MAX);
     let Some(path) = variable("AWS_CA_BUNDLE") else {
-        // A machine need not have any authorities to speak plain HTTP.
+        // Plain HTTP must work on a machine without any CA certificates.
         let is_plain = variable("AWS_ENDPOINT_URL").is_some_and(|url| url.starts_with("http:"));
         tls::check_system_ca_file().map_err(|error| error.to_string())?;
         return Ok(options.with_no_system_certificates(is_plain));
@@ -67,7 +67,8 @@ fn options() -> Result<ClientOptions, String> {
     Ok(found.into_iter().fold(options, ClientOptions::with_root_certificate))
 }
 
-/// AWS's tools put the bucket before the host themselves; `object_store` expects it there.
+/// Builds the endpoint URL. For virtual-hosted style, AWS's tools prepend the bucket to the host themselves, whereas
+/// `object_store` expects it in the URL.
 fn endpoint(url: &str, host_bucket: Option<&str>) -> Result<String, String> {
     let is_url = url.parse::<http::Uri>().is_ok() && reqwest::Url::parse(url).is_ok();
     let parts = url.trim_end_matches('/').split_once("://").filter(|_| is_url);

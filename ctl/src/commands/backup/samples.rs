@@ -12,8 +12,9 @@ const SAMPLES_MAX: usize = 16;
 /// Longer keys are not sampled, so that a manifest stays small.
 const KEY_BYTES_MAX: usize = 4096;
 
-/// Keys that exist at the end of a backup. The first half stays until it is deleted, so it collects long-lived
-/// keys. The second half is recent: a script that fills a new cluster may repeat the oldest keys exactly.
+/// Keys that exist at a backup's last revision. Samples in the first half stay until their key is deleted, so that half
+/// collects long-lived keys. The second half holds recent keys, because a script that fills a new cluster may repeat
+/// the oldest keys exactly.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct Samples(Vec<Sample>);
 
@@ -26,7 +27,7 @@ struct Sample {
 }
 
 impl Samples {
-    /// Takes the next change.
+    /// Updates the samples with the next change.
     pub fn add(&mut self, change: &Change) {
         if change.pair.key.len() > KEY_BYTES_MAX {
             return;
@@ -45,13 +46,13 @@ impl Samples {
         }
     }
 
-    /// Whether there are none.
+    /// Whether there are no samples.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Whether the cluster has one of these samples of revision `taken`, and contradicts none. Reads at revision
-    /// `at`; 0 is the newest.
+    /// Whether the cluster matches at least one of these samples, taken at revision `taken`, and contradicts none.
+    /// Reads at revision `at`; 0 is the newest.
     pub async fn are_found(&self, session: &Session, taken: i64, at: i64) -> Result<bool, Error> {
         let mut has_any = false;
         for sample in &self.0 {

@@ -1,4 +1,4 @@
-//! A temporary file without a name: whatever ends the process, its room is free again.
+//! An unnamed temporary file, whose disk space is freed however the process exits.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -11,29 +11,29 @@ use super::error::Error;
 use super::manifest::hex;
 use crate::output::size;
 
-/// Counts and sums what is written to it.
+/// A temporary file that tracks the size and SHA-256 of the data written to it.
 pub struct Scratch {
     file: BufWriter<File>,
     sum: Sha256,
-    /// Written so far.
+    /// The number of bytes written so far.
     pub bytes: u64,
 }
 
 impl Scratch {
-    /// On the disk of `directory`, if that has room for `expected_bytes`.
+    /// Creates the file in `directory`, if that has `expected_bytes` of free space.
     pub fn new(directory: &Path, expected_bytes: u64) -> Result<Self, Error> {
         check_room(directory, expected_bytes)?;
         let file = BufWriter::new(tempfile::tempfile_in(directory)?);
         Ok(Self { file, sum: Sha256::new(), bytes: 0 })
     }
 
-    /// Where this process can read what was written, while the file lives.
+    /// Flushes the file and returns a path at which this process can read it until it is dropped.
     pub fn path(&mut self) -> io::Result<PathBuf> {
         self.flush()?;
         Ok(format!("/proc/self/fd/{}", self.file.get_ref().as_raw_fd()).into())
     }
 
-    /// Of what was written.
+    /// The SHA-256 of the data written so far, in hexadecimal.
     pub fn sha256(&self) -> String {
         hex(self.sum.clone())
     }
@@ -52,7 +52,7 @@ impl Write for Scratch {
     }
 }
 
-/// Refuses what the disk of `directory` cannot take, before it is begun.
+/// Fails if the file system of `directory` has less than `bytes` of free space.
 pub fn check_room(directory: &Path, bytes: u64) -> Result<(), Error> {
     let free = backup::bytes_free(directory)?;
     if free >= bytes {

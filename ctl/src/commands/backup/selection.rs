@@ -26,7 +26,7 @@ pub struct Selection {
 }
 
 impl Selection {
-    /// The backups that would do, the best first: at least one, and all of one line.
+    /// The matching backups, best first: at least one, and all from one timeline.
     pub fn candidates(&self, catalog: &Catalog) -> Result<Vec<Entry>, Error> {
         let none = |what: &str| Error::Other(format!("{what} (see backup list)"));
         let newest = catalog.entries.iter().rfind(|entry| self.admits(entry));
@@ -54,7 +54,8 @@ impl Selection {
         Ok(line.filter(|entry| entry.revision >= revision).collect())
     }
 
-    /// The oldest backup of the line that follows `found`, if the time may lie in what was removed of that line.
+    /// The oldest backup of the timeline after `found`, if the requested time may fall in the part of that timeline
+    /// that retention has deleted.
     fn expired_before<'a>(&self, catalog: &'a Catalog, found: &Entry) -> Option<&'a Entry> {
         let is_later = self.line.is_none() && self.time? > found.time_ms;
         let next = catalog.entries.iter().skip_while(|entry| *entry != found).nth(1)?;

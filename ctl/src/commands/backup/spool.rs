@@ -1,4 +1,4 @@
-//! Where backups wait while their store is away: a local store of one runner, with a bound.
+//! The spool: one runner's size-limited local store, where backups wait while the real store is unavailable.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -23,12 +23,12 @@ pub struct Spool {
 }
 
 impl Spool {
-    /// Makes and locks it.
+    /// Creates and locks the spool directory.
     pub fn open(directory: &Path, bytes_max: u64, target: &Store) -> Result<Self, Error> {
         let refused = |why: &str| {
             Error::Other(format!("--spool-dir {} {why}; choose another", directory.display()))
         };
-        // A folder of its own: backups that somebody keeps in the directory are never moved away.
+        // Use a subdirectory, so that backups that a user keeps in `--spool-dir` are never moved away.
         let directory = directory.join("waiting");
         let store = Store::local(&directory)?;
         if store.directory() == target.directory() {
@@ -42,12 +42,12 @@ impl Spool {
         Ok(Self { store, directory, bytes_max, _lock: lock })
     }
 
-    /// Of all that waits.
+    /// The total size of the spooled backups.
     pub async fn bytes(&self) -> Result<u64, Error> {
         Ok(self.store.catalog().await?.entries.iter().map(|entry| entry.bytes).sum())
     }
 
-    /// Keeps a backup; false when that would pass the bound.
+    /// Spools a backup; returns false if that would exceed the size limit.
     pub async fn put(&self, captured: &mut Captured) -> Result<bool, Error> {
         if self.bytes().await? + captured.head.entry.bytes > self.bytes_max {
             return Ok(false);
@@ -55,7 +55,7 @@ impl Spool {
         captured.put(&self.store).await.map(|()| true)
     }
 
-    /// Moves what waits to `target`, oldest first; true when there was any.
+    /// Moves the spooled backups to `target`, oldest first; returns whether there were any.
     pub async fn drain(&self, target: &Store) -> Result<bool, Error> {
         let waiting = self.store.catalog().await?;
         for entry in waiting.unfinished() {
@@ -64,11 +64,11 @@ impl Spool {
         if waiting.entries.is_empty() {
             return Ok(false);
         }
-        // Nothing large is read, and no directory made, for a store that is still away.
+        // Probe the store first, to avoid reading large files or creating directories while it is still unavailable.
         target.catalog().await?;
         for entry in &waiting.entries {
             match self.store.verify(entry).await {
-                // The broken chain is seen in the store, and a full backup follows.
+                // Drop it: the broken chain is then detected in the store, and a full backup follows.
                 Err(error @ Error::Damaged { .. }) => note(format!("warning: spooled {error}")),
                 manifest => {
                     target.put(entry, &manifest?, &self.directory.join(entry.data_name())).await?;
@@ -86,14 +86,14 @@ impl Spool {
         serde_json::from_slice(&head.ok()?).ok()
     }
 
-    /// Notes the newest backup. Not synced: an older note, or none, only makes the next backup larger.
+    /// Records the newest backup, without fsync: a stale or missing record only makes the next backup larger.
     pub fn remember(&self, head: &Head) -> Result<(), Error> {
         let text = serde_json::to_vec(head).expect("numbers and texts are JSON");
         Ok(replace(&self.directory.join(HEAD_FILE), &text)?)
     }
 }
 
-/// Writes a file so that nobody reads half of it.
+/// Replaces a file atomically, by writing a temporary file and renaming it.
 pub fn replace(path: &Path, content: &[u8]) -> std::io::Result<()> {
     let part = path.with_extension("part");
     fs::write(&part, content)?;

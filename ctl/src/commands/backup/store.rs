@@ -23,7 +23,7 @@ use super::s3;
 use super::scratch::check_room;
 use crate::progress;
 
-/// One part is in memory at a time.
+/// The part size of multipart uploads. One part is in memory at a time.
 const PART_BYTES: u64 = 8 << 20;
 /// S3's limit for one object.
 const PARTS_MAX: u64 = 10_000;
@@ -36,7 +36,7 @@ pub struct Store {
 }
 
 impl Store {
-    /// By a path, `file://` or `s3://`. Nothing is touched yet.
+    /// Opens a store given as a path, `file://` URL or `s3://` URL, without accessing it yet.
     pub fn open(name: &str, may_ask_instance: bool) -> Result<Self, Error> {
         let wrong = |why: &str| Error::Other(format!("store {name}: {why}"));
         let unknown = || wrong("expected a path, file:///path or s3://bucket/prefix");
@@ -74,17 +74,17 @@ impl Store {
         Ok(Self { name, objects, directory: Some(path) })
     }
 
-    /// Where it is, unless it is a bucket.
+    /// The store's directory; `None` for a bucket.
     pub fn directory(&self) -> Option<&Path> {
         self.directory.as_deref()
     }
 
-    /// Makes the directory, if it is one.
+    /// Creates the store's directory; does nothing for a bucket.
     pub fn create(&self) -> Result<(), Error> {
         self.directory().map_or(Ok(()), |directory| self.create_private(directory))
     }
 
-    /// What is in it.
+    /// Lists the store's backups.
     pub async fn catalog(&self) -> Result<Catalog, Error> {
         self.check_is_there()?;
         let top = self.objects.list_with_delimiter(None).await.map_err(|it| self.failed(&it))?;
@@ -106,7 +106,7 @@ impl Store {
         Ok(Catalog::new(listed))
     }
 
-    /// Stores a backup durably. Doing it twice does no harm.
+    /// Stores a backup durably. Idempotent.
     pub async fn put(&self, entry: &Entry, manifest: &Manifest, data: &Path) -> Result<(), Error> {
         if let Some(directory) = &self.directory {
             self.check_is_there()?;
@@ -122,7 +122,7 @@ impl Store {
             let mut upload =
                 self.objects.put_multipart(&key).await.map_err(|it| self.failed(&it))?;
             if let Err(error) = self.put_parts(&mut *upload, data, entry.bytes).await {
-                // The first error is the one to tell.
+                // Report the upload's error, not the abort's.
                 let _ = upload.abort().await;
                 return Err(error);
             }
@@ -141,7 +141,7 @@ impl Store {
         Manifest::decode(entry, &object.bytes().await.map_err(|error| self.failed(&error))?)
     }
 
-    /// Copies the data of a backup to `sink`, then says whether size and sum were right.
+    /// Copies a backup's data to `sink`, then verifies its size and checksum.
     pub async fn read(
         &self,
         entry: &Entry,
@@ -173,7 +173,7 @@ impl Store {
         Err(Error::Damaged { id: entry.id, reason })
     }
 
-    /// Reads a backup only to compare its sums.
+    /// Reads a backup only to verify its checksums.
     pub async fn verify(&self, entry: &Entry) -> Result<Manifest, Error> {
         self.read(entry, &mut std::io::sink(), &ProgressBar::hidden()).await
     }
@@ -189,8 +189,8 @@ impl Store {
         Ok(())
     }
 
-    /// Removes from a directory what killed writers have left and nobody has written to for `idle`: files that
-    /// `object_store` stages as `name#1`.
+    /// In a directory store, removes the staging files (`name#1`, from `object_store`) that killed writers left behind
+    /// and that have been unmodified for `idle`.
     pub fn sweep(&self, idle: Duration) {
         let Some(directory) = &self.directory else { return };
         let within = |path: PathBuf| fs::read_dir(path).into_iter().flatten().flatten();
@@ -200,7 +200,7 @@ impl Store {
             let is_staged = name.split_once('#').and_then(|it| Entry::parse(it.0)).is_some();
             let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();
             if is_staged && age().is_some_and(|age| age >= idle) {
-                // It only takes room; the next sweep tries again.
+                // A leftover file only wastes disk space; the next sweep retries.
                 let _ = fs::remove_file(&path);
             }
         }
@@ -233,17 +233,17 @@ impl Store {
         })
     }
 
-    /// A directory that is away is not an empty one.
+    /// Fails if the store's directory is missing, which must not be mistaken for an empty store.
     fn check_is_there(&self) -> Result<(), Error> {
         self.directory().map(fs::read_dir).transpose().map(drop).map_err(|it| self.failed(&it))
     }
 
-    /// Backups hold every secret of the cluster.
+    /// Creates a directory that only its owner can access: backups hold every secret of the cluster.
     fn create_private(&self, path: &Path) -> Result<(), Error> {
         DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(|it| self.failed(&it))
     }
 
-    /// One line: the first cause, and of an answer in XML only its message.
+    /// Builds a one-line error from the root cause. Of an XML error response, only the message is kept.
     fn failed(&self, error: &(dyn std::error::Error + 'static)) -> Error {
         let cause = std::iter::successors(Some(error), |error| error.source()).last();
         let text = cause.unwrap_or(error).to_string().replace(['\r', '\n'], " ");

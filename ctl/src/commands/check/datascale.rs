@@ -35,7 +35,7 @@ pub struct Datascale {
 }
 
 impl Datascale {
-    /// Measures.
+    /// Writes the keys and reports the memory that they use.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let (keys, clients) = SIZES[size(&self.load)?];
         let target = context.target().await?;
@@ -67,7 +67,7 @@ impl Datascale {
     }
 }
 
-/// The memory of the first endpoint.
+/// The resident memory of the first endpoint's process.
 async fn resident_bytes(target: &Target) -> Result<f64, String> {
     let endpoint = target.endpoints.first().ok_or("no endpoint")?;
     let page = metrics::page(target, endpoint).await?;

@@ -1,4 +1,4 @@
-//! Writes to measure with.
+//! The write load of the `check` commands.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,35 +17,35 @@ use crate::target::Target;
 /// Clients share connections beyond this many: a process may not open many more.
 const CONNECTIONS_MAX: usize = 200;
 
-/// What is written.
+/// The parameters of a write load.
 pub struct Load {
-    /// What its keys begin with.
+    /// The prefix of all written keys.
     pub prefix: String,
-    /// Length of the rest of each key, and of its value.
+    /// The length of each key after the prefix, and the length of each value.
     pub bytes: (usize, usize),
-    /// Writes that wait for an answer at the same time.
+    /// The number of concurrent writes.
     pub clients: usize,
-    /// Writes altogether.
+    /// The total number of writes.
     pub writes: u64,
-    /// How many begin in a second; none begins each when there is a client for it.
+    /// Writes started per second; `None` starts each write as soon as a client is free.
     pub per_second: Option<u64>,
 }
 
-/// What came of it; times in seconds.
+/// The results of a write load; times are in seconds.
 #[derive(Debug, Default, PartialEq)]
 pub struct Measured {
-    /// Writes that were answered.
+    /// Successful writes per second.
     pub per_second: f64,
-    /// The one that took longest.
+    /// The highest latency.
     pub slowest_s: f64,
-    /// How far they are apart.
+    /// The standard deviation of the latency.
     pub deviation_s: f64,
     /// Failures, and how often each came.
     pub errors: BTreeMap<String, u64>,
 }
 
 impl Load {
-    /// Writes all of it.
+    /// Performs all writes and measures them.
     pub async fn run(&self, target: &Target, bar: &ProgressBar) -> Result<Measured, Failure> {
         let connections = (0..self.clients.min(CONNECTIONS_MAX)).map(|_| target.open());
         let sessions: Vec<Session> =

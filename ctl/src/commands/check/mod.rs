@@ -31,7 +31,7 @@ pub enum Check {
 }
 
 impl Check {
-    /// Does it.
+    /// Runs the selected `check` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Perf(command) => command.run(context).await,
@@ -52,7 +52,7 @@ struct After {
     auto_defrag: bool,
 }
 
-/// How much is written, by the names that `--load` takes.
+/// Maps a `--load` name to an index into the table of sizes.
 fn size(name: &str) -> Result<usize, Failure> {
     match name {
         "s" | "small" => Ok(0),
@@ -63,7 +63,7 @@ fn size(name: &str) -> Result<usize, Failure> {
     }
 }
 
-/// Nothing of others may be under the prefix: it is deleted in the end.
+/// Fails if the prefix already has keys, because the check deletes the whole prefix afterwards.
 async fn empty(session: &Session, prefix: &str) -> Result<(), Failure> {
     let (key, range_end) = ranges::prefixed(Bytes::copy_from_slice(prefix.as_bytes()));
     let request =
@@ -77,7 +77,7 @@ async fn empty(session: &Session, prefix: &str) -> Result<(), Failure> {
 }
 
 impl After {
-    /// Deletes what was written, and does what else was asked for.
+    /// Deletes the written keys, then compacts and defragments if the flags request it.
     async fn clean(
         &self,
         target: &Target,

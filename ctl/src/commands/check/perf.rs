@@ -15,7 +15,7 @@ use crate::progress;
 /// Writes in a second, and clients that make them, for each size.
 const SIZES: [(u64, usize); 4] = [(150, 50), (1_000, 200), (8_000, 500), (15_000, 1_000)];
 
-/// Part of the writes that must be answered in time.
+/// The fraction of the target write rate needed to pass.
 const ANSWERED_MIN: f64 = 0.9;
 
 const SLOWEST_MAX_S: f64 = 0.5;
@@ -39,7 +39,7 @@ pub struct Perf {
 }
 
 impl Perf {
-    /// Measures, and judges.
+    /// Runs the load and reports whether throughput and latency pass.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let (rate, clients) = SIZES[size(&self.load)?];
         let target = context.target().await?;

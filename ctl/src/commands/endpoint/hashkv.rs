@@ -26,7 +26,7 @@ pub struct HashKv {
 }
 
 impl HashKv {
-    /// Asks one after the other: each hash costs its member some work.
+    /// Queries the endpoints one at a time, because hashing loads a member.
     pub async fn run(self, context: &mut Context, cluster: bool) -> Result<(), Failure> {
         context.printer.takes(ROWS)?;
         let target = context.target().await?;

@@ -18,16 +18,16 @@ use crate::quote::quoted;
 use crate::session::Session;
 use crate::target::Target;
 
-/// What an endpoint is like.
+/// The result of one endpoint's health check.
 struct Health {
     endpoint: String,
-    /// Until a read was answered; none when there was nobody to ask.
+    /// The latency of the test read; `None` if no session could be opened.
     took: Option<Duration>,
-    /// Why it is not healthy: for people, and for programs.
+    /// Why the endpoint is unhealthy: the detailed message, and etcd's exact text for scripts.
     error: Option<(String, String)>,
 }
 
-/// Asks all at once, and prints them in the order they were named.
+/// Checks all endpoints concurrently, and prints the results in the given order.
 pub async fn run(context: &mut Context, cluster: bool) -> Result<(), Failure> {
     context.printer.takes(ROWS)?;
     let target = context.target().await?;
@@ -51,7 +51,7 @@ async fn check(target: &Target, endpoint: &str) -> Health {
         }
     };
     let started = Instant::now();
-    // Any key will do: its read is agreed on by a majority.
+    // Any key will do: a linearizable read requires a quorum.
     let request = RangeRequest { key: "health".into(), ..RangeRequest::default() };
     let read = session.ask(&request).await;
     let took = Some(started.elapsed());
@@ -62,7 +62,7 @@ async fn check(target: &Target, endpoint: &str) -> Health {
     Health { endpoint, took, error }
 }
 
-/// Who may not read was told so by a majority, too.
+/// Whether the error is "permission denied", which also proves that there is a quorum.
 fn is_denied(error: &CallError) -> bool {
     let text = Error::PermissionDenied.text();
     matches!(error, CallError::Status { message, .. } if message == text)

@@ -33,7 +33,7 @@ enum Question {
 }
 
 impl Endpoint {
-    /// Asks each of them.
+    /// Runs the selected `endpoint` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self.question {
             Question::Health(_) => health::run(context, self.cluster).await,

@@ -31,7 +31,7 @@ const TITLES: [&str; 10] = [
 /// An endpoint and what it answered.
 type Found = (String, Answer<StatusResponse>);
 
-/// Asks all at once, and prints those that answer in the order they were named.
+/// Queries all endpoints concurrently, and prints the responses in the given order.
 pub async fn run(context: &mut Context, cluster: bool) -> Result<(), Failure> {
     context.printer.takes(ROWS)?;
     let target = context.target().await?;

@@ -1,4 +1,4 @@
-//! JSON of leases, for which etcd's client has messages of its own: without a header around the header's fields.
+//! JSON output for leases. etcd's Go client has its own lease types, which put the header's fields at the top level.
 
 use api::etcdserverpb::{
     LeaseGrantResponse, LeaseKeepAliveResponse, LeaseLeasesResponse, LeaseTimeToLiveResponse,
@@ -10,18 +10,18 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::output::{json_of, json_text};
 
-/// Of a new lease.
+/// The JSON output of `lease grant`.
 pub fn granted(answer: &LeaseGrantResponse) -> String {
     let LeaseGrantResponse { header, id, ttl, error } = answer;
     with_header(header, &format!(r#""ID":{id},"TTL":{ttl},"Error":{}"#, json_text(error)))
 }
 
-/// Of a renewed one.
+/// The JSON output of `lease keep-alive`.
 pub fn renewed(answer: &LeaseKeepAliveResponse) -> String {
     with_header(&answer.header, &format!(r#""ID":{},"TTL":{}"#, answer.id, answer.ttl))
 }
 
-/// Of how long one has.
+/// The JSON output of `lease timetolive`.
 pub fn time_to_live(answer: &LeaseTimeToLiveResponse) -> String {
     let keys = answer.keys.iter().map(|key| format!("\"{}\"", STANDARD.encode(key)));
     let keys = match answer.keys.is_empty() {
@@ -33,7 +33,7 @@ pub fn time_to_live(answer: &LeaseTimeToLiveResponse) -> String {
     with_header(&answer.header, &rest)
 }
 
-/// Of all.
+/// The JSON output of `lease list`.
 pub fn leases(answer: &LeaseLeasesResponse) -> String {
     let ids = answer.leases.iter().map(|lease| format!(r#"{{"id":{}}}"#, lease.id));
     with_header(&answer.header, &format!(r#""leases":[{}]"#, ids.collect::<Vec<_>>().join(",")))

@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::output::{Format, header_fields};
 use crate::tenure::renew;
 
-/// Between a broken connection and the next one.
+/// The delay before reconnecting.
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Renewing.
@@ -27,7 +27,7 @@ pub struct KeepAlive {
 }
 
 impl KeepAlive {
-    /// Renews it, and prints how long it has.
+    /// Keeps the lease alive, printing its TTL after each renewal.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let id = self.lease.id("lease keep-alive command needs lease ID as argument")?;
         let session = context.session().await?;

@@ -71,7 +71,7 @@ impl One {
 }
 
 impl Lease {
-    /// Does it.
+    /// Runs the selected `lease` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(MESSAGE)?;
         match self {
@@ -155,8 +155,8 @@ async fn list(context: &mut Context) -> Result<(), Failure> {
     })?)
 }
 
-/// Prints JSON and protobuf, and says whether one of them was wanted. etcd's client has messages of its own for
-/// leases, of which protobuf knows only the header.
+/// Prints the response if the format is JSON or protobuf, and returns whether it did. etcd's Go client has its own
+/// lease types, of which only the header is a protobuf message.
 fn show_as_etcd(
     context: &mut Context,
     header: &Option<ResponseHeader>,

@@ -8,10 +8,10 @@ use prost::Message;
 use crate::failure::Failure;
 use crate::session::Session;
 
-/// A third below what members take unless told otherwise.
+/// Two thirds of a member's default request size limit.
 const BYTES_MAX: usize = 1 << 20;
 
-/// What is to be written next.
+/// The changes buffered for the next transaction on the destination.
 pub struct Batch<'a> {
     to: &'a Session,
     changes_max: usize,
@@ -20,20 +20,20 @@ pub struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    /// Nothing yet.
+    /// An empty batch that holds up to `changes_max` changes.
     pub fn new(to: &'a Session, changes_max: usize) -> Self {
         Self { to, changes_max, changes: Vec::new(), bytes: 0 }
     }
 
-    /// A new value.
+    /// Adds a put, first writing the batch if it is full.
     ///
     /// # Errors
-    /// When what had to be written first cannot be.
+    /// When writing the full batch fails.
     pub async fn put(&mut self, key: Bytes, value: Bytes) -> Result<(), Failure> {
         self.add(Request::RequestPut(PutRequest { key, value, ..PutRequest::default() })).await
     }
 
-    /// A key that is gone.
+    /// Adds a delete, first writing the batch if it is full.
     ///
     /// # Errors
     /// As [`put`](Self::put).
@@ -53,10 +53,10 @@ impl<'a> Batch<'a> {
         Ok(())
     }
 
-    /// Writes what is there.
+    /// Writes the buffered changes in one transaction.
     ///
     /// # Errors
-    /// When the other cluster does not take it.
+    /// When the transaction fails on the destination.
     pub async fn write(&mut self) -> Result<(), Failure> {
         let success = std::mem::take(&mut self.changes);
         self.bytes = 0;

@@ -1,4 +1,4 @@
-//! From one cluster to another: first what is there, then what changes.
+//! Mirrors keys to another cluster: first the existing keys, then the changes.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -23,28 +23,29 @@ const PAGE: i64 = 1000;
 /// How often the count is printed.
 const REPORT_EVERY: Duration = Duration::from_secs(30);
 
-/// Two clusters.
+/// The source, destination and settings of a mirror.
 pub struct Copying {
-    /// Where keys are read.
+    /// The source cluster.
     pub from: Session,
-    /// Where they are written.
+    /// The destination cluster.
     pub to: Session,
-    /// What the keys begin with.
+    /// The prefix of the keys to mirror.
     pub prefix: Bytes,
-    /// What they begin with over there.
+    /// The prefix that replaces `prefix` on the destination.
     pub new_prefix: Bytes,
-    /// Changes in one transaction.
+    /// The maximum number of changes per transaction.
     pub changes_max: usize,
 }
 
-/// How many changes were written; a person sees it as it grows.
+/// The number of mirrored changes, and its progress display.
 struct Count {
     total: Cell<u64>,
     bar: ProgressBar,
 }
 
 impl Copying {
-    /// Copies until it fails. From a `revision` on only changes, else first what is there.
+    /// Mirrors until an error occurs. If `revision` is 0, copies the existing keys first; otherwise mirrors only the
+    /// changes from that revision on.
     pub async fn run(&self, revision: i64, printer: &mut Printer) -> Result<(), Failure> {
         let count = Count { total: Cell::new(0), bar: progress::endless("keys copied") };
         let copying = async {
@@ -67,7 +68,7 @@ impl Copying {
         }
     }
 
-    /// Copies what is there; gives the revision at which it was read.
+    /// Copies the existing keys, and returns the revision at which they were read.
     async fn present(&self, count: &Count) -> Result<i64, Failure> {
         let (key, range_end) = ranges::prefixed(self.prefix.clone());
         let mut request = RangeRequest { key, range_end, limit: PAGE, ..RangeRequest::default() };
@@ -75,7 +76,7 @@ impl Copying {
         loop {
             let page = self.from.ask(&request).await?.message;
             if request.revision == 0 {
-                // All pages are of the same moment.
+                // Read all pages at the revision of the first.
                 request.revision = page.header.as_ref().map_or(0, |header| header.revision);
             }
             if let Some(last) = page.kvs.last() {

@@ -60,7 +60,7 @@ pub struct MakeMirror {
 }
 
 impl MakeMirror {
-    /// Copies until it fails.
+    /// Mirrors keys until an error occurs.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let [destination] = &self.words[..] else {
             return Err(wrong("make-mirror takes one destination argument"));

@@ -25,7 +25,7 @@ pub struct Add {
 }
 
 impl Add {
-    /// Adds it, and prints the settings for its start.
+    /// Adds the member and prints the settings to start it with.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let name = match &self.words[..] {
             [] => return Err(wrong("member name not provided")),
@@ -49,7 +49,7 @@ impl Add {
     }
 }
 
-/// What the new member is to be started with, for a shell or a file of systemd.
+/// Prints the new member's environment variables, for a shell or a systemd environment file.
 fn settings(
     out: &mut dyn Write,
     name: &str,

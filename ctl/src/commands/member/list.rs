@@ -21,7 +21,7 @@ pub struct List {
 }
 
 impl List {
-    /// Prints them.
+    /// Prints the cluster's members.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         let linearizable = match self.consistency.as_str() {
             "l" => true,

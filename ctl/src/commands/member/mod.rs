@@ -62,7 +62,7 @@ impl Id {
 }
 
 impl Member {
-    /// Does it.
+    /// Runs the selected `member` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Add(command) => command.run(context).await,
@@ -99,7 +99,7 @@ fn changed(id: u64, what: &str, header: Option<ResponseHeader>) -> String {
     format!("Member {id:16x} {what} cluster {cluster:16x}")
 }
 
-/// Addresses for other members, in the form that etcd takes.
+/// Parses comma-separated peer URLs, validating them as etcd does.
 fn urls(text: &str) -> Result<Vec<String>, Failure> {
     if text.is_empty() {
         return Err(wrong(NO_URLS));

@@ -1,6 +1,6 @@
-//! Makes the users and roles of the target those of the source.
+//! Synchronizes the target's users and roles with the source's.
 //!
-//! No watch tells of them, and only a snapshot has the hashes of passwords: so this is done once, at the end.
+//! This runs once, at the end: watches do not report auth changes, and only a snapshot contains the password hashes.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -24,7 +24,7 @@ pub struct Login {
 }
 
 impl Login {
-    /// Makes them.
+    /// Applies the deferred password change and enables authentication, as needed.
     pub async fn apply(self, target: &Side) -> Result<(), Stop> {
         if let Some(request) = &self.password {
             target.ask(request).await?;
@@ -43,7 +43,8 @@ struct State {
     roles: BTreeMap<String, Vec<Permission>>,
 }
 
-/// Copies what differs, but for what it returns. Safe to repeat from any point.
+/// Applies the differences in users and roles, except for the deferred changes that it returns. Safe to repeat after an
+/// interruption at any point.
 pub async fn copy(
     source: &Side,
     target: &Side,
@@ -52,7 +53,7 @@ pub async fn copy(
 ) -> Result<Login, Stop> {
     let (wanted, mut found) =
         try_join!(read(source, beside, "source"), read(target, beside, "target"))?;
-    // Whether a user has a password cannot be changed: such a user is made anew.
+    // A user's no-password option cannot be changed, so a user for whom it differs is deleted and recreated.
     let is_stale = |name: &String, user: &mut User| {
         wanted.users.get(name).is_none_or(|it| has_password(it) != has_password(user))
     };
@@ -128,7 +129,8 @@ fn passwords(wanted: &State, found: &State, keeps: bool) -> Vec<AuthUserChangePa
     requests.collect()
 }
 
-/// etcd 3.4 would ignore the hash, and set an empty password.
+/// Fails if password hashes must be set on a target older than 3.5: etcd 3.4 would ignore the hash and set an empty
+/// password.
 async fn check_takes_hashes(
     target: &Side,
     passwords: &[AuthUserChangePasswordRequest],
@@ -175,7 +177,7 @@ async fn copy_user(
     found: Option<&User>,
 ) -> Result<(), Stop> {
     if found.is_none() {
-        // A hash is only taken as a change: until then the password is one that nobody knows.
+        // A hash can be set only by a password change, so the user starts with a random password.
         let password = has_password(wanted).then(|| format!("{:x}", rand::random::<u128>()));
         let options = Some(UserAddOptions { no_password: password.is_none() });
         let password = password.unwrap_or_default();

@@ -14,7 +14,7 @@ use crate::password;
 use crate::program::usage;
 use crate::target::{Target, files};
 
-/// How long a call may take, unless told otherwise: some read the whole keyspace.
+/// The default request timeout. Long, because some requests read the whole keyspace.
 const CALL_MAX: Duration = Duration::from_secs(60);
 
 /// From where, and where to.
@@ -90,7 +90,7 @@ pub struct Migrate {
 }
 
 impl Migrate {
-    /// Source and target. What a side has no flag of its own for comes from the flags for all commands.
+    /// The connection settings of source and target. The global flags supply whatever a side's own flags do not set.
     pub(super) async fn clusters(&self, context: &Context) -> Result<(Target, Target), Failure> {
         if [&self.from, &self.to].iter().any(|list| list.iter().all(String::is_empty)) {
             return Err(wrong("migrate takes --from and --to, or --data-dir and --target-version"));
@@ -106,7 +106,7 @@ impl Migrate {
                 side.login = password::login(user, None, prompt)?;
             }
             side.call_max = context.global.command_timeout.unwrap_or(CALL_MAX);
-            // What the source has taken is for the target to refuse.
+            // No client-side size limit: only the target may reject data that the source accepted.
             side.request_bytes_max = usize::MAX;
             Ok::<_, Failure>(side)
         };

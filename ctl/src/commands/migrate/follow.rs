@@ -1,4 +1,5 @@
-//! The course of a migration: compare, claim, replay, report, finish; from the top after an interruption.
+//! The steps of a migration: compare the clusters, claim the target, replay, report, finish. After an interruption it
+//! restarts from the first step.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,40 +14,40 @@ use super::{Migrate, auth, say, verify};
 use crate::failure::Failure;
 use crate::target::Target;
 
-/// Between two looks at the claim and at both revisions, and between two attempts.
+/// The interval between checks of the claim on the target and of both revisions, and between retries.
 const TICK: Duration = Duration::from_millis(500);
 
-/// What an earlier run is given to notice that it has lost its claim.
+/// How long an earlier run gets to notice that it has lost its claim on the target.
 const TAKEOVER: Duration = TICK.saturating_mul(3);
 
-/// A source whose revision stands for so long has no writers.
+/// A source whose revision is unchanged for this long is assumed to have no writers.
 const QUIET: Duration = Duration::from_secs(1);
 
-/// Between two reports of the lag, and two comparisons of the lists of leases.
+/// The interval between lag reports, and between comparisons of the lease lists.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
 
-/// A watch that owes revisions for so long is opened anew.
+/// A watch that is behind and delivers nothing for this long is reopened.
 const STALL_MAX: Duration = Duration::from_secs(60);
 
 const TAKEN_OVER: &str = "another run has taken over, or the target was replaced";
 
-/// What outlives a connection.
+/// The migration state that survives reconnects.
 pub struct Migration<'a> {
     flags: &'a Migrate,
-    /// Temporary snapshots lie beside it.
+    /// The snapshot's path; temporary snapshots go in the same directory.
     snapshot: PathBuf,
     marker: Marker,
-    /// Since when attempts fail, and what was said of it last.
+    /// When attempts began to fail, and the last reported reason.
     trouble: Option<(Instant, String)>,
 }
 
 impl<'a> Migration<'a> {
-    /// Not begun.
+    /// Creates a migration without starting it.
     pub fn new(flags: &'a Migrate, snapshot: PathBuf) -> Self {
         Self { flags, snapshot, marker: Marker::new(), trouble: None }
     }
 
-    /// Makes attempts until one ends well, or they have failed for `--retry-timeout`.
+    /// Retries until an attempt succeeds or attempts have failed for `--retry-timeout`.
     pub async fn run(mut self, from: &Target, to: &Target) -> Result<(), Failure> {
         loop {
             let reason = match self.attempt(from, to).await {
@@ -91,7 +92,8 @@ impl<'a> Migration<'a> {
         self.give_way()
     }
 
-    /// Success of `--finish` tells a script to switch clients, so only a finish is one.
+    /// Stops after losing the claim to another run. With `--finish` this is an error, because success tells a script to
+    /// switch clients.
     fn give_way(&self) -> Result<(), Stop> {
         match self.flags.finish {
             true => Err(Failure::Interrupted(TAKEN_OVER.into()).into()),
@@ -139,7 +141,7 @@ impl<'a> Migration<'a> {
         Ok(false)
     }
 
-    /// Releases the target; false when the source turns out to have writers still.
+    /// Verifies and releases the target; returns false if the source turns out to still have writers.
     async fn finish(
         &mut self,
         source: &Side,
@@ -184,7 +186,7 @@ async fn check_distinct(source: &Side, target: &Side) -> Result<(), Stop> {
     Ok(())
 }
 
-/// What was last said of the lag.
+/// The state of the last lag report.
 struct Report {
     at: Instant,
     position: i64,
@@ -197,7 +199,7 @@ impl Report {
         Self { at: Instant::now(), position, is_caught_up: false, is_finishing }
     }
 
-    /// Prints a line when one is due and has news; tells whether one was due.
+    /// Prints the lag if a report is due and there is anything to report. Returns whether a report was due.
     fn tell(&mut self, position: i64, head: i64, is_caught_up: bool) -> Result<bool, Failure> {
         let has_caught_up = is_caught_up && !self.is_caught_up;
         if !has_caught_up && self.at.elapsed() < REPORT_EVERY {

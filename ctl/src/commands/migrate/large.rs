@@ -1,5 +1,5 @@
-//! Revisions with more changes than a transaction has operations. A watch shows their effects only, so the
-//! short request that caused them is worked out from what the target holds one revision before.
+//! Replays revisions with more changes than fit in one transaction. A watch shows only a request's effects, so the
+//! original short request is inferred from the target's contents at the previous revision.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,8 @@ pub async fn revoked_lease(target: &Side, revision: &Revision) -> Result<Option<
     Ok(attached.iter().eq(revision.0.iter().map(|change| &change.key)).then_some(id))
 }
 
-/// The revision as one transaction: neighbouring deletions as ranges, and nested if it is still too long.
+/// Builds one transaction for the revision: adjacent deletions become range deletions, and operations are nested if
+/// there are still too many.
 pub async fn transaction(
     target: &Side,
     revision: &Revision,
@@ -39,13 +40,13 @@ pub async fn transaction(
             operations.push(operation(&run[0]));
             continue;
         }
-        // Only a deletion without an end may be followed by a put of one of its keys.
+        // Only an open-ended range deletion may be followed by a put of one of its keys.
         let open = run.iter().position(|change| later_puts.contains(&change.key[..]));
         operations.extend(ranges(target, &run[..open.unwrap_or(run.len())], &puts).await?);
         operations.extend(open.map(|at| delete(run[at].key.clone(), ZERO)));
     }
     if revision.repeats_a_key() {
-        // A put and a later deletion of its key pass only in nested transactions of their own.
+        // A put and a later deletion of the same key are accepted only in separate nested transactions.
         operations = operations.chunks(1).map(nested).collect();
     }
     if operations.len() >= ops_max {
@@ -54,7 +55,8 @@ pub async fn transaction(
     Ok(revision.once(operations))
 }
 
-/// Deletes ascending keys and no others: a range that holds more is halved.
+/// Builds range deletions for exactly the ascending keys in `run`. A range that would cover other keys is split in
+/// half.
 async fn ranges(
     target: &Side,
     run: &[KeyValue],

@@ -1,7 +1,7 @@
-//! The leases of the target: those of the source, with the same ids and TTLs, and none expires by itself.
+//! Mirrors the source's leases on the target, with the same IDs and TTLs, and keeps them from expiring there.
 //!
-//! An expiry on the target would take a revision. The source's expiries arrive as deletions; the lease that
-//! is left without keys is revoked later, which takes none.
+//! An expiry on the target would consume a revision. Expiries on the source arrive as key deletions; the emptied lease
+//! is revoked later, which consumes no revision.
 
 use std::collections::{BTreeSet, HashMap};
 use std::convert::Infallible;
@@ -25,16 +25,16 @@ use crate::target::Target;
 /// Calls or renewals in flight.
 const CALLS_MAX: usize = 256;
 
-/// The TTL of a lease that history needs and the source has no more.
+/// The TTL for a lease that a replayed put refers to but that no longer exists on the source.
 const ENDED_TTL_S: i64 = 24 * 3600;
 
-/// Between two looks for leases to renew; a quarter of the shortest TTL that etcd grants by default.
+/// The interval between checks for leases to renew: a quarter of etcd's default minimum TTL.
 const RENEW_EVERY: Duration = Duration::from_millis(500);
 
-/// How long the answer to a renewal may take.
+/// The timeout for a keep-alive response.
 const RENEW_MAX: Duration = Duration::from_secs(5);
 
-/// Grants and revokes on the target. Used between rounds of the replay, never beside one.
+/// Grants and revokes leases on the target. Used between replay rounds, never concurrently with one.
 pub struct Leases<'a> {
     source: &'a Side,
     target: &'a Side,
@@ -42,12 +42,12 @@ pub struct Leases<'a> {
 }
 
 impl<'a> Leases<'a> {
-    /// Knows of none yet.
+    /// Starts with no known leases.
     pub fn new(source: &'a Side, target: &'a Side) -> Self {
         Self { source, target, granted: BTreeSet::new() }
     }
 
-    /// Grants those that the target lacks; 0 is no lease.
+    /// Grants the leases in `ids` that the target lacks. ID 0 means no lease.
     pub async fn grant(&mut self, ids: impl Iterator<Item = i64>) -> Result<(), Stop> {
         let missing: BTreeSet<_> =
             ids.filter(|id| *id != 0 && !self.granted.contains(id)).collect();
@@ -63,14 +63,15 @@ impl<'a> Leases<'a> {
         Ok(())
     }
 
-    /// Revokes one with its keys, and gives the target's revision.
+    /// Revokes a lease, deleting its keys, and returns the target's revision.
     pub async fn revoke(&mut self, id: i64) -> Result<i64, Stop> {
         self.granted.remove(&id);
         self.target.ask_unless(&LeaseRevokeRequest { id }, Error::LeaseNotFound).await?;
         self.target.revision().await
     }
 
-    /// Grants what is new on the source, and revokes what has ended there and has no keys here.
+    /// Grants the leases that are new on the source, and revokes those that are gone there and have no keys on the
+    /// target.
     pub async fn reconcile(&mut self) -> Result<(), Stop> {
         let wanted = list(self.source).await?;
         self.granted = list(self.target).await?;
@@ -80,7 +81,7 @@ impl<'a> Leases<'a> {
         self.grant(wanted.into_iter()).await
     }
 
-    /// Compares every TTL. One differs when its id was used twice, or is below the target's minimum.
+    /// Compares all granted TTLs. They differ if a lease ID was reused, or if the TTL is below the target's minimum.
     pub async fn compare(&mut self) -> Result<(), Stop> {
         self.reconcile().await?;
         each(&self.granted, async |id| {
@@ -96,7 +97,7 @@ impl<'a> Leases<'a> {
         .await
     }
 
-    /// Gives the source's leases their whole TTL on the target, and tells how many they are.
+    /// Renews the source's leases on the target to their full TTL, and returns their number.
     pub async fn hand_over(&mut self) -> Result<usize, Stop> {
         self.reconcile().await?;
         let ids: Vec<_> = self.granted.iter().copied().collect();
@@ -107,10 +108,10 @@ impl<'a> Leases<'a> {
     }
 }
 
-/// Renews the leases of the target over a connection of its own, also while the source is away.
+/// Keeps the target's leases alive over a separate connection, even while the source is unavailable.
 pub async fn keep_alive(cluster: &Target) -> Infallible {
     loop {
-        // The replay meets the same errors, reports them, and bounds the waiting.
+        // Ignore errors: the replay hits the same ones, reports them and enforces the retry timeout.
         let _ = renew_when_due(cluster).await;
         sleep(RENEW_EVERY).await;
     }
@@ -118,7 +119,7 @@ pub async fn keep_alive(cluster: &Target) -> Infallible {
 
 async fn renew_when_due(cluster: &Target) -> Result<Infallible, Stop> {
     let target = Side::open(TARGET, cluster).await?;
-    // A cluster that was named by mistake is left alone.
+    // Wait for the migration marker, so that a cluster given as `--to` by mistake is not touched.
     while !is_marked(&target).await? {
         sleep(RENEW_EVERY).await;
     }
@@ -155,7 +156,7 @@ async fn renew(target: &Side, ids: &[i64]) -> Result<Vec<LeaseKeepAliveResponse>
 }
 
 async fn list(side: &Side) -> Result<BTreeSet<i64>, Stop> {
-    // The list is one member's own: a linearizable read brings that member up to date.
+    // The lease list is served from a member's local state, so a linearizable read first brings that member up to date.
     side.revision().await?;
     Ok(side.ask(&LeaseLeasesRequest {}).await?.leases.iter().map(|lease| lease.id).collect())
 }

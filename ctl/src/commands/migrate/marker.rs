@@ -12,19 +12,19 @@ use client::MIGRATION_ROLE;
 
 use super::side::{Side, Stop};
 
-/// One run's claim on the target.
+/// One `migrate` run's exclusive claim on the target.
 pub struct Marker {
     run: Bytes,
     has_claimed: bool,
 }
 
 impl Marker {
-    /// Of a run that has claimed nothing yet.
+    /// Creates a random run ID, without claiming the target yet.
     pub fn new() -> Self {
         Self { run: format!("run-{:016x}", rand::random::<u64>()).into(), has_claimed: false }
     }
 
-    /// Marks the target as this run's, and tells whether it was another's.
+    /// Claims the target for this run; returns whether another run had claimed it.
     pub async fn claim(&mut self, target: &Side) -> Result<bool, Stop> {
         let name = || MIGRATION_ROLE.to_owned();
         if self.has_claimed {
@@ -42,12 +42,12 @@ impl Marker {
         Ok(!earlier.is_empty())
     }
 
-    /// Whether the claim is gone. Of two runs that claimed at the same moment, one keeps it.
+    /// Whether this run has lost its claim. If two runs claim simultaneously, exactly one keeps it.
     pub async fn is_lost(&self, target: &Side) -> Result<bool, Stop> {
         Ok(self.has_claimed && runs(target).await?.first().is_none_or(|it| it.key != self.run))
     }
 
-    /// Makes the target an ordinary cluster.
+    /// Deletes the marker role, which makes the target an ordinary cluster.
     pub async fn release(&mut self, target: &Side) -> Result<(), Stop> {
         self.has_claimed = false;
         let request = AuthRoleDeleteRequest { role: MIGRATION_ROLE.to_owned() };

@@ -1,8 +1,8 @@
-//! `migrate`: moves a running cluster to another one through etcd's API alone, so in either direction.
+//! `migrate`: copies a running cluster to another. It uses only etcd's API, so it works from etcd to Quorate and back.
 //!
-//! The target begins as a snapshot of the source ([`seed`]). Every later revision is replayed as exactly one
-//! revision ([`replay`]), so the target's own revision is the only checkpoint. After any doubt the two are
-//! compared at that revision ([`verify`]) before more is written. The source is only ever read.
+//! The target starts from a snapshot of the source ([`seed`]). Each later revision is replayed as exactly one revision
+//! ([`replay`]), so the target's revision is the only checkpoint. After any error or interruption, both clusters are
+//! compared at that revision ([`verify`]) before writing resumes. The source is never written.
 
 mod auth;
 mod flags;
@@ -31,7 +31,7 @@ use follow::Migration;
 use side::{SOURCE, Side};
 
 impl Migrate {
-    /// Runs until it is finished, taken over, interrupted, or cannot go on.
+    /// Runs until the migration finishes, another run takes over, a signal arrives, or a fatal error occurs.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         if let (Some(version), Some(directory)) = (&self.target_version, &self.data_dir) {
             return say(&storage_version::set(directory, version, self.force)?);
@@ -63,17 +63,17 @@ impl Migrate {
     }
 }
 
-/// Prints a line at once.
+/// Prints a line immediately.
 fn say(line: &str) -> Result<(), Failure> {
     Ok(print(&format!("{line}\n"))?)
 }
 
-/// An error that says everything by itself.
+/// Wraps an error whose message needs no further context.
 fn failed(error: impl ToString) -> Failure {
     Failure::Other(error.to_string())
 }
 
-/// Works on files while leases go on being renewed.
+/// Runs file I/O on a blocking thread, so that lease renewals continue.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {

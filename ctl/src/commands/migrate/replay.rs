@@ -19,33 +19,34 @@ use super::side::{START_OVER, Side, Stop, ZERO, is};
 use crate::failure::plain;
 use crate::watcher::{Watcher, reason};
 
-/// Revisions that are in flight together, and the bytes at which no more are taken from the watch.
+/// The maximum revisions in flight per round, and the queued bytes at which reading from the watch pauses.
 const ROUND_MAX: usize = 512;
 const ROUND_BYTES_MAX: usize = 4 << 20;
 
-/// A round that makes fewer revisions is short.
+/// A round that commits fewer revisions than this counts as short.
 const SHORT_ROUND: usize = ANY_ORDER_MAX / 2;
 
-/// After so many rounds in a row that reordering has cut short, so many allow for any order. Those cost
-/// the target several times the bytes, so they are not the first choice.
+/// After `SHORT_ROUNDS_MAX` consecutive rounds that request reordering cut short, the next `ANY_ORDER_ROUNDS` use
+/// order-independent transactions. Those send several times as many bytes, so they are not the default.
 const SHORT_ROUNDS_MAX: u32 = 3;
 const ANY_ORDER_ROUNDS: u32 = 32;
 
-/// How long the watch is given for more when there is something to write.
+/// How long to wait for more watch events when revisions are already queued.
 const LINGER: Duration = Duration::from_millis(1);
 
 /// The replay over one pair of connections.
 pub struct Replay<'a> {
     /// The revision of the target.
     pub position: i64,
-    /// The last revision that put a key, and so was a client's doing for certain.
+    /// The last revision that put a key. Unlike a deletion, which may be a lease expiry, a put proves a client was
+    /// writing.
     pub last_put: i64,
     /// The leases of the target.
     pub leases: Leases<'a>,
     source: &'a Side,
     target: &'a Side,
     watcher: Watcher<'a>,
-    /// What follows `position`, without gaps: at most a round and one response of the watch.
+    /// The revisions after `position`, without gaps: at most one round plus one watch response.
     queue: VecDeque<Revision>,
     ops_max: usize,
     /// Size of the next ordered round: twice what the last one achieved.
@@ -55,7 +56,7 @@ pub struct Replay<'a> {
 }
 
 impl<'a> Replay<'a> {
-    /// For a target that is a copy of the source at `position`.
+    /// Starts a replay onto a target that is a copy of the source at revision `position`.
     pub fn new(source: &'a Side, target: &'a Side, position: i64, ops_max: usize) -> Self {
         let start_revision = position + 1;
         let all =
@@ -75,7 +76,7 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// Replays what comes until `deadline`. No write is in flight when it returns.
+    /// Replays incoming revisions until `deadline`. No write is in flight when it returns.
     pub async fn run_until(&mut self, deadline: Instant) -> Result<(), Stop> {
         loop {
             self.receive(deadline).await?;
@@ -126,7 +127,7 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
-    /// Writes the first revisions of the queue, and tells how many.
+    /// Writes the first revisions of the queue, and returns how many were committed.
     async fn round(&mut self) -> Result<usize, Stop> {
         let queue = &*self.queue.make_contiguous();
         let queue = &queue[..queue.len().min(ROUND_MAX)];
@@ -168,7 +169,7 @@ impl<'a> Replay<'a> {
         self.confirm(count, reached)
     }
 
-    /// The target must have moved by exactly what was written.
+    /// Checks that the target's revision advanced by exactly `count`.
     fn confirm(&self, count: usize, reached: i64) -> Result<usize, Stop> {
         if count == 0 || reached != self.position + count as i64 {
             return Err(moved(reached));
@@ -177,12 +178,13 @@ impl<'a> Replay<'a> {
     }
 }
 
-/// Somebody else has written, or a call that was given up has arrived after all. The comparison tells which.
+/// The error for an unexpected target revision: either another client wrote, or an abandoned request was committed
+/// after all. The comparison in the next attempt determines which.
 pub fn moved(revision: i64) -> Stop {
     Stop::Retry(format!("the target is unexpectedly at revision {revision}"))
 }
 
-/// Sends all in order without waiting for answers, and gives their [`tally`].
+/// Sends all transactions in order without waiting for each response, and returns their [`tally`].
 async fn send(
     target: &Side,
     txns: impl IntoIterator<Item = &TxnRequest>,
@@ -192,8 +194,8 @@ async fn send(
         let mut call = Box::pin(maybe_done(target.session.ask(txn)));
         let _ = poll!(&mut call);
         calls.push(call);
-        // The connection writes this call whole. Queued together, heads leave ahead of their bodies, and a
-        // call that waits for its body is overtaken.
+        // Let the connection write this whole request. When requests are queued together, their headers are sent ahead
+        // of their bodies, and a request that waits for its body is overtaken.
         yield_now().await;
     }
     join_all(&mut calls).await;
@@ -219,7 +221,7 @@ fn tally(
     Ok((passed, reached))
 }
 
-/// The guard that counts is the innermost: those around it only search.
+/// Whether a transaction wrote. Only the innermost guard counts: the outer ones just select a revision.
 fn has_written(response: &TxnResponse) -> bool {
     match response.responses.first().and_then(|first| first.response.as_ref()) {
         Some(Response::ResponseTxn(inner)) => has_written(inner),

@@ -1,6 +1,6 @@
 //! A revision of the source, and the guarded transactions that make the same revision on the target.
 //!
-//! The API cannot compare the revision of a store, so guards ask the keys that a revision changes.
+//! The API cannot compare a store's revision, so the guards compare the keys that a revision changes.
 
 use std::collections::{HashMap, HashSet};
 
@@ -12,21 +12,21 @@ use bytes::Bytes;
 
 use super::side::probe;
 
-/// Operations of a transaction that guards and nesting may take.
+/// The operations per transaction reserved for guards and nesting.
 const GUARD_OPS: usize = 8;
 
 /// A larger revision is replayed by itself.
 const PLAIN_BYTES_MAX: usize = 256 << 10;
 
-/// Revisions and bytes in a transaction of [`any_order`]; it is sent once for each of them.
+/// The maximum revisions and bytes in an [`any_order`] transaction, which is sent once per revision in it.
 pub const ANY_ORDER_MAX: usize = 16;
 const ANY_ORDER_BYTES_MAX: usize = 6 << 10;
 
-/// What one revision changed, in order; never nothing. A deletion has version 0.
+/// The changes of one revision, in order; never empty. A deletion has version 0.
 pub struct Revision(pub Vec<KeyValue>);
 
 impl Revision {
-    /// Its number.
+    /// The revision number.
     pub fn number(&self) -> i64 {
         self.0[0].mod_revision
     }
@@ -43,13 +43,13 @@ impl Revision {
             && !self.repeats_a_key()
     }
 
-    /// Nested transactions and deletions without an end can change a key twice.
+    /// Whether the revision changes a key twice, which nested transactions and open-ended deletions can do.
     pub fn repeats_a_key(&self) -> bool {
         let mut keys = HashSet::new();
         self.0.len() > 1 && !self.0.iter().all(|change| keys.insert(&change.key[..]))
     }
 
-    /// Does `success` unless the target has this revision already.
+    /// A transaction that runs `success` unless the target already has this revision.
     pub fn once(&self, success: Vec<RequestOp>) -> TxnRequest {
         let first = &self.0[0];
         let before = match is_put(first) {
@@ -60,13 +60,13 @@ impl Revision {
         TxnRequest { compare, success, failure: Vec::new() }
     }
 
-    /// As [`once`](Self::once), and does nothing when it overtakes `previous` on the way.
+    /// As [`once`](Self::once), but the transaction also does nothing if it arrives before `previous` is applied.
     pub fn after(&self, previous: Option<&Self>) -> TxnRequest {
         let mut txn = self.once(self.operations());
         let Some(previous) = previous else { return txn };
         match previous.0.iter().find(|change| is_put(change)) {
             Some(put) => txn.compare.push(modified(put, CompareResult::Equal)),
-            // Deletions leave nothing to compare, but a read of the future fails the transaction.
+            // A deletion leaves no key to compare, but reading at a future revision fails the transaction.
             None => txn.success.insert(0, op(Request::RequestRange(probe(previous.number())))),
         }
         txn
@@ -89,8 +89,8 @@ pub fn any_order_count(revisions: &[Revision]) -> usize {
     fitting.count()
 }
 
-/// A transaction that finds by binary search the first of these revisions that the target lacks, and makes
-/// it. Copies of it may overtake one another, as concurrent calls do in etcd, and still share a sync.
+/// A transaction that finds the first of these revisions that the target lacks, by binary search, and applies it.
+/// Copies of it may be reordered, as concurrent requests are in etcd, and can still share an fsync.
 pub fn any_order(revisions: &[Revision]) -> TxnRequest {
     let (early, late) = revisions.split_at(revisions.len() / 2);
     let Some(middle) = early.last().map(|revision| &revision.0[0]) else {
@@ -105,7 +105,7 @@ pub fn any_order(revisions: &[Revision]) -> TxnRequest {
     TxnRequest { compare: vec![is_missing], success, failure }
 }
 
-/// Whether a change is no deletion.
+/// Whether a change is a put rather than a deletion.
 pub fn is_put(change: &KeyValue) -> bool {
     change.version > 0
 }
@@ -124,7 +124,7 @@ pub fn delete(key: Bytes, range_end: Bytes) -> RequestOp {
     op(Request::RequestDeleteRange(DeleteRangeRequest { key, range_end, prev_kv: false }))
 }
 
-/// Several operations as one.
+/// Wraps several operations in one nested transaction.
 pub fn nested(operations: &[RequestOp]) -> RequestOp {
     op(Request::RequestTxn(TxnRequest { success: operations.to_vec(), ..Default::default() }))
 }

@@ -1,4 +1,4 @@
-//! Changes one pair of a bolt file, in a copy that takes its final name when it is whole.
+//! Edits one key of a bolt file, in a copy that is renamed into place when complete.
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -14,13 +14,13 @@ use crate::output::size;
 
 const BUFFER_BYTES: usize = 1 << 20;
 
-/// Sets a pair, or removes it.
+/// A put or deletion of one key in a bolt file.
 pub struct Edit {
     /// A bucket that the file has.
     pub bucket: &'static str,
-    /// The key in it.
+    /// The key in the bucket.
     pub key: &'static str,
-    /// `None` removes.
+    /// The new value; `None` deletes the key.
     pub value: Option<Vec<u8>>,
 }
 
@@ -28,26 +28,26 @@ pub struct Edit {
 pub struct Temporary(PathBuf);
 
 impl Temporary {
-    /// Named after another file.
+    /// The temporary file `<file>.<suffix>.tmp`.
     pub fn beside(file: &Path, suffix: &str) -> Self {
         let mut path = file.as_os_str().to_owned();
         path.push(format!(".{suffix}.tmp"));
         Self(path.into())
     }
 
-    /// Where it is.
+    /// The temporary file's path.
     pub fn path(&self) -> &Path {
         &self.0
     }
 
-    /// Makes a snapshot of a database.
+    /// Appends the SHA-256 checksum that turns a bolt database into a snapshot file.
     pub fn append_sum(&self) -> Result<(), Failure> {
         let sum = BackupFile::open(&self.0).and_then(|file| file.sum(true)).map_err(failed)?;
         let file = File::options().append(true).open(&self.0);
         file.and_then(|mut file| file.write_all(&sum)).map_err(|error| at(&self.0, error))
     }
 
-    /// Keeps it, durably, under another name.
+    /// Syncs the file and durably renames it to `path`.
     pub fn rename(self, path: &Path) -> Result<(), Failure> {
         let renaming = || -> io::Result<()> {
             File::open(&self.0)?.sync_all()?;
@@ -60,7 +60,7 @@ impl Temporary {
 
 impl Drop for Temporary {
     fn drop(&mut self) {
-        // Gone already when it was renamed.
+        // Fails harmlessly if the file was renamed.
         let _ = fs::remove_file(&self.0);
     }
 }
@@ -85,7 +85,7 @@ pub fn rewrite(original: &Path, edit: &Edit) -> Result<Temporary, Failure> {
     Ok(copy)
 }
 
-/// Refuses a file that its disk has no room for.
+/// Fails if the file's disk has less than `bytes` of free space.
 pub fn check_room(file: &Path, bytes: u64) -> Result<(), Failure> {
     let disk = rustix::fs::statvfs(directory(file)).map_err(|error| at(file, error))?;
     let free = disk.f_bavail.saturating_mul(disk.f_frsize);
@@ -102,7 +102,7 @@ pub fn check_room(file: &Path, bytes: u64) -> Result<(), Failure> {
     Ok(())
 }
 
-/// An error with its file.
+/// Prefixes an error with the file's path.
 pub fn at(file: &Path, error: impl ToString) -> Failure {
     failed(format!("{}: {}", file.display(), without_number(&error.to_string())))
 }

@@ -14,7 +14,7 @@ use super::{blocking, failed, say};
 use crate::commands::snapshot::{Part, fetch};
 use crate::failure::Failure;
 
-/// Saves the snapshot and restores it, as far as an earlier run has not, and says what is to be done next.
+/// Saves and restores the snapshot, skipping the steps that an earlier run completed, and prints what to do next.
 pub async fn prepare(
     source: &Side,
     snapshot: &Path,
@@ -49,7 +49,7 @@ pub async fn prepare(
     say(&format!("restored revision {} into {directory}: start the target", restored.revision))
 }
 
-/// A snapshot of one side, its sum verified.
+/// Downloads a snapshot of one cluster and verifies its checksum.
 pub async fn download(side: &Side, beside: &Path, suffix: &str) -> Result<Temporary, Stop> {
     let file = Temporary::beside(beside, suffix);
     let part =
@@ -64,7 +64,8 @@ pub async fn download(side: &Side, beside: &Path, suffix: &str) -> Result<Tempor
     Ok(file)
 }
 
-/// With leases the marker has to be there from the target's first moment: this run may not be.
+/// Adds the marker role to a snapshot that has leases. They must not expire from the moment the target starts, and this
+/// process may not be running then.
 fn marked(snapshot: Temporary) -> Result<Temporary, Failure> {
     if BackupFile::open(snapshot.path()).and_then(|file| file.leases()).map_err(failed)?.is_empty()
     {

@@ -1,4 +1,4 @@
-//! One of the two clusters, and which of its errors are waited out.
+//! The connection to the source or the target, and which of its errors are retried.
 
 use std::time::Duration;
 
@@ -15,14 +15,14 @@ use crate::target::Target;
 pub const SOURCE: &str = "the source (--from)";
 pub const TARGET: &str = "the target (--to)";
 
-/// The first key there can be; as the end of a range, no end.
+/// The smallest possible key; as `range_end`, no upper bound.
 pub const ZERO: Bytes = Bytes::from_static(b"\0");
 
 /// The remedy when a target cannot be brought up to date.
 pub const START_OVER: &str = "to start over from a snapshot: stop the target, remove its data \
     directories and any earlier snapshot file, and run this again";
 
-/// A cluster that takes longer to tell its revision is away.
+/// A cluster that takes longer than this to report its revision counts as unavailable.
 const HEAD_MAX: Duration = Duration::from_secs(5);
 
 /// gRPC's Cancelled, DeadlineExceeded, Internal, Unavailable and Unauthenticated (an old token).
@@ -31,14 +31,14 @@ const PASSING_CODES: [u32; 5] = [1, 4, 13, 14, 16];
 /// Why an attempt ends.
 #[derive(Debug)]
 pub enum Stop {
-    /// It may pass: connect anew, compare, and go on.
+    /// The error may be transient: reconnect, compare the clusters, and continue.
     Retry(String),
     /// The operator has to act.
     Fatal(Failure),
 }
 
 impl Stop {
-    /// With cause and remedy.
+    /// A fatal error; `text` gives the cause and the remedy.
     pub fn fatal(text: impl Into<String>) -> Self {
         Self::Fatal(Failure::Other(text.into()))
     }
@@ -74,14 +74,14 @@ pub struct Side {
     pub name: &'static str,
     /// For streams, and for calls whose errors the caller tells apart.
     pub session: Session,
-    /// Its cluster id.
+    /// The cluster ID.
     pub cluster: u64,
-    /// Who is logged in with a password.
+    /// The user name, if logged in with a password.
     pub user: Option<String>,
 }
 
 impl Side {
-    /// Connects to a cluster that serves.
+    /// Connects to the cluster and reads its ID, which requires a quorum.
     pub async fn open(name: &'static str, cluster: &Target) -> Result<Self, Stop> {
         let session = cluster.open().await.map_err(|failure| match failure {
             Failure::Connection(text) if text.contains("authentication failed") => {
@@ -97,7 +97,7 @@ impl Side {
         Ok(side)
     }
 
-    /// Its current revision, read linearizably.
+    /// The cluster's current revision, read linearizably.
     pub async fn revision(&self) -> Result<i64, Stop> {
         let head = self.head().await?;
         if head.cluster_id != self.cluster {
@@ -106,12 +106,12 @@ impl Side {
         Ok(head.revision)
     }
 
-    /// One call.
+    /// Sends one request.
     pub async fn ask<R: Request>(&self, request: &R) -> Result<R::Response, Stop> {
         Ok(self.session.ask(request).await.map_err(|error| self.stop(&error))?.message)
     }
 
-    /// One call; `None` when it is refused with the `expected` error.
+    /// Sends one request; returns `None` if it fails with the `expected` error.
     pub async fn ask_unless<R: Request>(
         &self,
         request: &R,
@@ -124,7 +124,7 @@ impl Side {
         }
     }
 
-    /// What follows from a failed call.
+    /// Classifies a failed request as retryable or fatal.
     pub fn stop(&self, error: &CallError) -> Stop {
         let passing = [Error::TooManyRequests, Error::AuthOldRevision, Error::NotProposed];
         let is_lasting =
@@ -141,17 +141,17 @@ impl Side {
     }
 }
 
-/// The cheapest read at a revision: refused when that is compacted, or has not been reached.
+/// The cheapest read at a revision. It fails if the revision is compacted or in the future.
 pub fn probe(revision: i64) -> RangeRequest {
     RangeRequest { key: ZERO, revision, count_only: true, ..Default::default() }
 }
 
-/// The key that follows directly.
+/// The smallest key greater than `key`.
 pub fn successor(key: &[u8]) -> Bytes {
     [key, &ZERO].concat().into()
 }
 
-/// Whether a call was refused with this.
+/// Whether a request failed with the etcd error `known`.
 pub fn is(error: &CallError, known: &Error) -> bool {
     matches!(error, CallError::Status { message, .. } if message == known.text())
 }

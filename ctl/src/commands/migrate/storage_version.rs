@@ -1,7 +1,7 @@
-//! `migrate --data-dir --target-version`, as etcdutl has it: the storage version of a stopped etcd.
+//! `migrate --data-dir --target-version`, as in etcdutl: sets the storage version of a stopped etcd member.
 //!
-//! From 3.5 to 3.7 the schemas differ in that one field. Where etcdutl reads the log to allow a downgrade, this
-//! goes by the cluster version, which decides what may enter the log.
+//! The schemas of 3.5 to 3.7 differ only in that field. To allow a downgrade, etcdutl reads the WAL; this checks the
+//! cluster version instead, which determines what can enter the WAL.
 
 use std::fs::File;
 use std::path::Path;
@@ -16,7 +16,7 @@ use crate::failure::Failure;
 
 const FIELD: &str = "storageVersion";
 
-/// Sets it, and gives the line to print.
+/// Sets the storage version and returns the message to print.
 pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Failure> {
     let oldest = Version::parse("3.5").expect("a version");
     let wanted = Version::parse(version).filter(|it| it.short() == version);
@@ -36,7 +36,7 @@ pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Fa
         ));
     }
     let path = data_dir.join("member/snap/db");
-    // A link to another disk stays one.
+    // Resolve symlinks, so that a link to another disk is not replaced by a file.
     let path = path.canonicalize().map_err(|error| at(&path, error))?;
     let lock = File::open(&path).map_err(|error| at(&path, error))?;
     flock(&lock, FlockOperation::NonBlockingLockExclusive)

@@ -10,14 +10,15 @@ use super::side::{START_OVER, Side, Stop, ZERO, probe, successor};
 use crate::progress;
 use crate::quote::quoted;
 
-/// Keys of the first page, and of any. Pages are long, as etcd walks its whole index for each.
+/// The number of keys in the first page, and the maximum per page. Pages are large because etcd walks its whole index
+/// for each.
 const PAGE_KEYS_MIN: usize = 8;
 const PAGE_KEYS_MAX: usize = 20_000;
 
-/// What a page should take, judged by the one before.
+/// The target size of a page. The key limit is estimated from the previous page.
 const PAGE_BYTES: usize = 6 << 20;
 
-/// Compares both at the target's revision, and gives that.
+/// Compares source and target at the target's revision, and returns that revision.
 pub async fn position(source: &Side, target: &Side) -> Result<i64, Stop> {
     let (revision, head) = (target.revision().await?, source.revision().await?);
     if revision > head {
@@ -30,7 +31,8 @@ pub async fn position(source: &Side, target: &Side) -> Result<i64, Stop> {
     Ok(revision)
 }
 
-/// The hash covers all history that is kept, so it can only agree when both were compacted alike.
+/// Compares `HashKV` results. The hash covers all retained history, so it matches only if both clusters were compacted
+/// at the same revision.
 async fn have_same_hash(source: &Side, target: &Side, revision: i64) -> bool {
     let request = HashKvRequest { revision };
     matches!(join!(source.ask(&request), target.ask(&request)), (Ok(one), Ok(other)) if one.hash == other.hash)

@@ -7,12 +7,12 @@ use prost::Message;
 
 use crate::quote::quoted;
 
-/// A pair as its bytes.
+/// Formats a key and value as quoted bytes.
 pub fn plain(key: &[u8], value: &[u8]) -> String {
     format!("key={}, value={}", quoted(key), quoted(value))
 }
 
-/// A pair as what it means in its bucket; `None` when that is not known.
+/// Decodes a key and value according to their bucket; `None` if the encoding is unknown.
 pub fn fields(bucket: &str, key: &[u8], value: &[u8]) -> Option<String> {
     let shown = match (bucket, key) {
         ("key", _) => return version(key, value),
@@ -76,7 +76,7 @@ fn list(items: impl Iterator<Item = String>) -> String {
     format!("[{}]", items.collect::<Vec<_>>().join(" "))
 }
 
-/// Two numbers with a byte between them.
+/// Parses a revision key: the main and the sub revision, 8 bytes each, with a separator byte between them.
 fn revision(bytes: &[u8]) -> Option<(u64, u64)> {
     number(bytes, 0).zip(number(bytes, 9))
 }

@@ -59,7 +59,7 @@ pub struct V2Store {
 }
 
 impl Offline {
-    /// Does it. Blocks.
+    /// Runs the selected command. Blocks.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Hashkv(command) => command.run(context),
@@ -107,9 +107,9 @@ impl IterateBucket {
 }
 
 impl V2Store {
-    /// Fails when there are such keys. Blocks.
+    /// Fails if the data directory holds v2 keys. Blocks.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
-        // Names what is no stopped etcd as the other commands do.
+        // Reject anything but a stopped etcd member's directory, with the same errors as the other commands.
         drop(Database::open(&self.data_dir)?);
         let found = EtcdDir::has_v2_keys(&self.data_dir, self.wal_dir.as_deref());
         if found.map_err(|error| Failure::Other(error.to_string()))? {

@@ -59,7 +59,7 @@ impl Name {
 }
 
 impl Role {
-    /// Does it.
+    /// Runs the selected `role` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Add(name) => {
@@ -98,7 +98,7 @@ impl Role {
     }
 }
 
-/// A change of users or roles, of which people want to know only that it was made.
+/// Sends a user or role change, and prints `text` on success.
 pub async fn change<R: Request>(
     context: &mut Context,
     request: &R,
@@ -109,7 +109,7 @@ pub async fn change<R: Request>(
     Ok(context.printer.done(&answer, text)?)
 }
 
-/// Prints what a role may do.
+/// Prints a role's permissions.
 pub async fn show(session: &Session, role: &str, printer: &mut Printer) -> Result<(), Failure> {
     let answer = session.ask(&AuthRoleGetRequest { role: role.to_owned() }).await?;
     Ok(printer.answer(

@@ -26,7 +26,7 @@ pub struct Keys {
 }
 
 impl Keys {
-    /// The role, and what it is granted.
+    /// Parses the arguments of `grant-permission` into the role and the permission.
     pub fn granted(mut self) -> Result<(String, Permission), Failure> {
         let need = "role grant command requires role name, permission type, and key [endkey] as its argument";
         if self.words.len() < 3 {
@@ -45,7 +45,7 @@ impl Keys {
         self.words.get(1).cloned().map(bytes).unwrap_or_default()
     }
 
-    /// The role, and the range that it loses.
+    /// Parses the arguments of `revoke-permission` into the role, key and range end.
     pub fn revoked(self) -> Result<(String, Bytes, Bytes), Failure> {
         let need =
             "role revoke-permission command requires role name and key [endkey] as its argument";
@@ -77,7 +77,7 @@ impl Keys {
     }
 }
 
-/// What is said when a range was revoked.
+/// The confirmation message of `revoke-permission`.
 pub fn revoked_text(role: &str, key: &[u8], end: &[u8]) -> String {
     let (key, end) = (String::from_utf8_lossy(key), String::from_utf8_lossy(end));
     match &*end {

@@ -1,4 +1,4 @@
-//! The file of a backup: written under another name, checked, and then given its own.
+//! Saves a snapshot file: writes it under a temporary name, verifies its checksum, then renames it.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -13,19 +13,19 @@ use tokio::task::{JoinHandle, spawn_blocking};
 
 use crate::failure::without_number;
 
-/// A backup ends with the SHA-256 of all that is before.
+/// A snapshot ends with the SHA-256 of all preceding bytes.
 const SUM_BYTES: usize = 32;
 
-/// What is before the sum is a whole number of these.
+/// The data before the checksum is a multiple of this size.
 const BLOCK_BYTES: u64 = 512;
 
-/// Pieces that were received and are not written yet.
+/// The maximum number of received chunks that wait to be written.
 const WAITING_MAX: usize = 64;
 
-/// The disk is set to work after each such part, so that little is left for the end.
+/// Write-back is started after this many bytes, so that the final fsync has little left to do.
 const WRITE_BACK_BYTES: u64 = 8 << 20;
 
-/// A file that is not whole yet; it is removed when it is given up.
+/// An incomplete snapshot file, `<name>.part`. It is removed on drop.
 pub struct Part {
     file: File,
     path: PathBuf,
@@ -33,10 +33,10 @@ pub struct Part {
 }
 
 impl Part {
-    /// Beside the file it will become.
+    /// Creates `<whole>.part`.
     ///
     /// # Errors
-    /// What went wrong, in etcdctl's words.
+    /// When the file cannot be created; the message is etcdctl's.
     pub fn create(whole: &Path) -> Result<Self, String> {
         let mut path = whole.as_os_str().to_owned();
         path.push(".part");
@@ -50,13 +50,14 @@ impl Part {
         Ok(Self { file, path, whole: whole.to_owned() })
     }
 
-    /// Writes and sums beside the network.
+    /// Starts a thread that writes and checksums chunks while the download continues.
     pub fn writer(self) -> Writer {
         let (pieces, receiver) = mpsc::channel(WAITING_MAX);
         Writer { pieces, thread: spawn_blocking(move || self.write(receiver)) }
     }
 
-    /// Writes all pieces. The inner error says that the backup is not what it should be.
+    /// Writes all chunks, verifies the checksum and renames the file. The inner error reports a missing or wrong
+    /// checksum.
     fn write(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Result<(), String>> {
         let (mut sum, mut bytes, mut begun) = (Sum::default(), 0, 0);
         while let Some(piece) = pieces.blocking_recv() {
@@ -64,7 +65,7 @@ impl Part {
             sum.add(&piece);
             bytes += piece.len() as u64;
             if bytes - begun >= WRITE_BACK_BYTES {
-                // Pages that are dirty it only begins to write. The sync below is what counts.
+                // For dirty pages, `DontNeed` only starts write-back. Durability comes from the fsync below.
                 let _ = fadvise(&self.file, begun, None, Advice::DontNeed);
                 begun = bytes;
             }
@@ -86,34 +87,34 @@ impl Part {
 
 impl Drop for Part {
     fn drop(&mut self) {
-        // Gone already when it is whole.
+        // Fails harmlessly if the file was completed and renamed.
         let _ = fs::remove_file(&self.path);
     }
 }
 
-/// Where pieces go.
+/// The handle for sending chunks to the writing thread.
 pub struct Writer {
     pieces: mpsc::Sender<Bytes>,
     thread: JoinHandle<io::Result<Result<(), String>>>,
 }
 
 impl Writer {
-    /// Hands over a piece; false when writing failed, which [`finish`](Self::finish) explains.
+    /// Queues a chunk. Returns false if writing has failed; [`finish`](Self::finish) then returns the error.
     pub async fn write(&mut self, piece: Bytes) -> bool {
         self.pieces.send(piece).await.is_ok()
     }
 
-    /// Waits until the file is there.
+    /// Waits until the file is verified, synced and renamed.
     ///
     /// # Errors
-    /// When it cannot be written; the inner error says that the backup is not what it should be.
+    /// When the file cannot be written. The inner error reports a missing or wrong checksum.
     pub async fn finish(self) -> io::Result<Result<(), String>> {
         drop(self.pieces);
         self.thread.await.map_err(io::Error::other)?
     }
 }
 
-/// The sum of all but the end, which is the sum itself.
+/// A running SHA-256 of all but the last 32 bytes, which are the expected checksum.
 #[derive(Default)]
 struct Sum {
     digest: Sha256,

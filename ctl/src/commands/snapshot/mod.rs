@@ -41,7 +41,7 @@ pub struct Save {
 }
 
 impl Snapshot {
-    /// Does it.
+    /// Runs the selected `snapshot` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Save(command) => command.run(context).await,
@@ -69,7 +69,7 @@ impl Save {
         }
         let part = Part::create(path).map_err(Failure::Interrupted)?;
         let session = target.open().await?;
-        // A backup takes as long as it takes, unless told otherwise.
+        // A snapshot has no timeout unless `--command-timeout` is given.
         let limit = context.global.command_timeout.unwrap_or(PATIENTLY);
         let version = timeout(limit, fetch(&session, part)).await;
         let version = version.unwrap_or_else(|_| {
@@ -84,7 +84,7 @@ impl Save {
     }
 }
 
-/// Writes the backup; gives the version of its form, which members before 3.6 do not say.
+/// Downloads a snapshot into `part`. Returns its storage version, which is empty for members older than 3.6.
 pub async fn fetch(session: &Session, part: Part) -> Result<String, Failure> {
     let way = |error: CallError| Failure::on_the_way(&error);
     let written = |error: std::io::Error| {

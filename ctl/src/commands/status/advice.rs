@@ -1,14 +1,15 @@
-//! What to do about a cluster.
+//! Derives recommended actions from a cluster's status.
 
 use api::etcdserverpb::AlarmType;
 
 use super::look::{Facts, Seen};
 use crate::output::size;
 
-/// Entries that a member may be behind; etcd refuses writes when a leader is that far ahead of itself.
+/// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
+/// index.
 const BEHIND_MAX: u64 = 5_000;
 
-/// Part of its quota that a member may use.
+/// The fraction of its quota above which a member's database size is reported.
 const FULL: f64 = 0.8;
 
 /// Starts each entry of a status's `errors` that describes a condition with its remedy.
@@ -16,10 +17,10 @@ const OPERATOR_NEEDED: &str = "operator needed: ";
 
 const DAY_S: i64 = 24 * 3600;
 
-/// Days before its end when a certificate is to be renewed.
+/// Renewal is advised this many days before a certificate expires.
 const RENEW_DAYS: i64 = 30;
 
-/// One line for each thing to do, what matters most first; none when all is well.
+/// One line per recommended action, most urgent first; empty for a healthy cluster.
 pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
     let mut advice = Vec::new();
     let voters = facts.members.iter().filter(|seen| !seen.member.is_learner);
@@ -75,7 +76,7 @@ fn promotion(seen: &Seen, facts: &Facts) -> Option<String> {
         .then(|| format!("{} has no vote yet: member promote {:x}", seen.name(), seen.member.id))
 }
 
-/// What is the matter with a member that answers.
+/// Advice about the problems of a reachable member.
 fn condition(seen: &Seen, facts: &Facts, now_s: i64) -> Vec<String> {
     let Some(status) = seen.answer() else { return Vec::new() };
     let (name, mut advice) = (seen.name(), Vec::new());

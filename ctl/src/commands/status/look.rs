@@ -1,4 +1,4 @@
-//! What members say of themselves, asked all at once.
+//! Collects the status of all members concurrently.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::metrics;
 use crate::session::Session;
 use crate::target::Target;
 
-/// A member that takes longer is away.
+/// A member that takes longer than this to respond counts as unreachable.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
 const CERTIFICATES: &str = "quorate_certificate_expiry_seconds";
@@ -23,26 +23,26 @@ const CERTIFICATES: &str = "quorate_certificate_expiry_seconds";
 /// What is known of a cluster.
 #[derive(Debug, Default)]
 pub struct Facts {
-    /// Its id.
+    /// The cluster ID.
     pub cluster: u64,
     /// All members.
     pub members: Vec<Seen>,
-    /// What they complain about.
+    /// The active alarms.
     pub alarms: Vec<AlarmMember>,
 }
 
 /// What is known of a member.
 #[derive(Debug, Default)]
 pub struct Seen {
-    /// As the cluster has it.
+    /// The member's entry in the member list.
     pub member: Member,
-    /// What it says, or why it says nothing; none when it has never started.
+    /// The member's status response, or the request's error; `None` if the member has never started.
     pub status: Option<Result<StatusResponse, String>>,
-    /// When the first of its certificates ends, in seconds since 1970.
+    /// The earliest expiry of the member's certificates, in seconds since the Unix epoch.
     pub certificate_end_s: Option<i64>,
 }
 
-/// Connections that are kept between two looks.
+/// Polls a cluster's status, reusing its connections between polls.
 pub struct Look<'a> {
     target: &'a Target,
     any: Option<Session>,
@@ -50,15 +50,15 @@ pub struct Look<'a> {
 }
 
 impl<'a> Look<'a> {
-    /// Connects to nobody yet.
+    /// Creates the poller without connecting.
     pub fn at(target: &'a Target) -> Self {
         Self { target, any: None, members: HashMap::new() }
     }
 
-    /// Asks everybody.
+    /// Queries the member list, every member's status, and the alarms.
     ///
     /// # Errors
-    /// When no endpoint answers.
+    /// When no endpoint responds.
     pub async fn facts(&mut self) -> Result<Facts, Failure> {
         let listed = self.list().await?;
         for member in &listed.members {
@@ -74,7 +74,7 @@ impl<'a> Look<'a> {
         })
     }
 
-    /// From one member alone: there may be no majority.
+    /// Reads the member list from one member's local state, so that it works without quorum.
     async fn list(&mut self) -> Result<MemberListResponse, Failure> {
         if self.any.is_none() {
             self.any = Some(self.target.open().await?);
@@ -86,7 +86,7 @@ impl<'a> Look<'a> {
     async fn connect(&mut self, member: &Member) {
         let Some(url) = member.client_ur_ls.first() else { return };
         if !self.members.contains_key(url) {
-            // Logging in at a member that is away would take its time.
+            // Reuse the token: logging in to an unreachable member would wait for the timeout.
             let token = self.any.as_ref().and_then(Session::token);
             let target = Target { login: None, token, ..self.target.at(url) };
             if let Ok(session) = target.open().await {
@@ -121,12 +121,12 @@ impl<'a> Look<'a> {
 }
 
 impl Seen {
-    /// What it says.
+    /// The member's status, if it responded.
     pub fn answer(&self) -> Option<&StatusResponse> {
         self.status.as_ref()?.as_ref().ok()
     }
 
-    /// Its name; without one where the others reach it.
+    /// The member's name, or its peer URLs if it has no name yet.
     pub fn name(&self) -> String {
         match self.member.name.as_str() {
             "" => self.member.peer_ur_ls.join(","),
@@ -136,7 +136,7 @@ impl Seen {
 }
 
 impl Facts {
-    /// The member that leads, according to most.
+    /// The member that most members report as the leader.
     pub fn leader(&self) -> Option<&Seen> {
         let leader = self.members.iter().filter_map(Seen::answer).map(|status| status.leader);
         let leader = leader.filter(|leader| *leader != 0).max_by_key(|leader| {
@@ -146,7 +146,7 @@ impl Facts {
         self.members.iter().find(|seen| seen.member.id == leader)
     }
 
-    /// The newest entry of the log that anybody has applied.
+    /// The highest applied raft index among the reachable members.
     pub fn applied(&self) -> u64 {
         let applied = self.members.iter().filter_map(Seen::answer);
         applied.map(|status| status.raft_applied_index).max().unwrap_or_default()

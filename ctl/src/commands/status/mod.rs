@@ -17,10 +17,10 @@ use crate::output::Format;
 use advice::advise;
 use look::Look;
 
-/// Between two looks.
+/// The refresh interval of `--watch`.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// Back to the upper left corner, and clear what is there.
+/// The ANSI sequence that moves the cursor to the top left and clears the screen.
 const HOME: &str = "\x1b[H\x1b[J";
 
 /// How to look.
@@ -34,7 +34,7 @@ pub struct Status {
 }
 
 impl Status {
-    /// Looks once, or again and again.
+    /// Prints the status once, or repeatedly with `--watch`.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         self.nothing.checked("status command accepts no arguments")?;
         context.printer.takes(&[Format::Simple])?;

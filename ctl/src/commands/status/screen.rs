@@ -1,4 +1,4 @@
-//! The screen: a sentence, a line for each member, and what to do.
+//! Renders the output of `status`: a summary, one row per member, and the recommended actions.
 
 use super::look::{Facts, Seen};
 use crate::commands::alarm;
@@ -9,7 +9,7 @@ const TITLES: [&str; 8] =
 
 const DAY_S: i64 = 24 * 3600;
 
-/// All of it.
+/// Renders the whole output.
 pub fn show(facts: &Facts, advice: &[String], now_s: i64) -> String {
     let rows = facts.members.iter().map(|seen| row(seen, facts, now_s));
     let rows: Vec<[String; 8]> = std::iter::once(TITLES.map(str::to_owned)).chain(rows).collect();
@@ -60,7 +60,7 @@ fn row(seen: &Seen, facts: &Facts, now_s: i64) -> [String; 8] {
     ]
 }
 
-/// Columns as wide as they need to be; without what is the same nothing in every row.
+/// Aligns the columns, omitting those that are empty in every row.
 fn columns(rows: &[[String; 8]]) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
     let is_empty = |column: usize| rows[1..].iter().all(|row| row[column].is_empty());

@@ -15,7 +15,7 @@ const AUTHORITY_YEARS: u32 = 10;
 
 const DAY_S: i64 = 24 * 3600;
 
-/// What ends sooner is renewed.
+/// Certificates that expire within this many days are renewed.
 const RENEW_DAYS: i64 = 30;
 
 /// A CA and the directory that holds its files.
@@ -24,18 +24,18 @@ pub struct CaDirectory {
     authority: Authority,
 }
 
-/// Where a certificate is, for who uses it.
+/// The paths of an issued certificate, its key and its CA.
 pub struct Files {
     /// The certificate.
     pub cert: String,
-    /// Its key.
+    /// The certificate's private key.
     pub key: String,
-    /// The authority's certificate.
+    /// The CA certificate.
     pub ca: String,
 }
 
 impl CaDirectory {
-    /// Whether the directory holds a CA, or half of one.
+    /// Whether the directory holds a CA's certificate or key.
     pub fn exists(directory: &Path) -> bool {
         let (cert, key) = paths(directory, AUTHORITY);
         cert.exists() || key.exists()
@@ -44,7 +44,7 @@ impl CaDirectory {
     /// Opens an existing CA.
     ///
     /// # Errors
-    /// When there is none.
+    /// When the CA's files are missing or invalid.
     pub fn open(directory: &Path) -> Result<Self, Failure> {
         let (cert, key) = paths(directory, AUTHORITY);
         let authority = Authority::from_pem(&read(&cert)?, &read(&key)?);
@@ -54,7 +54,7 @@ impl CaDirectory {
     /// Opens the CA, or creates it with this common name.
     ///
     /// # Errors
-    /// When it cannot be written, or half of one is there.
+    /// When the CA cannot be written, or only one of its two files exists.
     pub fn open_or_make(directory: &Path, common_name: &str) -> Result<Self, Failure> {
         if Self::exists(directory) {
             return Self::open(directory);
@@ -72,10 +72,10 @@ impl CaDirectory {
         Ok(Self { directory: directory.to_owned(), authority })
     }
 
-    /// Makes a certificate; one of the same name is replaced.
+    /// Issues a certificate, replacing any of the same name.
     ///
     /// # Errors
-    /// When the name cannot be that of a file, or a host is none.
+    /// When `name` is not usable as a file name, or a host is not a valid SAN.
     pub fn issue(
         &self,
         name: &str,
@@ -103,16 +103,16 @@ impl CaDirectory {
         Ok(Files { cert: whole(&cert)?, key: whole(&key)?, ca })
     }
 
-    /// Renews what ends soon, or everything; gives the names.
+    /// Renews the certificates that expire soon, or all if `all` is set. Returns their names.
     ///
     /// # Errors
-    /// When one cannot be read or written.
+    /// When a certificate cannot be read or written.
     pub fn renew(&self, days: u32, all: bool) -> Result<Vec<String>, Failure> {
         let mut renewed = Vec::new();
         for name in self.names()? {
             let found = inspect(&read(&paths(&self.directory, &name).0)?).map_err(other)?;
             if all || found.not_after - now_s() < RENEW_DAYS * DAY_S {
-                // Only members have hosts.
+                // Only member certificates have SANs.
                 let usage = if found.sans.is_empty() { Usage::Client } else { Usage::Both };
                 self.issue(&name, &found.sans, usage, days)?;
                 renewed.push(name);
@@ -121,10 +121,10 @@ impl CaDirectory {
         Ok(renewed)
     }
 
-    /// A line for each certificate, the authority's first.
+    /// One line per certificate, starting with the CA's.
     ///
     /// # Errors
-    /// When one cannot be read.
+    /// When a certificate cannot be read.
     pub fn list(&self) -> Result<Vec<String>, Failure> {
         let names = std::iter::once(AUTHORITY.to_owned()).chain(self.names()?);
         let lines = names.map(|name| {
@@ -137,7 +137,7 @@ impl CaDirectory {
         lines.collect()
     }
 
-    /// What it has issued, in order.
+    /// The names of the issued certificates, sorted.
     fn names(&self) -> Result<Vec<String>, Failure> {
         let entries = fs::read_dir(&self.directory).map_err(|error| at(&self.directory, &error))?;
         let files = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());

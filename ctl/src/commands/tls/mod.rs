@@ -15,7 +15,7 @@ use crate::quote::quoted;
 use ca_directory::CaDirectory;
 use pki::Pki;
 
-/// Names that each member has for itself.
+/// The SANs added to every member certificate.
 const LOCAL: [&str; 2] = ["localhost", "127.0.0.1"];
 
 /// Certificates.
@@ -88,7 +88,7 @@ pub struct List {
 }
 
 impl Tls {
-    /// Does it; no cluster is asked.
+    /// Runs the selected `tls` subcommand. Contacts no cluster.
     pub fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Member(new) => member(context, &new),

@@ -24,9 +24,9 @@ pub struct Pki {
 
 /// A member's certificates.
 pub struct MemberFiles {
-    /// For the client port.
+    /// The certificate for the client port.
     pub server: Files,
-    /// For the peer port; `None` when the directory has no peer CA.
+    /// The certificate for the peer port; `None` when the directory has no peer CA.
     pub peer: Option<Files>,
 }
 

@@ -1,4 +1,4 @@
-//! Conditions: `mod("key") > "0"`.
+//! Parses a transaction's comparisons, such as `mod("key") > "0"`.
 
 use api::etcdserverpb::Compare;
 use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
@@ -6,10 +6,10 @@ use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use crate::cli::{hex, number};
 use crate::quote::{quoted, unquoted};
 
-/// Reads a condition.
+/// Parses one comparison.
 ///
 /// # Errors
-/// With what was understood of it.
+/// When the line is malformed; the message shows the part that was parsed.
 pub fn read(line: &[u8]) -> Result<Compare, String> {
     let shown = String::from_utf8_lossy(line);
     let Some(open) = line.iter().position(|&byte| byte == b'(') else {
@@ -50,7 +50,7 @@ pub fn read(line: &[u8]) -> Result<Compare, String> {
     })
 }
 
-/// What stands behind the bracket, as far as it can be read.
+/// The parts of a comparison after the opening parenthesis, as far as they could be parsed.
 #[derive(Default)]
 struct Parts {
     key: Vec<u8>,
@@ -59,7 +59,7 @@ struct Parts {
 }
 
 impl Parts {
-    /// `"key") operator "value"`; what follows does not count.
+    /// Parses `"key") operator "value"`, ignoring any trailing text.
     fn read(text: &[u8]) -> Self {
         let mut parts = Self::default();
         let Some((key, rest)) = unquoted(text.trim_ascii_start()) else { return parts };
@@ -72,7 +72,7 @@ impl Parts {
     }
 }
 
-/// What follows at least one space.
+/// Skips leading whitespace; `None` if there is none.
 fn spaced(text: &[u8]) -> Option<&[u8]> {
     let rest = text.trim_ascii_start();
     (rest.len() < text.len()).then_some(rest)

@@ -50,7 +50,7 @@ enum Step {
 }
 
 impl Txn {
-    /// Reads, does and prints it.
+    /// Reads a transaction from stdin, sends it and prints the response.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         if !self.words.is_empty() {
             return Err(wrong("txn command does not accept argument"));

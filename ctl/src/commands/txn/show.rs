@@ -1,4 +1,4 @@
-//! What came of a transaction.
+//! Prints the response to a transaction.
 
 use std::io::{self, Write};
 
@@ -9,7 +9,7 @@ use client::Answer;
 use crate::commands::{del, get, put};
 use crate::output::{Pairs, Printer, field, header_fields};
 
-/// Prints it.
+/// Prints the response in the selected format.
 pub fn show(printer: &mut Printer, answer: &Answer<TxnResponse>) -> io::Result<()> {
     let pairs = Pairs { hex: printer.hex, ..Pairs::default() };
     printer.answer(answer, |out, txn| simple(out, txn, pairs), fields)

@@ -1,4 +1,4 @@
-//! Watches that are typed one after the other.
+//! `watch --interactive`: starts watches from lines on stdin.
 
 use std::ffi::OsString;
 use std::{io, thread};
@@ -19,13 +19,13 @@ use crate::session::Session;
 use crate::watcher::Watcher;
 use crate::words;
 
-/// Lines that were typed and not read yet.
+/// The maximum number of buffered input lines.
 const LINES_MAX: usize = 16;
 
 /// Longest line: a key and a range end as long as a request may be.
 const LINE_BYTES_MAX: u64 = 4 << 20;
 
-/// Watches at the same time.
+/// The maximum number of concurrent watches.
 const WATCHES_MAX: usize = 1_000;
 
 /// A line that begins a watch.
@@ -34,7 +34,7 @@ enum Typed {
     Watch(Watch),
 }
 
-/// Reads lines until there are no more, and prints what their watches see.
+/// Starts watches from stdin until EOF, and prints their events.
 pub async fn run(session: &Session, printer: &mut Printer) -> Result<(), Failure> {
     let mut lines = lines();
     let (progress, _) = broadcast::channel(LINES_MAX);
@@ -58,7 +58,7 @@ pub async fn run(session: &Session, printer: &mut Printer) -> Result<(), Failure
             Failure::Input(format!("error reading watch request line: {error}"))
         })?;
         if line.trim_ascii() == b"progress" {
-            // Without watches nobody listens.
+            // Sending fails only if there are no watches.
             let _ = progress.send(());
         } else if let Some(Order { request, program }) = order(&line)? {
             if watches.len() == WATCHES_MAX {
@@ -70,7 +70,7 @@ pub async fn run(session: &Session, printer: &mut Printer) -> Result<(), Failure
     }
 }
 
-/// A watch, what to run for its changes, and who asks for its progress.
+/// An active watch, the program to run for its events, and its channel of progress requests.
 struct Running<'a> {
     watcher: Watcher<'a>,
     program: Vec<OsString>,
@@ -88,7 +88,7 @@ impl Running<'_> {
     }
 }
 
-/// The watch that a line begins; one that begins none is complained about.
+/// Parses a `watch` line. For other commands, prints an error and returns `None`.
 fn order(line: &[u8]) -> Result<Option<Order>, Failure> {
     let words = words::split(line).map_err(Failure::Input)?;
     let invalid = |why| {
@@ -110,11 +110,11 @@ fn order(line: &[u8]) -> Result<Option<Order>, Failure> {
     watch.order(open).map(Some)
 }
 
-/// The lines of stdin, read beside everything else: nobody knows when the next one is typed.
+/// Reads the lines of stdin on a separate thread, because the read can block indefinitely.
 fn lines() -> mpsc::Receiver<io::Result<Vec<u8>>> {
     let (sender, receiver) = mpsc::channel(LINES_MAX);
     thread::spawn(move || {
-        // Ends with stdin, or with the receiver, which stops at the first error.
+        // Ends at EOF or when the receiver is dropped, which happens at the first error.
         loop {
             let mut line = bounded::read_line(io::stdin().lock(), LINE_BYTES_MAX);
             if let Ok(line) = &mut line {

@@ -45,14 +45,14 @@ pub struct Watch {
     progress_notify: bool,
 }
 
-/// The same, understood.
+/// A parsed watch command: the request, and the program to run for each event.
 struct Order {
     request: WatchCreateRequest,
     program: Vec<OsString>,
 }
 
 impl Watch {
-    /// Prints changes until there are no more.
+    /// Prints events until the watch is canceled.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(MESSAGE)?;
         words::from_environment()?;
@@ -75,7 +75,8 @@ impl Watch {
         }
     }
 
-    /// What was typed; `open` when the last word says that a program follows.
+    /// Validates the arguments and builds the request. `open` means that the last argument is `--`, with no program
+    /// after it.
     fn order(self, open: bool) -> Result<Order, Failure> {
         if open {
             let text = "bad number of arguments (found separator --, but no commands)";

@@ -1,4 +1,4 @@
-//! What a watch saw.
+//! Prints watch responses.
 
 use std::ffi::OsString;
 use std::io;
@@ -15,7 +15,7 @@ use crate::output::{
 use crate::quote::quoted;
 use crate::watcher::reason;
 
-/// Prints it, and runs the program for each change.
+/// Prints a response, and runs `program` for each of its events.
 pub async fn show(
     printer: &mut Printer,
     response: &WatchResponse,
@@ -41,7 +41,7 @@ pub async fn show(
 fn print(printer: &mut Printer, response: &WatchResponse) -> io::Result<()> {
     match printer.format {
         Format::Json => printer.line(&json(response)),
-        // The number of the watch is between client and member.
+        // The watch ID is internal to client and member, so it is not printed.
         Format::Protobuf => {
             let (watch_id, cancel_reason) = (0, String::new());
             printer.protobuf(&WatchResponse { watch_id, cancel_reason, ..response.clone() })
@@ -61,7 +61,7 @@ fn print(printer: &mut Printer, response: &WatchResponse) -> io::Result<()> {
     }
 }
 
-/// As the message of etcd's client, which has no names for JSON.
+/// Formats the response like the type in etcd's Go client, which has no JSON tags and so uses Go's field names.
 fn json(response: &WatchResponse) -> String {
     let header = response.header.unwrap_or_default();
     let header = json_of(&ETCDSERVERPB_RESPONSEHEADER, &header);

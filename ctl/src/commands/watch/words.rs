@@ -1,4 +1,4 @@
-//! Key and end of a watch: typed, or from variables.
+//! A watch's key and range end, from arguments or environment variables.
 
 use std::ffi::OsString;
 
@@ -13,7 +13,7 @@ const KEY: &str = "ETCDCTL_WATCH_KEY";
 
 const END: &str = "ETCDCTL_WATCH_RANGE_END";
 
-/// What to watch.
+/// The key or range to watch.
 pub struct Words {
     /// The key.
     pub key: Bytes,
@@ -22,7 +22,7 @@ pub struct Words {
 }
 
 impl Words {
-    /// From the words that were typed, or without them from the variables.
+    /// Takes the range from the arguments, or from the environment if there are none.
     pub fn read(typed: Vec<OsString>) -> Result<Self, Failure> {
         let mut typed = typed.into_iter().map(bytes);
         match (from_environment()?, typed.next()) {
@@ -37,7 +37,7 @@ impl Words {
     }
 }
 
-/// What the variables say, if they say anything.
+/// The range from `ETCDCTL_WATCH_KEY` and `ETCDCTL_WATCH_RANGE_END`, if set.
 pub fn from_environment() -> Result<Option<Words>, Failure> {
     let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(bytes);
     match (variable(KEY), variable(END)) {
