@@ -1,4 +1,4 @@
-//! `quorate-charm release`: fetches releases for the charm, and manages them for a person.
+//! `quorate-charm release`: fetches releases for the charm, and lets an operator manage them.
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
@@ -11,10 +11,10 @@ use crate::command_line::{Cli, Command, Fetch};
 use crate::fetch::{Bar, Lines, Progress};
 use crate::{FetchError, Release, ReleaseError, ReleaseId, Releases, Switched};
 
-/// What a person types before the arguments.
+/// The command's name in usage and error messages.
 const NAME: &str = "quorate-charm release";
 
-/// Exit code when a release that was asked for is not there or cannot be.
+/// The exit code when the requested release does not exist or its ID is invalid.
 const EXIT_USAGE: u8 = 2;
 
 /// Exit code when the directory cannot be read or changed.
@@ -26,7 +26,7 @@ struct Failure {
     code: u8,
 }
 
-/// Does what these arguments say; the answer is a line of JSON.
+/// Runs the command with these arguments and prints the result as one line of JSON.
 pub fn command(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let cli = Cli::parse_from(std::iter::once(NAME.into()).chain(arguments));
     let answer = match run(&cli.command) {

@@ -143,7 +143,7 @@ impl Fetch {
     }
 }
 
-/// Juju sets variables it has no value for to an empty text.
+/// Treats an empty value as unset: Juju sets variables that have no value to the empty string.
 fn given(text: &Option<String>) -> Option<String> {
     text.as_deref().map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned)
 }

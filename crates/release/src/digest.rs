@@ -1,21 +1,21 @@
-//! Telling builds and texts apart.
+//! A fast non-cryptographic digest, to detect changed builds and texts.
 
 use std::io::{self, Read};
 
-/// Bytes read at a time: a whole number of words.
+/// Bytes read at a time; a multiple of the word size.
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// A digest of what we carry or wrote ourselves. It guards against nobody, so it is FNV-1a over words
-/// instead of a cryptographic one.
+/// A digest of files that the charm ships or wrote itself. It need not resist tampering, so it is word-wise FNV-1a
+/// rather than a cryptographic hash.
 ///
 /// # Errors
 ///
-/// What `reader` answers.
+/// When reading fails.
 pub fn of(mut reader: impl Read) -> io::Result<u64> {
     fold(&mut reader)
 }
 
-/// Not generic, so that it is compiled here: this crate is optimised for the tests too.
+/// Not generic, so that it is compiled in this crate, which is optimised even in test builds.
 fn fold(reader: &mut dyn Read) -> io::Result<u64> {
     const BASIS: u64 = 0xcbf2_9ce4_8422_2325;
     const PRIME: u64 = 0x0000_0100_0000_01b3;

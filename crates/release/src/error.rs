@@ -1,4 +1,4 @@
-//! What can go wrong in the directory of releases.
+//! Errors of the releases directory.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReleaseError {
-    /// A text that cannot name a release.
+    /// The text is not a valid release ID.
     #[error(
         "release id {id:?} is not valid: use 1 to 64 of a-z, 0-9, '-', '_' and '.', starting with a letter or digit"
     )]
     BadId {
-        /// What was given.
+        /// The invalid ID.
         id: String,
     },
     /// No release of that name is unpacked here.
@@ -25,7 +25,7 @@ pub enum ReleaseError {
         /// The `releases` folder.
         dir: PathBuf,
     },
-    /// Nothing to go back to: only one release ever ran here, or the earlier one was removed.
+    /// There is no release to roll back to: only one ever ran here, or the earlier one was removed.
     #[error("{dir} has no previous release to roll back to")]
     NoPrevious {
         /// The directory.
@@ -37,31 +37,30 @@ pub enum ReleaseError {
         /// The link.
         path: PathBuf,
     },
-    /// What should become a release has no executable `quorate`, or holds something else than files
-    /// and folders.
+    /// The source of a release has no executable `quorate`, or contains something other than files and directories.
     #[error("{path} cannot become a release: {why}")]
     NotARelease {
-        /// What was given.
+        /// The rejected path.
         path: PathBuf,
-        /// What is wrong with it.
+        /// Why the path was rejected.
         why: String,
     },
     /// Another process kept the directory locked for longer than the caller wanted to wait.
     #[error("{dir} is in use by another process for more than {waited_s} s: try again later")]
     Busy {
-        /// What is locked.
+        /// The locked directory.
         dir: PathBuf,
-        /// How long was waited, in seconds.
+        /// How long the caller waited, in seconds.
         waited_s: u64,
     },
-    /// The file system refused. Nothing that was usable before is lost.
+    /// A file system operation failed. No previously usable release is lost.
     #[error("cannot {what} {path}: {error}")]
     Io {
-        /// A verb.
+        /// The failed operation, as a verb.
         what: &'static str,
         /// The file or folder.
         path: PathBuf,
-        /// The system's reason.
+        /// The I/O error.
         error: io::Error,
     },
 }

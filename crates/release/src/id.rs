@@ -10,14 +10,13 @@ const ID_LEN_MAX: usize = 64;
 
 /// The name of one release, and of its folder below `releases/`.
 ///
-/// 1 to 64 of `a-z`, `0-9`, `-`, `_` and `.`, starting with a letter or a digit: never a path. A release
-/// that was fetched is named by the first 12 hex digits of its sum; the one the charm carries is
-/// `charm-<hash>`.
+/// 1 to 64 of `a-z`, `0-9`, `-`, `_` and `.`, starting with a letter or a digit, so never a path. A fetched release is
+/// named by the first 12 hex digits of its checksum; the release bundled with the charm is `charm-<hash>`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReleaseId(String);
 
 impl ReleaseId {
-    /// Takes `text` as an id.
+    /// Validates `text` as a release ID.
     ///
     /// # Errors
     /// [`ReleaseError::BadId`] when it is empty, too long, or has other characters.

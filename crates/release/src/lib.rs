@@ -1,24 +1,23 @@
 //! Fetch, verify, unpack, switch and roll back a release of the agent.
 //!
-//! Two halves. [`Releases`] is the directory of unpacked releases of one unit: which one runs,
-//! which one ran before, switch, roll back, tidy up. It is synchronous, small and knows no network,
-//! so that hooks can use it. [`fetch()`] brings a release over http, https or from a file, checks its
-//! sum and unpacks it into such a directory; only [`command`] calls it, in a process of its own that a
-//! hook can end.
+//! The crate has two parts. [`Releases`] manages one unit's directory of unpacked releases: the current and the
+//! previous one, switching, rollback and pruning. It is synchronous, small and uses no network, so hooks can call it.
+//! [`fetch()`] gets a release over HTTP or HTTPS or from a file, verifies its checksum and unpacks it into such a
+//! directory. Only [`command`] calls it, in a separate process that a hook can terminate.
 //!
-//! Must never: leave a half-written release under a name that [`Releases`] would show, write outside
-//! the directory it was given, switch to something that is not there, or unpack bytes whose sum was
-//! not checked (unless told so for a local file).
+//! The crate must never leave a half-written release under a name that [`Releases`] would list, write outside the given
+//! directory, switch to a release that does not exist, or unpack data with an unverified checksum (unless explicitly
+//! allowed for a local file).
 //!
 //! Called by the charm's program: by its hooks and actions (`Releases`), and as
 //! `quorate-charm release` (everything).
 //!
-//! - [`ReleaseId`], [`Release`], [`Releases`], [`ReleaseError`]: the directory
-//! - [`Sum`]: SHA-1, SHA-256 or SHA-512, told apart by length
-//! - [`archive`]: what is unpacked and what is refused
-//! - [`fetch`](mod@fetch): the transfer, its limits and its progress
-//! - [`digest`]: tells builds apart
-//! - [`command`]: all of it for a command line
+//! - [`ReleaseId`], [`Release`], [`Releases`], [`ReleaseError`]: the releases directory
+//! - [`Sum`]: a SHA-1, SHA-256 or SHA-512 checksum, distinguished by length
+//! - [`archive`]: which archives are unpacked and which are rejected
+//! - [`fetch`](mod@fetch): the download, its limits and its progress reports
+//! - [`digest`]: detects changed builds
+//! - [`command`]: the command-line interface
 
 pub mod archive;
 mod command;

@@ -1,4 +1,4 @@
-//! The command alone, without the rest of the charm's program, for its tests.
+//! The `release` command as a standalone binary, without the rest of `quorate-charm`, for tests.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Checksums: which one, by its length; and the check itself.
+//! Parses and computes checksums. A checksum's length determines its hash function.
 
 use std::fmt;
 use std::io::{self, Read};
@@ -10,17 +10,17 @@ use sha2::{Sha256, Sha512};
 
 use crate::{ReleaseId, written};
 
-/// How many hex digits of a sum name a release.
+/// How many leading hex digits of a checksum form the release ID.
 const ID_DIGITS: usize = 12;
 
-/// Most characters of a text that an error shows: a SHA-512 and a bit.
+/// The most input characters that an error message quotes: slightly more than a SHA-512.
 const TEXT_SHOWN_MAX: usize = 140;
 
-/// Bytes read at a time while summing.
+/// Bytes read at a time while hashing.
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// A checksum in lower-case hex: SHA-1 (40 digits), SHA-256 (64) or SHA-512 (128), told apart by
-/// the length alone, as the option `source-sum` of the charm's ancestor did.
+/// A checksum in lower-case hex: SHA-1 (40 digits), SHA-256 (64) or SHA-512 (128). The length alone determines the hash
+/// function, as with the `source-sum` option of the charm's predecessor.
 ///
 /// SHA-1 is accepted because existing deployments have it in their configuration; it guards against
 /// accidents, not against an adversary.
@@ -33,21 +33,21 @@ pub struct Sum(String);
     "sum {text:?} is not valid (it {why}): give a SHA-1 (40), SHA-256 (64) or SHA-512 (128) in hex digits"
 )]
 pub struct SumError {
-    /// What was given, shortened.
+    /// The input, truncated.
     text: String,
-    /// What is wrong with it.
+    /// Why the input is not a checksum.
     why: String,
 }
 
 impl SumError {
-    /// What is wrong, to be read after a name of the text: `has 3 digits`.
+    /// The problem, phrased to follow a name for the input: `has 3 digits`.
     #[must_use]
     pub fn why(&self) -> &str {
         &self.why
     }
 }
 
-/// The function a sum was made with.
+/// A checksum's hash function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Sha1,
@@ -56,20 +56,20 @@ enum Kind {
 }
 
 impl Sum {
-    /// The sum in a text as people write or paste it: digits in either case, a line that
-    /// `sha256sum` and the like print, or a list of such lines with one for `file`.
+    /// Parses a checksum as operators write or paste it: hex digits in either case, an output line of `sha256sum` or a
+    /// similar tool, or a list of such lines that includes one for `file`.
     ///
     /// # Errors
-    /// When there is none, or several and none of them is of `file`.
+    /// When the text has no checksum, or has several and no single one is for `file`.
     pub fn written(text: &str, file: Option<&str>) -> Result<Self, SumError> {
         let shown = || text.trim().chars().take(TEXT_SHOWN_MAX).collect::<String>();
         written::find(text, file).map(Self).map_err(|why| SumError { text: shown(), why })
     }
 
-    /// The sum of everything in `reader`, made with the same function as `self`.
+    /// The checksum of everything in `reader`, with the same hash function as `self`.
     ///
     /// # Errors
-    /// What `reader` answers.
+    /// When reading fails.
     pub fn of_same_kind(&self, reader: &mut impl Read) -> io::Result<Self> {
         match self.kind() {
             Kind::Sha1 => digest::<Sha1>(reader),
@@ -81,24 +81,24 @@ impl Sum {
     /// The SHA-256 of everything in `reader`.
     ///
     /// # Errors
-    /// What `reader` answers.
+    /// When reading fails.
     pub fn sha256(reader: &mut impl Read) -> io::Result<Self> {
         digest::<Sha256>(reader)
     }
 
-    /// The sum as lower-case hex digits.
+    /// The checksum as lower-case hex digits.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The name of the release this sum stands for: its first 12 digits.
+    /// The ID of the release with this checksum: the first 12 digits.
     #[must_use]
     pub fn release_id(&self) -> ReleaseId {
         ReleaseId::new(&self.0[..ID_DIGITS]).expect("hex digits make an id")
     }
 
-    /// Name of the function, as people write it.
+    /// The hash function's name, such as `SHA-256`.
     #[must_use]
     pub fn function(&self) -> &'static str {
         match self.kind() {
@@ -157,7 +157,7 @@ fn digest<D: Digest>(reader: &mut impl Read) -> io::Result<Sum> {
 mod tests {
     use super::*;
 
-    /// The sums of "abc" from FIPS 180-4's examples.
+    /// The checksums of "abc" from FIPS 180-4's examples.
     const ABC: [&str; 3] = [
         "a9993e364706816aba3e25717850c26c9cd0d89d",
         "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad",

@@ -1,4 +1,4 @@
-//! Sums as people write them: alone, or as the programs that make them print them.
+//! Finds a checksum in operator input: bare, or as checksum tools print it.
 //!
 //! ```text
 //! 0A1B...                          also with `sha256:` in front
@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 /// Hex digits of SHA-1, SHA-256 and SHA-512.
 const DIGITS: [usize; 3] = [40, 64, 128];
 
-/// The sum in `text`, in lower case; of `file` when it has several. `Err` is what is wrong with it,
-/// to be read after a name of the text.
+/// Returns the checksum in `text` in lower case; if there are several, the one for `file`. An error is phrased to
+/// follow a name for the input.
 pub(crate) fn find(text: &str, file: Option<&str>) -> Result<String, String> {
     let lines: Vec<(&str, String)> =
         text.lines().filter_map(|line| Some((line, sum_of(line)?))).collect();
@@ -32,15 +32,15 @@ pub(crate) fn find(text: &str, file: Option<&str>) -> Result<String, String> {
     }
 }
 
-/// The first word of a line that can be a sum.
+/// The first word of a line that is a valid checksum.
 fn sum_of(line: &str) -> Option<String> {
     let mut words = line.split_whitespace().map(bare);
     let sum = words.find(|word| DIGITS.contains(&word.len()) && is_hex(word))?;
     Some(sum.to_ascii_lowercase())
 }
 
-/// A word without what stands right before a sum: the function's name, the backslash by which
-/// `sha256sum` marks a strange file name, the mark that begins a file of Windows.
+/// Strips what may directly precede a checksum: the hash function's name, the backslash with which `sha256sum` marks an
+/// escaped file name, or a byte-order mark.
 fn bare(word: &str) -> &str {
     let rest = word.rsplit([':', '=']).next().unwrap_or(word);
     rest.trim_start_matches(['\\', '\u{feff}'])
@@ -59,7 +59,7 @@ fn names(line: &str, file: &str) -> bool {
     line.split_whitespace().any(name)
 }
 
-/// Why there is no sum in a text.
+/// Explains why a text contains no checksum.
 fn fault(text: &str) -> String {
     let mut words = text.split_whitespace();
     let Some(first) = words.next().map(bare) else { return "is empty".to_owned() };

@@ -1,7 +1,7 @@
 //! The entries of a tar archive, with the long names of GNU tar and pax put together.
 //!
-//! The crate `tar` can do that itself, but reads a "long name" of any length into memory first. So
-//! it is asked for raw entries, and extensions are read here, with a limit.
+//! The `tar` crate can resolve long names itself, but reads one of any length into memory. This module therefore
+//! iterates over raw entries and reads the extension headers with a size limit.
 
 use std::io::{self, Read};
 
@@ -14,13 +14,13 @@ use std::path::Path;
 /// Most bytes of one extension header (a long name, a set of pax records).
 const EXTENSION_BYTES_MAX: u64 = 64 * 1024;
 
-/// What one entry wants to become.
+/// The header of one entry to unpack.
 pub(super) struct Item {
-    /// Its path as it stands in the archive.
+    /// The entry's path as written in the archive.
     pub(super) path: Vec<u8>,
-    /// Its kind.
+    /// The entry's type.
     pub(super) kind: Kind,
-    /// Its permission bits.
+    /// The entry's permission bits.
     pub(super) mode: u32,
 }
 
@@ -32,7 +32,7 @@ pub(super) enum Kind {
     Folder,
     /// A symbolic link and its target.
     Symlink(Vec<u8>),
-    /// Another name for a file that came before.
+    /// A hard link to an earlier file in the archive.
     HardLink(Vec<u8>),
 }
 
@@ -67,7 +67,8 @@ pub(super) fn for_each<R: Read>(
     Ok(())
 }
 
-/// Reads the entry when it is an extension of the next one (or of all: a comment by git).
+/// Consumes the entry if it is an extension header, for the next entry or global (such as git's comment). Returns
+/// whether it was one.
 fn take_extension<R: Read>(
     entry: &mut Entry<'_, R>,
     pending: &mut Pending,
@@ -78,7 +79,7 @@ fn take_extension<R: Read>(
         EntryType::GNULongLink => pending.target = Some(long_name(entry, reading)?),
         EntryType::XHeader => pax(&extension(entry, reading)?, pending)?,
         EntryType::XGlobalHeader => {
-            // Names for every entry at once make no sense; only comments are expected here.
+            // A global header cannot sensibly set a path; only comments are expected here.
             let mut global = Pending::default();
             pax(&extension(entry, reading)?, &mut global)?;
             if global.path.is_some() || global.target.is_some() {
@@ -115,8 +116,8 @@ fn long_name<R: Read>(
     Ok(bytes)
 }
 
-/// Takes the records that name things. A record that changes how long an entry is would make the
-/// rest be read wrongly; only files of 8 GiB need it.
+/// Applies the pax `path` and `linkpath` records. A `size` record is rejected, because the rest of the archive would be
+/// misread; only files of 8 GiB or more need it.
 fn pax(bytes: &[u8], pending: &mut Pending) -> Result<(), ArchiveError> {
     let broken = |_| ArchiveError::refused("a pax header is broken");
     for record in PaxExtensions::new(bytes) {

@@ -7,28 +7,28 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ArchiveError {
-    /// The archive is not what it should be; trying again does not help.
+    /// The archive is invalid or unsafe; retrying does not help.
     #[error("archive refused: {0}")]
     Refused(String),
-    /// It is a release of etcd.
+    /// The archive is a release of etcd, not of Quorate.
     #[error(
         "archive refused: it is a release of etcd, not of quorate, which serves etcd's clients"
     )]
     OfEtcd,
-    /// The file system refused.
+    /// A file system operation failed.
     #[error("cannot {what} {path}: {error}")]
     Io {
-        /// A verb.
+        /// The failed operation, as a verb.
         what: &'static str,
         /// The file or folder.
         path: PathBuf,
-        /// The system's reason.
+        /// The I/O error.
         error: io::Error,
     },
 }
 
 impl ArchiveError {
-    /// A refusal.
+    /// Rejects the archive for this reason.
     pub(super) fn refused(why: impl Into<String>) -> Self {
         Self::Refused(why.into())
     }
@@ -39,8 +39,8 @@ impl ArchiveError {
         move |error| Self::Io { what, path, error }
     }
 
-    /// An error while reading the archive. The system's own errors have a number; what has none
-    /// comes from the decompressor, the tar parser or our limit: the archive is at fault.
+    /// Classifies an error from reading the archive. One with an OS error code is an I/O error. Any other comes from
+    /// the decompressor, the tar parser or the size limit, and means that the archive is bad.
     pub(super) fn reading(archive: &Path) -> impl Fn(io::Error) -> Self {
         let path = archive.to_path_buf();
         move |error| match error.kind() {

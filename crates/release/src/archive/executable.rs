@@ -1,4 +1,4 @@
-//! Is what was unpacked a release of ours, and for this machine?
+//! Checks that the unpacked files are a Quorate release for this machine's architecture.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -55,8 +55,8 @@ fn check(path: &Path, metadata: &fs::Metadata) -> Result<(), ArchiveError> {
     }
 }
 
-/// The machine an ELF executable is for, when it is another one than this. Something that is not
-/// ELF (a wrapper script) is not judged.
+/// The architecture of an ELF executable, if it differs from this machine's. Non-ELF files, such as wrapper scripts,
+/// are not checked.
 fn other_machine(head: &[u8]) -> Option<String> {
     if head.len() < ELF_HEAD_BYTES || !head.starts_with(b"\x7fELF") {
         return None;

@@ -1,11 +1,11 @@
-//! What kind of file it is, by its first bytes.
+//! Detects a file's format from its first bytes.
 
 use std::io::{self, Read};
 
-/// Offset and content of what every POSIX and GNU tar header has.
+/// The offset and value of the magic in every POSIX and GNU tar header.
 const TAR_MAGIC: (usize, &[u8]) = (257, b"ustar");
 
-/// What a release can come as.
+/// The accepted formats of a release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
     /// gzip; what is inside has to be tar.
@@ -16,7 +16,7 @@ pub(super) enum Format {
     Elf,
 }
 
-/// Tells the format, or says what the file looks like instead.
+/// Detects the format. For an unsupported file, the inner error describes what it looks like.
 pub(super) fn detect(reader: &mut impl Read) -> io::Result<Result<Format, &'static str>> {
     let mut head = Vec::with_capacity(512);
     reader.take(512).read_to_end(&mut head)?;

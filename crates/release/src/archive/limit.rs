@@ -1,9 +1,9 @@
-//! A reader that ends in an error instead of filling the disk.
+//! A reader with a size limit, so that unpacking cannot fill the disk.
 
 use std::io::{self, Read};
 
-/// Passes on at most `bytes_max` bytes; one more is an error. `Take` would end quietly instead, and
-/// a bomb would look like an archive that is cut short.
+/// Yields at most `bytes_max` bytes and fails on any more. `Take` would report EOF instead, making a decompression bomb
+/// look like a truncated archive.
 pub(super) struct Limited<R> {
     inner: R,
     bytes_max: u64,

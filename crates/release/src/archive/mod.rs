@@ -1,10 +1,9 @@
-//! What is unpacked, and what is refused.
+//! Validates and unpacks release archives.
 //!
-//! Accepted: a tar archive, gzip-compressed or not, with an executable file `quorate` at its top or
-//! in its only top folder (which is then dropped); or that executable alone, an ELF file. Of a tar
-//! archive come files, folders and links that stay inside. Everything is written by our own code
-//! from the raw entries, because what protects the machine should be readable in one place; the crate
-//! `tar` parses headers.
+//! Accepts a tar archive, optionally gzip-compressed, with an executable `quorate` at its root or in its only top-level
+//! directory (which is then stripped); or that ELF executable alone. A tar archive may contain files, directories, and
+//! links that stay inside it. The `tar` crate only parses headers: this module writes everything from the raw entries,
+//! so that all safety checks can be read in one place.
 
 mod entries;
 mod error;
@@ -19,7 +18,7 @@ mod unpack;
 pub use error::ArchiveError;
 pub use unpack::unpack;
 
-/// What an archive may cost.
+/// Resource limits for unpacking an archive.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// Most bytes after decompression, everything counted (headers and padding too).
@@ -32,7 +31,7 @@ pub struct Limits {
     pub depth_max: usize,
 }
 
-/// Twenty times what a release takes today: room to grow, and no bomb fills a disk.
+/// Twenty times the current size of a release: allows growth, but keeps a decompression bomb from filling the disk.
 pub const UNPACKED_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
 /// A release is a handful of files.
@@ -41,7 +40,7 @@ pub const ENTRIES_MAX: usize = 1_000;
 /// Well below the system's own limit of 4096, so that the place it is unpacked to fits too.
 pub const PATH_BYTES_MAX: usize = 512;
 
-/// Folders below folders.
+/// The default limit on directory nesting.
 pub const DEPTH_MAX: usize = 8;
 
 impl Default for Limits {

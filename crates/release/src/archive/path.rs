@@ -27,12 +27,10 @@ pub(super) fn entry_path(raw: &[u8], limits: &Limits) -> Result<PathBuf, Archive
     Ok(plain)
 }
 
-/// How far a symbolic link climbs: the number of `..` it starts with. Refused when the link leaves
-/// the archive.
+/// Returns the number of leading `..` components in a symlink's target. Rejects a link that points outside the archive.
 ///
-/// `..` is only taken in front. The folders above a link are real folders (the unpacker sees to
-/// it), so climbing them means what it says; after a name, which may itself be a link, `..` could
-/// lead anywhere.
+/// `..` is allowed only at the start. The unpacker ensures that a link's ancestors are real directories, so a leading
+/// `..` is predictable. After a name, which may itself be a link, `..` could lead anywhere.
 pub(super) fn link_climb(link: &Path, raw: &[u8], limits: &Limits) -> Result<usize, ArchiveError> {
     let target = checked(raw, limits)?;
     let (mut climb, mut has_name) = (0, false);
@@ -60,7 +58,7 @@ pub(super) fn levels_above(path: &Path) -> usize {
     path.components().count().saturating_sub(1)
 }
 
-/// A refusal that names an entry.
+/// An error that rejects the archive because of the entry `path`.
 pub(super) fn bad(path: &Path, what: &str) -> ArchiveError {
     ArchiveError::refused(format!("{:?} {what}", path.to_string_lossy()))
 }

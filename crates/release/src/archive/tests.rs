@@ -1,4 +1,4 @@
-//! Archives that are taken, and archives that are refused.
+//! Tests of which archives are accepted and which are rejected.
 
 use std::fs;
 use std::io::Write;
@@ -12,8 +12,7 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// An archive being written, entry by entry, with names exactly as given: the builder of the crate
-/// `tar` would refuse the evil ones.
+/// Builds an archive with entry names exactly as given: the `tar` crate's builder would reject the unsafe ones.
 struct Tar(Builder<Vec<u8>>);
 
 impl Tar {
@@ -191,7 +190,7 @@ fn symbolic_links_that_leave_the_archive_are_refused() {
     evil(Tar::good().symlink("l", "../secret"), "points outside");
     evil(Tar::good().symlink("a/l", "../../secret"), "points outside");
     evil(Tar::good().symlink("l", "a/../../secret"), "'..' inside its target");
-    // The first link is harmless; by its place the second would look harmless too.
+    // The first link is harmless; judged by its own location alone, the second would look harmless too.
     let chain = Tar::good().symlink("a/b/up", "../..").symlink("l", "a/b/up/../secret");
     evil(chain, "'..' inside its target");
     let top = Tar::new().file("q/quorate", 0o755, b"x").symlink("q/l", "../elsewhere");

@@ -17,14 +17,14 @@ use super::{ArchiveError, Limits, executable};
 use crate::EXECUTABLE;
 use crate::releases::{create_dir, set_file_mode};
 
-/// Bits of a mode that let a program run as somebody else.
+/// The setuid and setgid bits.
 const MODE_SETID: u32 = 0o6000;
 
 /// Bytes copied at a time.
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// Unpacks the file `archive` into the empty folder `staging` and answers with the folder that has
-/// `quorate` in it: `staging`, or the archive's only top folder.
+/// Unpacks `archive` into the empty directory `staging`, and returns the directory that contains `quorate`: `staging`,
+/// or the archive's only top-level directory.
 ///
 /// Nothing is ever written outside `staging`. What is written is not synced and, after an error,
 /// not removed: the caller does both.
@@ -71,7 +71,7 @@ fn unpack_tar(
     entries::for_each(&mut archive, limits, reading, |item, content| {
         unpack_item(item, content, staging, limits, &mut links_to_root, reading)
     })?;
-    // To the very end: only there gzip keeps its own checksum.
+    // Read to the very end, where gzip stores its own checksum.
     let mut rest = archive.into_inner();
     io::copy(&mut rest, &mut io::sink()).map_err(reading)?;
     check_top_folder(staging, &links_to_root)
@@ -126,7 +126,7 @@ fn unpack_item(
     }
 }
 
-/// A second name for a file that is already unpacked, reached over real folders only.
+/// Creates a hard link to an already unpacked file. The target's path must not pass through a symlink.
 fn hard_link(
     staging: &Path,
     path: &Path,

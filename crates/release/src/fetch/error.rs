@@ -9,53 +9,53 @@ use crate::{ReleaseError, Sum, SumError};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum FetchError {
-    /// What was asked for cannot be done, whatever the network does.
+    /// The request is invalid; retrying does not help.
     #[error("{0}")]
     Usage(String),
-    /// The bytes did not get here.
+    /// The download or copy failed.
     #[error("cannot fetch {source_shown}: {why}")]
     Unreachable {
-        /// Where from.
+        /// The source, without credentials.
         source_shown: String,
-        /// The last reason.
+        /// The error of the last attempt.
         why: String,
     },
-    /// The bytes are not the expected ones.
+    /// The data does not match the expected checksum.
     #[error(
         "{} of {source_shown} differs: expected {expected}, found {found}", expected.function()
     )]
     SumDiffers {
-        /// Where from.
+        /// The source, without credentials.
         source_shown: String,
-        /// What was asked for.
+        /// The expected checksum.
         expected: Sum,
-        /// What the bytes have.
+        /// The checksum of the fetched data.
         found: Sum,
     },
-    /// The bytes are not an archive that is accepted.
+    /// The archive was rejected as invalid or unsafe.
     #[error("{0}")]
     Refused(String),
-    /// The archive is a release of etcd: whoever asked for it has a deployment of etcd's in mind.
+    /// The archive is a release of etcd, so the configuration was probably written for an etcd deployment.
     #[error("{0}")]
     OfEtcd(String),
-    /// The file system refused.
+    /// A file system operation failed.
     #[error("cannot {what} {path}: {error}")]
     Disk {
-        /// A verb.
+        /// The failed operation, as a verb.
         what: &'static str,
         /// The file or folder.
         path: PathBuf,
-        /// The system's reason.
+        /// The I/O error.
         error: io::Error,
     },
-    /// The directory of releases refused.
+    /// An operation on the releases directory failed.
     #[error(transparent)]
     Releases(ReleaseError),
 }
 
 impl FetchError {
-    /// Exit code of `quorate-charm release`: 2 bad usage, 3 cannot fetch, 4 sum differs, 5 archive
-    /// refused, 6 disk (and a directory that another process keeps busy), 7 a release of etcd.
+    /// The exit code of `quorate-charm release`: 2 bad usage, 3 fetch failed, 4 checksum mismatch, 5 archive rejected,
+    /// 6 disk error (or directory locked by another process), 7 a release of etcd.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         match self {

@@ -1,4 +1,4 @@
-//! http and https: requests, repeats, resuming.
+//! HTTP and HTTPS downloads, with retries and resumption.
 
 use std::error::Error as _;
 
@@ -18,22 +18,22 @@ use super::{FetchError, Limits, Progress, Proxies, Request, seconds};
 
 /// Why one attempt ended without all bytes.
 enum Failure {
-    /// Worth another attempt.
+    /// A transient error: retry.
     Passing(String),
-    /// Not worth one.
+    /// A permanent error: do not retry.
     Final(FetchError),
 }
 
-/// What has arrived so far.
+/// The state of a download, kept across attempts.
 struct Transfer<'a> {
     part: &'a Part,
     file: File,
     bytes: u64,
-    /// What the server names this content by, for `If-Range`.
+    /// The content's `ETag` or `Last-Modified` value, for `If-Range`.
     validator: Option<String>,
 }
 
-/// Downloads `url` into the part.
+/// Downloads `url` into the file `part`.
 pub(super) async fn download(
     url: &Url,
     request: &Request,
@@ -79,7 +79,7 @@ impl<'a> Transfer<'a> {
         limits: &Limits,
         progress: &mut dyn Progress,
     ) -> Result<(), Failure> {
-        // A server may answer with a compressed body when this is not said; the sum is of the file.
+        // Without this header a server may compress the body, and the checksum is that of the original file.
         let mut get = client.get(url.clone()).header(ACCEPT_ENCODING, "identity");
         if let (1.., Some(validator)) = (self.bytes, &self.validator) {
             get = get.header(RANGE, format!("bytes={}-", self.bytes)).header(IF_RANGE, validator);
@@ -92,8 +92,8 @@ impl<'a> Transfer<'a> {
         self.receive(url, response, bytes_total, limits, progress).await
     }
 
-    /// Decides by the status where the body goes: behind what is here, or from the start. Answers
-    /// with the size of the whole, when the server says it.
+    /// Decides from the response status whether the body resumes the download or restarts it. Returns the total size,
+    /// if the server reports it.
     async fn accept(
         &mut self,
         url: &Url,
@@ -183,8 +183,7 @@ fn client(limits: &Limits, proxies: &Proxies) -> Result<Client, FetchError> {
     builder.build().map_err(usage)
 }
 
-/// Follows a bounded number of redirects, and none from https to http: it would give away what TLS
-/// was to protect.
+/// Follows a bounded number of redirects, but never from HTTPS to HTTP, which would expose what TLS protects.
 fn redirect(attempt: Attempt<'_>, redirects_max: usize) -> reqwest::redirect::Action {
     if attempt.previous().len() > redirects_max {
         return attempt.error(format!("more than {redirects_max} redirects"));
@@ -201,8 +200,8 @@ fn redirect(attempt: Attempt<'_>, redirects_max: usize) -> reqwest::redirect::Ac
     }
 }
 
-/// Connection trouble passes; a redirect or a request we cannot make does not. A certificate that
-/// does not verify counts as connection trouble in reqwest: it is told apart by its cause.
+/// Classifies an error: connection errors are transient; redirect errors and invalid requests are permanent. reqwest
+/// reports a failed certificate verification, also permanent, as a connection error, so the causes are checked.
 fn judge(url: &Url, error: reqwest::Error) -> Failure {
     let why = reason(&error);
     let is_final = error.is_redirect() || error.is_builder() || tls::is_certificate_error(&error);

@@ -1,4 +1,4 @@
-//! Bounds of a transfer, and the proxies it may take.
+//! Download limits and proxy settings.
 
 use std::time::Duration;
 
@@ -7,21 +7,21 @@ use std::time::Duration;
 pub struct Limits {
     /// Most bytes of the archive.
     pub bytes_max: u64,
-    /// Everything together: waiting for another fetch, connecting, transfer, repeats.
+    /// The overall timeout, covering the wait for another fetch, connecting, the transfer and retries.
     pub total: Duration,
-    /// One connection attempt, name resolution and TLS included.
+    /// The timeout of one connection attempt, including DNS resolution and TLS.
     pub connect: Duration,
     /// Longest time without a byte.
     pub idle: Duration,
     /// Most redirects of one request.
     pub redirects_max: usize,
-    /// Most requests: the first one and its repeats after a broken connection, 429 or 5xx.
+    /// The maximum number of requests, including retries after a broken connection, a 429 or a 5xx.
     pub attempts_max: u32,
-    /// Wait before the first repeat; it doubles each time, up to [`BACKOFF_MAX`].
+    /// The delay before the first retry; it doubles each time, up to [`BACKOFF_MAX`].
     pub backoff: Duration,
 }
 
-/// Longest wait before a repeat.
+/// The maximum delay before a retry.
 pub const BACKOFF_MAX: Duration = Duration::from_secs(15);
 
 impl Default for Limits {
@@ -40,13 +40,12 @@ impl Default for Limits {
     }
 }
 
-/// Proxies, as Juju's `JUJU_CHARM_*` variables give them. Those of the process's own environment
-/// are not looked at.
+/// Proxy settings from Juju's `JUJU_CHARM_*` variables. The process's standard proxy variables are ignored.
 #[derive(Clone, Debug, Default)]
 pub struct Proxies {
-    /// For `http://`, a URL.
+    /// The proxy URL for `http://` sources.
     pub http: Option<String>,
-    /// For `https://`, a URL.
+    /// The proxy URL for `https://` sources.
     pub https: Option<String>,
     /// Hosts, domains, addresses and networks (CIDR) that are reached directly, comma-separated.
     pub no_proxy: Option<String>,

@@ -1,10 +1,10 @@
-//! Brings a release here: transfer, check the sum, unpack, install.
+//! Fetches a release: downloads it, verifies its checksum, unpacks and installs it.
 //!
 //! ```text
 //! DIR/.fetch.part      the bytes so far; removed when a fetch ends and when the next one begins
 //! ```
 //!
-//! Nothing else below the directory changes before the sum is known to be right.
+//! Nothing else in the directory changes until the checksum has been verified.
 
 mod error;
 mod http;
@@ -29,8 +29,7 @@ use crate::archive::{self, ArchiveError};
 use crate::{Release, Releases, Sum};
 use part::Part;
 
-/// File of an installed release that keeps the whole sum it was checked against; the id has only
-/// its beginning.
+/// The file in an installed release that records its full checksum; the release ID has only the first digits.
 const SUM_FILE: &str = ".sum";
 
 /// The file holds one checksum of at most 128 digits.
@@ -39,12 +38,11 @@ const SUM_FILE_BYTES_MAX: u64 = 1 << 10;
 /// What to fetch, and how.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// Where from.
+    /// The URL or path of the archive.
     pub source: Source,
-    /// What the bytes must sum up to. `None` is refused for http and https, and for files unless
-    /// `is_unverified_allowed`.
+    /// The expected checksum. Required for HTTP and HTTPS, and for files unless `is_unverified_allowed`.
     pub sum: Option<Sum>,
-    /// Take a local file without a sum: its release is named by its SHA-256.
+    /// Accept a local file without a checksum. The release is then named by its SHA-256.
     pub is_unverified_allowed: bool,
     /// Proxies for http and https.
     pub proxies: Proxies,
@@ -54,15 +52,15 @@ pub struct Request {
     pub archive_limits: archive::Limits,
 }
 
-/// Fetches, checks and unpacks a release into `releases` and answers with it; does not switch to
-/// it. When the release with this sum is there already, nothing is transferred. One fetch into a
-/// directory runs at a time; another waits, within its own total time.
+/// Fetches, verifies and unpacks a release into `releases` and returns it, without switching to it. If a release with
+/// this checksum is already installed, nothing is transferred. Fetches into one directory run one at a time; waiting
+/// counts against the total timeout.
 ///
 /// Needs a tokio runtime with I/O and time.
 ///
 /// # Errors
-/// [`FetchError`]; [`FetchError::exit_code`] says how the binary reports it. After any error the
-/// releases are what they were.
+/// [`FetchError`]; [`FetchError::exit_code`] gives the command's exit code. After any error the installed releases are
+/// unchanged.
 pub async fn fetch(
     request: &Request,
     releases: &Releases,
@@ -87,7 +85,7 @@ pub async fn fetch(
     timeout(time_left, transfer(request, &part, progress)).await.map_err(timed_out)??;
     progress.note("checking and unpacking");
     let (request, releases) = (request.clone(), releases.clone());
-    // The part, and with it the lock, lives until this is done, even when the caller stops waiting.
+    // The closure owns the downloaded file and its lock, so both outlive a caller that stops waiting.
     blocking(move || install(&request, &releases, &part)).await
 }
 
@@ -116,8 +114,8 @@ fn check_sum_given(request: &Request) -> Result<(), FetchError> {
     }
 }
 
-/// The release with this sum, when it is here. Another one with the same first digits is in the
-/// way; with honest sums that does not happen.
+/// The installed release with this checksum, if any. Fails if another checksum has the same release ID, which does not
+/// happen by accident.
 fn installed(request: &Request, releases: &Releases) -> Result<Option<Release>, FetchError> {
     let Some(sum) = &request.sum else { return Ok(None) };
     let Some(release) = releases.get(&sum.release_id())? else { return Ok(None) };
@@ -184,7 +182,7 @@ async fn blocking<T: Send + 'static>(
     task::spawn_blocking(work).await.expect("the work does not panic and is never cancelled")
 }
 
-/// `duration` as people read it.
+/// Formats `duration` in seconds, for messages.
 fn seconds(duration: Duration) -> String {
     format!("{} s", duration.as_secs_f64())
 }

@@ -1,4 +1,4 @@
-//! The file that bytes arrive in.
+//! The temporary file that receives a download.
 
 use std::fs::{self, File};
 use std::io;
@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 use super::FetchError;
 use crate::Lock;
 
-/// `DIR/.fetch.part`, removed on drop. Exists only under the lock on fetches, so one name does.
+/// `DIR/.fetch.part`, removed on drop. It exists only under the fetch lock, so a fixed name is safe.
 pub(super) struct Part {
     path: PathBuf,
-    /// Dropped after the file is removed, so that nobody else's is.
+    /// Released after the file is removed, so that another fetch's file is never removed.
     _lock: Lock,
 }
 
 impl Part {
-    /// Makes an empty one; what an earlier fetch left when it was killed goes away here.
+    /// Creates the empty file, replacing any that a killed fetch left behind.
     pub(super) fn create(dir: &Path, lock: Lock) -> Result<Self, FetchError> {
         let path = dir.join(".fetch.part");
         match fs::remove_file(&path) {
@@ -28,7 +28,7 @@ impl Part {
         Ok(Self { path, _lock: lock })
     }
 
-    /// Where it is.
+    /// The file's path.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -36,7 +36,7 @@ impl Part {
 
 impl Drop for Part {
     fn drop(&mut self) {
-        // Nobody to tell; the next fetch removes it.
+        // The error cannot be reported from `drop`; the next fetch removes the file.
         let _ = fs::remove_file(&self.path);
     }
 }

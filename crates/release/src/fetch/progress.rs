@@ -1,25 +1,25 @@
-//! What a transfer says while it runs.
+//! Progress reporting for transfers.
 
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-/// Longest silence of [`Lines`] while bytes arrive.
+/// The longest interval between lines of [`Lines`] while data arrives.
 const LINE_EVERY: Duration = Duration::from_secs(5);
 
 /// [`Lines`] writes one line per this many percent.
 const LINE_PERCENT: u64 = 10;
 
-/// Told about a transfer.
+/// Receives a transfer's progress.
 pub trait Progress: Send {
-    /// So many bytes are here, of so many when that is known. May go back after a clean restart.
+    /// Reports the bytes received, and the total if known. `bytes` may decrease when the download restarts.
     fn at(&mut self, bytes: u64, bytes_total: Option<u64>);
-    /// Something a reader of the log should know.
+    /// Reports an event worth logging, such as a retry.
     fn note(&mut self, text: &str);
 }
 
-/// Says nothing.
+/// Discards all progress reports.
 #[derive(Debug, Default)]
 pub struct Silent;
 
@@ -37,7 +37,7 @@ pub struct Lines<W> {
 }
 
 impl<W: Write> Lines<W> {
-    /// Writes to `out`; what it cannot write is lost.
+    /// Writes to `out`, ignoring write errors.
     pub fn new(out: W) -> Self {
         Self { out, last_step: 0, last_line: Instant::now() }
     }
@@ -67,7 +67,7 @@ impl<W: Write + Send> Progress for Lines<W> {
     }
 }
 
-/// A bar, for a person at a terminal.
+/// A progress bar for a terminal.
 #[derive(Debug)]
 pub struct Bar(ProgressBar);
 

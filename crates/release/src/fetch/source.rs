@@ -18,9 +18,9 @@ const CHUNK_BYTES: usize = 256 * 1024;
 /// password and query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// A file of this machine.
+    /// A local file.
     File(PathBuf),
-    /// A server.
+    /// An HTTP or HTTPS URL.
     Http(Url),
 }
 
@@ -63,14 +63,13 @@ pub(super) fn shown(url: &Url) -> String {
     let mut url = url.clone();
     url.set_query(None);
     url.set_fragment(None);
-    // Both fail only for URLs without a host, which have neither.
+    // Both calls fail only for URLs without a host, which have no credentials.
     let _ = url.set_password(None);
     let _ = url.set_username("");
     url.to_string()
 }
 
-/// Copies a local file into the part, so that what is checked is what is unpacked even when the
-/// file changes meanwhile.
+/// Copies a local file into `part`, so that the verified data is also the unpacked data even if the source changes.
 pub(super) async fn copy(
     path: &Path,
     part: &Part,
@@ -80,7 +79,7 @@ pub(super) async fn copy(
     let cannot =
         |why: String| FetchError::Unreachable { source_shown: path.display().to_string(), why };
     let too_big = || cannot(format!("it is larger than {} bytes", limits.bytes_max));
-    // Asked before opening: opening a fifo would wait for its writer.
+    // Check before opening: opening a FIFO would block until it has a writer.
     let metadata = fs::metadata(path).await.map_err(|error| cannot(error.to_string()))?;
     if !metadata.is_file() {
         return Err(cannot("it is not a file".to_owned()));

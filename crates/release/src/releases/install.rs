@@ -1,4 +1,4 @@
-//! A release comes into being: written beside, synced, renamed.
+//! Installs a release: writes it to a staging directory, syncs it, then renames it.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io;
@@ -27,7 +27,7 @@ impl Releases {
     /// an executable `quorate` at its top (files and folders are copied; links and devices are
     /// refused). `source` is left as it is. Does not switch to it.
     ///
-    /// A release that is there already is returned as it is: an id stands for one content.
+    /// If the release is already installed it is returned unchanged: an ID always identifies the same content.
     ///
     /// # Errors
     /// [`ReleaseError::NotARelease`], [`ReleaseError::Busy`], [`ReleaseError::Io`]; nothing is left
@@ -36,8 +36,8 @@ impl Releases {
         self.install_with(id, |staging| copy_into(source, staging))
     }
 
-    /// Makes a release of what `fill` writes into an empty staging folder. `fill` answers with the
-    /// folder that becomes the release: the staging folder or one below it.
+    /// Installs what `fill` writes into an empty staging directory. `fill` returns the directory that becomes the
+    /// release: the staging directory or a subdirectory.
     pub(crate) fn install_with<E: From<ReleaseError>>(
         &self,
         id: &ReleaseId,
@@ -52,7 +52,7 @@ impl Releases {
         let staging = self.releases_dir().join(format!("{STAGING_PREFIX}{}", process::id()));
         create_dir(&staging)?;
         let result = fill(&staging).and_then(|filled| Ok(self.publish(id, &filled)?));
-        // After a success this removes an emptied wrapper, if any; after a failure, everything.
+        // After a success this removes the emptied staging directory, if any; after a failure, all staged files.
         let removed = self.remove_leftovers();
         let release = result?;
         removed?;
@@ -69,13 +69,13 @@ impl Releases {
             .map_err(ReleaseError::io("create", &dir))
     }
 
-    /// Gives a filled folder its name. Before the rename everything in it is durable.
+    /// Syncs everything in a staged directory, then renames it to the release's ID.
     fn publish(&self, id: &ReleaseId, filled: &Path) -> Result<Release, ReleaseError> {
         check_executable(filled)?;
         sync_tree(filled, 0)?;
         let path = self.releases_dir().join(id.as_str());
         if fs::symlink_metadata(&path).is_ok() {
-            // Has the name but no executable, or `get` would have found it: damaged by hand.
+            // The directory has no executable, or `get` would have found it: it was damaged manually.
             fs::remove_dir_all(&path).map_err(ReleaseError::io("remove", &path))?;
         }
         fs::rename(filled, &path).map_err(ReleaseError::io("rename to", &path))?;
@@ -147,7 +147,7 @@ pub(crate) fn create_dir(path: &Path) -> Result<(), ReleaseError> {
         .map_err(ReleaseError::io("create", path))
 }
 
-/// Sets a file's mode from the mode it had where it comes from: only "may be executed" survives.
+/// Sets a file's mode from its original `mode`, keeping only whether it is executable.
 pub(crate) fn set_file_mode(path: &Path, mode: u32) -> io::Result<()> {
     let mode = if mode & 0o111 == 0 { MODE_FILE } else { MODE_EXECUTABLE };
     fs::set_permissions(path, Permissions::from_mode(mode))

@@ -11,9 +11,9 @@ use crate::{ReleaseError, ReleaseId};
 /// One of the two links.
 #[derive(Clone, Copy)]
 pub(super) enum Link {
-    /// What runs.
+    /// The release that the service runs.
     Current,
-    /// What ran before.
+    /// The release that the service ran before.
     Previous,
 }
 
@@ -26,7 +26,7 @@ impl Link {
         }
     }
 
-    /// Where the new link waits for its rename. One name each: the lock allows one writer.
+    /// The new link's name before its rename. A fixed name is safe because the lock allows only one writer.
     fn temporary(self) -> &'static str {
         match self {
             Self::Current => ".current.new",
@@ -36,7 +36,7 @@ impl Link {
 }
 
 impl Releases {
-    /// The release a link names, when both are there.
+    /// The release that a link points to, if both exist.
     pub(super) fn named_by(&self, link: Link) -> Result<Option<Release>, ReleaseError> {
         let path = self.dir.join(link.name());
         let foreign = || ReleaseError::ForeignLink { path: path.clone() };

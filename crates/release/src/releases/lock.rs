@@ -1,4 +1,4 @@
-//! One writer at a time.
+//! Locks that serialize changes to the releases directory.
 
 use std::fs::File;
 use std::path::Path;
@@ -11,7 +11,7 @@ use rustix::io::Errno;
 use super::Releases;
 use crate::ReleaseError;
 
-/// How often a waiting process asks again.
+/// The interval between attempts to take a lock.
 const POLL: Duration = Duration::from_millis(50);
 
 /// An exclusive lock, held until dropped or until the process ends.

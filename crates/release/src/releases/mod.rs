@@ -29,7 +29,7 @@ use links::Link;
 /// unpacking and syncing a whole release on a slow disk.
 const LOCK_WAIT: Duration = Duration::from_secs(60);
 
-/// Longest content of a release's `version` file that is believed, in bytes.
+/// The size limit of a release's `version` file, in bytes; a larger file is ignored.
 const VERSION_BYTES_MAX: u64 = 64;
 
 /// The directory `R/opt/quorate/<unit>`: its releases and the links `current` and `previous`.
@@ -45,23 +45,23 @@ pub struct Releases {
 /// One unpacked, complete release.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Release {
-    /// Its name.
+    /// The release's ID.
     pub id: ReleaseId,
-    /// Its folder, `DIR/releases/<id>`.
+    /// The release's directory, `DIR/releases/<id>`.
     pub path: PathBuf,
 }
 
 /// What [`Releases::switch`] or [`Releases::rollback`] did.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Switched {
-    /// What was current before; `None` when nothing was.
+    /// The previously current release, if any.
     pub from: Option<ReleaseId>,
-    /// What is current now.
+    /// The release that is now current.
     pub to: ReleaseId,
 }
 
 impl Switched {
-    /// True when another release is current than before, that is: when a restart is due.
+    /// Whether the current release changed, so that the service needs a restart.
     #[must_use]
     pub fn is_change(&self) -> bool {
         self.from.as_ref() != Some(&self.to)
@@ -75,8 +75,8 @@ impl Release {
         self.path.join(EXECUTABLE)
     }
 
-    /// What the release's own `version` file says (first line, at most 64 printable bytes); `None`
-    /// when there is none or it is not believable.
+    /// The first line of the release's `version` file; `None` if the file is missing or over 64 bytes, or the line is
+    /// not printable ASCII without spaces.
     #[must_use]
     pub fn version(&self) -> Option<String> {
         let path = self.path.join("version");
@@ -109,8 +109,8 @@ impl Releases {
         self.dir.join(Link::Current.name()).join(EXECUTABLE)
     }
 
-    /// The release that `current` names. `None` when there is no such link, or the release it names
-    /// is gone: in both cases the answer is to install one and [`switch`](Self::switch) to it.
+    /// The release that `current` points to. `None` if the link or its release is missing; the caller should then
+    /// install a release and [`switch`](Self::switch) to it.
     ///
     /// # Errors
     /// [`ReleaseError::ForeignLink`], [`ReleaseError::Io`].
@@ -132,7 +132,7 @@ impl Releases {
     /// The release named `id`, when it is unpacked here.
     ///
     /// # Errors
-    /// [`ReleaseError::Io`] when that cannot be told.
+    /// [`ReleaseError::Io`] if the release's directory cannot be inspected.
     pub fn get(&self, id: &ReleaseId) -> Result<Option<Release>, ReleaseError> {
         let release = Release { id: id.clone(), path: self.releases_dir().join(id.as_str()) };
         let executable = release.executable();
@@ -192,7 +192,7 @@ impl Releases {
         self.dir.join("releases")
     }
 
-    /// Locks, but does not make a directory just to say that `id` is not in it.
+    /// Takes the lock after checking that `id` is installed, so that an unknown ID never creates the directory.
     fn lock_existing(&self, id: &ReleaseId) -> Result<Lock, ReleaseError> {
         if self.get(id)?.is_none() {
             return Err(self.not_found(id));
@@ -200,9 +200,9 @@ impl Releases {
         self.lock(LOCK_WAIT)
     }
 
-    /// The two links cannot change in one step, so the order matters. Towards something new,
-    /// `previous` first: a crash between loses only the oldest name. Back to the previous one,
-    /// `current` first: a crash between leaves the roll-back done.
+    /// The two links cannot change atomically, so the order matters. For a new release, `previous` changes first: a
+    /// crash in between loses only the link to the oldest release. For a rollback, `current` changes first: a crash in
+    /// between leaves the rollback done.
     fn switch_locked(&self, id: &ReleaseId) -> Result<Switched, ReleaseError> {
         let to = self.get(id)?.ok_or_else(|| self.not_found(id))?.id;
         let from = self.current()?.map(|release| release.id);

@@ -1,4 +1,4 @@
-//! Switch, roll back, keep, and what a crash leaves.
+//! Tests of switching, rollback, pruning and crash recovery.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -143,12 +143,12 @@ fn a_crash_between_the_two_links_leaves_something_to_run() {
     let (_dir, releases) = with_releases(&["a", "b", "c"]);
     releases.switch(&id("a")).unwrap();
     releases.switch(&id("b")).unwrap();
-    // Towards something new: previous was written, current was not.
+    // A crash while switching to a new release: `previous` was written, `current` was not.
     releases.point(Link::Previous, &id("b")).unwrap();
     assert_eq!(state(&releases), (Some("b".into()), None));
     releases.switch(&id("c")).unwrap();
     assert_eq!(state(&releases), (Some("c".into()), Some("b".into())));
-    // Back to the previous one: current was written, previous was not.
+    // A crash during a rollback: `current` was written, `previous` was not.
     releases.point(Link::Current, &id("b")).unwrap();
     assert_eq!(state(&releases), (Some("b".into()), None));
     assert!(!releases.switch(&id("b")).unwrap().is_change(), "repeating it finds it done");

@@ -1,4 +1,4 @@
-//! What is no longer needed goes.
+//! Removes old releases and leftover staging directories.
 
 use std::fs;
 use std::path::Path;
@@ -9,9 +9,8 @@ use super::{LOCK_WAIT, Release, Releases};
 use crate::{ReleaseError, ReleaseId};
 
 impl Releases {
-    /// Keeps the `count` newest releases (by the time they were put here) and removes the others,
-    /// but never the current nor the previous one, whatever `count` is. Answers with what was
-    /// removed.
+    /// Keeps the `count` most recently installed releases and removes the others, but never the current or the previous
+    /// one. Returns the IDs of the removed releases.
     ///
     /// # Errors
     /// [`ReleaseError::Busy`], [`ReleaseError::ForeignLink`], [`ReleaseError::Io`].
@@ -35,14 +34,14 @@ impl Releases {
         Ok(removed)
     }
 
-    /// Takes the name away first: what is half removed must not look like a release.
+    /// Renames the directory before deleting it, so that a half-deleted release is never listed.
     fn remove(&self, release: &Release) -> Result<(), ReleaseError> {
         let doomed = self.releases_dir().join(format!("{STAGING_PREFIX}{}", release.id));
         fs::rename(&release.path, &doomed).map_err(ReleaseError::io("rename", &release.path))?;
         remove_tree(&doomed)
     }
 
-    /// Removes what a crash left: folders that never got their name. Only under the lock.
+    /// Removes the staging directories that a crash left behind. The caller must hold the lock.
     pub(super) fn remove_leftovers(&self) -> Result<(), ReleaseError> {
         for name in self.names()? {
             if name.starts_with(STAGING_PREFIX) {
