@@ -1,4 +1,4 @@
-//! This build beside etcd.
+//! `cargo xtask bench`: benchmarks this build against etcd.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Pages made from data. The tests that compare them with the data also write them.
+//! Regenerates the generated documentation pages by running the tests that check them in write mode.
 
 use std::process::ExitCode;
 
@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use crate::step::{cargo, must};
 
-/// Package, its part, and the tests that write.
+/// The package, its cargo target flag, and the tests that write its pages.
 const PAGES: [(&str, &str, &[&str]); 2] = [
     (
         "quorate",

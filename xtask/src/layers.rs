@@ -1,4 +1,4 @@
-//! Whether the member's modules use only the layers above their own.
+//! Checks that each module of `agent` imports only from lower layers.
 
 use std::fs;
 use std::path::Path;
@@ -7,8 +7,8 @@ use anyhow::{Context, Result, ensure};
 
 use crate::step::root;
 
-/// The folders of `agent/src` from the lowest to the highest, as its lib.rs describes them. Those of one
-/// line are a layer together; only where it says so do they use one another.
+/// The directories of `agent/src` from the lowest layer to the highest, as its lib.rs describes them. Each entry is one
+/// layer, whose directories may import each other only if it is marked `UseOneAnother`.
 const LAYERS: [(&[&str], Mates); 8] = [
     (&["config", "logging"], Mates::UseOneAnother),
     (&["metrics"], Mates::AreApart),
@@ -20,17 +20,17 @@ const LAYERS: [(&[&str], Mates); 8] = [
     (&["cli"], Mates::AreApart),
 ];
 
-/// How the folders of one layer get along.
+/// Whether the directories of one layer may import each other.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Mates {
     UseOneAnother,
     AreApart,
 }
 
-/// Looks at every file but tests.
+/// Checks every source file except tests.
 ///
 /// # Errors
-/// Names each import that points up, with file and line.
+/// Lists each forbidden import with its file and line.
 pub(crate) fn check() -> Result<()> {
     let source = root().join("agent/src");
     let mut wrong = Vec::new();
@@ -72,7 +72,7 @@ fn look_at(path: &Path, layer: &str, wrong: &mut Vec<String>) -> Result<()> {
     Ok(())
 }
 
-/// The modules below the crate's root that a file names before its tests, with their lines.
+/// The top-level modules that a file's non-test code refers to, with line numbers.
 fn uses(text: &str) -> Vec<(usize, &str)> {
     let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
     let code = |at: usize| {
@@ -88,7 +88,7 @@ fn uses(text: &str) -> Vec<(usize, &str)> {
         .collect()
 }
 
-/// The first names of a path: one, or those of a group.
+/// The first segment of a path, or of each path in a `{...}` group.
 fn firsts(path: &str) -> Vec<&str> {
     let Some(group) = path.strip_prefix('{') else { return vec![word(path)] };
     let (mut depth, mut from, mut names) = (0, 0, Vec::new());
@@ -117,7 +117,8 @@ fn word(path: &str) -> &str {
     &path[..end.unwrap_or(path.len())]
 }
 
-/// A name without a layer is an arrow of its own: the table has every folder.
+/// Whether `layer` may import `used`. A name missing from `LAYERS` is a violation, so the table must list every
+/// directory.
 fn may_use(layer: &str, used: &str) -> bool {
     let place = |name: &str| LAYERS.iter().position(|(names, _)| names.contains(&name));
     match (place(layer), place(used)) {

@@ -1,4 +1,4 @@
-//! What must hold before a change is looked at.
+//! `cargo xtask lint`: the layering check, rustfmt, clippy and cargo-deny.
 
 use std::process::ExitCode;
 
@@ -7,8 +7,8 @@ use anyhow::Result;
 use crate::layers;
 use crate::step::{cargo, has_cargo, must};
 
-/// Set to clippy's own compiler where everything is built afterwards anyway: each crate of ours is then
-/// looked at while it is compiled, and not once more before.
+/// Set to `clippy-driver` when a full build follows anyway: clippy then checks each workspace crate during that build,
+/// instead of in a separate pass.
 const WRAPPER: &str = "RUSTC_WORKSPACE_WRAPPER";
 
 pub(crate) fn run() -> Result<ExitCode> {

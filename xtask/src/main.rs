@@ -1,5 +1,5 @@
-//! `cargo xtask`: what developers and CI type. Each command says what it runs, so that nobody
-//! needs this tool to do the same by hand.
+//! `cargo xtask`: the build and test commands for developers and CI. Each prints the commands that it runs, so that
+//! they can be repeated by hand.
 
 mod bench;
 mod charm;

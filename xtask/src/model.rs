@@ -1,4 +1,4 @@
-//! The charm, deployed in the stand-in for Juju on this machine.
+//! `cargo xtask model`: deploys the charm on this machine in `quorate-model`, the stand-in for Juju.
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
@@ -9,7 +9,7 @@ use clap::Args;
 use crate::charm::{self, Profile};
 use crate::step::{self, cargo, must, target_dir};
 
-/// The command of the stand-in that deploys.
+/// The `quorate-model` subcommand that deploys a charm.
 const UP: &str = "up";
 
 /// What `cargo xtask model` takes.
@@ -39,17 +39,17 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     step::run(command.args(arguments(&options.args, &charm)))
 }
 
-/// The stand-in alone, for a charm that is there.
+/// Builds only `quorate-model`, not the charm's programs.
 fn build_stand_in() -> Result<()> {
     must(&mut cargo(["build", "--locked", "--package", "quorate-model", "--bins"]))
 }
 
-/// Whether the words are for a model that runs: the program that plays it can take them.
+/// Whether the arguments address an already running model, so that the existing `quorate-model` binary can handle them.
 fn is_for_running(args: &[String]) -> bool {
     !args.is_empty() && !args.iter().any(|arg| arg == UP)
 }
 
-/// Whether the stand-in is to deploy, and nobody said what.
+/// Whether the arguments deploy without `--charm`, so that this workspace's charm is used.
 fn deploys_own_charm(args: &[String]) -> bool {
     let names_charm = |arg: &String| arg == "--charm" || arg.starts_with("--charm=");
     args.first().is_none_or(|first| first == UP) && !args.iter().any(names_charm)

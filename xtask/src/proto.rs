@@ -1,5 +1,5 @@
-//! The Rust of etcd's messages. The test that compares it with the .proto files also writes it, so that
-//! nobody else builds what reads them.
+//! Regenerates the Rust code for etcd's protobuf messages. The test that checks it against the .proto files also writes
+//! it, so that ordinary builds need no protobuf compiler.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
-//! Programs of others that suites need: Debian's packages, where they may be installed, and packages of
-//! conda-forge and PyPI below the target directory.
+//! Installs the third-party programs that test suites need: Debian packages where permitted, and conda-forge and PyPI
+//! packages under the target directory.
 
 use std::os::unix::fs::MetadataExt;
 use std::process::{Command, Stdio};
@@ -11,11 +11,11 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::step::{must, on_path, target_dir};
 
-/// What an executable comes in, and what cannot run without it.
+/// A third-party executable, its package, and the suites that are skipped without it.
 struct Tool {
-    /// Its name on the PATH, or its path in the directory of its source.
+    /// The executable's name on the PATH, or its path inside the package's install directory.
     executable: &'static str,
-    /// Names another one to the suites.
+    /// The environment variable that points the suites to a different executable.
     variable: Option<&'static str>,
     source: Source,
     package: &'static str,
@@ -106,14 +106,14 @@ const BUSYBOX: Tool = Tool {
     skipped: "quorate-tests::docker (every case)",
 };
 
-/// Sees to it that they are there, or says which suites go without.
+/// Installs the missing tools, or reports which suites will be skipped.
 pub(crate) fn provide() {
     let wanted = TOOLS.iter().chain(on_path("docker").map(|_| &BUSYBOX));
     let missing: Vec<&Tool> = wanted.filter(|tool| !tool.is_there()).collect();
     if missing.iter().any(|tool| tool.source == Source::Debian) {
         update_index();
     }
-    // One by one: a package that this distribution lacks must not keep the others out.
+    // Install one at a time, so that a package missing from this distribution does not block the others.
     for tool in missing {
         let reason = match tool.install() {
             Ok(()) if tool.is_there() => continue,
@@ -127,7 +127,7 @@ pub(crate) fn provide() {
     }
 }
 
-/// Sees to it that the image's shell is there, before a long build.
+/// Installs BusyBox, the image's shell, if it is missing. Call it before the long build, to fail early.
 pub(crate) fn provide_busybox() -> Result<()> {
     if BUSYBOX.is_there() {
         return Ok(());
@@ -168,14 +168,14 @@ impl Tool {
     }
 }
 
-/// A stale index may still know the packages, so only the installation decides.
+/// Runs `apt-get update`. A failure is only a warning: a stale index may still list the packages.
 fn update_index() {
     if let Err(error) = apt(&["update"]) {
         eprintln!("warning: {error:#}");
     }
 }
 
-/// Runs apt-get where it may, with a sign of life.
+/// Runs apt-get with a spinner. Fails unless apt-get exists and this process is root.
 fn apt(args: &[&str]) -> Result<()> {
     if on_path("apt-get").is_none() {
         bail!("this machine has no apt-get");
@@ -195,7 +195,7 @@ fn apt(args: &[&str]) -> Result<()> {
     outcome
 }
 
-/// Runs apt-get without questions; its last line of complaint becomes the error.
+/// Runs apt-get non-interactively; on failure, the last line of its stderr becomes the error.
 fn apt_quietly(args: &[&str]) -> Result<()> {
     let output = Command::new("apt-get")
         .args(["--quiet", "-o", "DPkg::Lock::Timeout=120"])

@@ -1,4 +1,4 @@
-//! One command, run where the person can see it.
+//! Helpers that print and run external commands.
 
 use std::env;
 use std::ffi::OsStr;
@@ -18,12 +18,12 @@ pub(crate) fn target_dir() -> PathBuf {
     env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from)
 }
 
-/// cargo, the one that runs us if it said so, in the workspace's directory.
+/// A cargo command that runs in the workspace directory, using `$CARGO` if set.
 pub(crate) fn cargo<S: AsRef<OsStr>>(args: impl IntoIterator<Item = S>) -> Command {
     let program = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(program);
     command.args(args).current_dir(root());
-    // What this process's own build left in the environment would make every crate build again.
+    // The variables that cargo set for xtask itself would make every crate rebuild.
     for (name, _) in env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
@@ -36,7 +36,7 @@ pub(crate) fn cargo<S: AsRef<OsStr>>(args: impl IntoIterator<Item = S>) -> Comma
 /// Shows the command and runs it.
 ///
 /// # Errors
-/// When it cannot be run; a failure of its own is the returned code.
+/// When the command cannot be started. If it runs and fails, its exit code is returned instead.
 pub(crate) fn run(command: &mut Command) -> Result<ExitCode> {
     eprintln!("+ {}", shown(command));
     let status = command.status().with_context(|| format!("cannot run {}", shown(command)))?;
@@ -44,7 +44,7 @@ pub(crate) fn run(command: &mut Command) -> Result<ExitCode> {
     Ok(ExitCode::from(code))
 }
 
-/// Shows the command, runs it, and takes its failure for ours.
+/// Prints and runs the command; a non-zero exit code is an error.
 pub(crate) fn must(command: &mut Command) -> Result<()> {
     if run(command)? == ExitCode::SUCCESS {
         return Ok(());

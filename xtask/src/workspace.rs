@@ -24,7 +24,7 @@ pub(crate) struct Package {
     /// An SPDX expression.
     pub(crate) license: Option<String>,
     pub(crate) authors: Vec<String>,
-    /// Of every kind: normal, build and dev.
+    /// Dependencies of every kind: normal, build and dev.
     pub(crate) dependencies: Vec<Dependency>,
     pub(crate) targets: Vec<Target>,
 }

@@ -22,7 +22,7 @@ pub(crate) fn run(charm: &Path) -> Result<ExitCode> {
             return Ok(ExitCode::SUCCESS);
         }
     };
-    // It writes logs and state below the home directory; ours is none of its business.
+    // charmcraft writes logs and state under `$HOME`; keep it out of the user's real home directory.
     let home = target_dir().join("charmcraft/home");
     private(&home).with_context(|| format!("cannot make {}", home.display()))?;
     let mut command = Command::new(charmcraft);
@@ -33,7 +33,7 @@ pub(crate) fn run(charm: &Path) -> Result<ExitCode> {
     step::run(&mut command)
 }
 
-/// A directory for its owner alone, which is what a run-time directory has to be.
+/// Creates a directory with mode 0700, as `XDG_RUNTIME_DIR` requires.
 fn private(directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)?;
     fs::set_permissions(directory, fs::Permissions::from_mode(0o700))

@@ -12,15 +12,15 @@ use zip::{CompressionMethod, DateTime, System, ZipWriter};
 
 use super::plan::{MODE_DATA, MODE_PROGRAM};
 
-/// Largest archive, in bytes: what an operator behind a thin line can be asked to upload.
+/// The size limit of the archive in bytes, so that it can be uploaded over a slow link.
 pub(crate) const CHARM_BYTES_MAX: u64 = 15_000_000;
 
-/// How hard deflate tries.
+/// The deflate compression level.
 #[derive(Clone, Copy)]
 pub(crate) enum Effort {
-    /// Its best: the archive is made once and uploaded often.
+    /// Best compression: the archive is built once and uploaded often.
     Best,
-    /// Its quickest: the archive is for a test.
+    /// Fastest compression, for tests.
     Quick,
 }
 
@@ -33,7 +33,7 @@ impl Effort {
     }
 }
 
-/// Deepest directory below the charm's; ours has one.
+/// The limit on directory nesting inside the charm; ours has one level.
 const DEPTH_MAX: usize = 8;
 
 /// Sizes of one packed file, in bytes.
@@ -71,7 +71,7 @@ pub(crate) fn refuse_large(charm: &Path) -> Result<()> {
     )
 }
 
-/// One line per file and their sum.
+/// Formats the sizes as one line per file plus a total.
 pub(crate) fn table(sizes: &[Sizes]) -> String {
     let mut text = format!("{:>12} {:>12}  file\n", "bytes", "packed");
     let mut line = |plain: u64, packed: u64, path: &str| {
@@ -104,7 +104,7 @@ fn list(directory: &Path, prefix: &str, depth: usize, files: &mut Vec<Entry>) ->
             bail!("{prefix}{}: the name is not UTF-8", name.display());
         };
         let path = format!("{prefix}{name}");
-        // Of the entry itself: a symlink is not followed.
+        // The type of the entry itself: a symlink is not followed.
         let kind = entry.file_type()?;
         if kind.is_dir() {
             list(&entry.path(), &format!("{path}/"), depth - 1, files)?;
@@ -117,7 +117,7 @@ fn list(directory: &Path, prefix: &str, depth: usize, files: &mut Vec<Entry>) ->
     Ok(())
 }
 
-/// The umask of whoever made the tree has no part in it.
+/// A file's mode in the archive, independent of the umask with which the tree was created.
 fn mode(entry: &fs::DirEntry) -> Result<u32> {
     use std::os::unix::fs::PermissionsExt;
     let is_program = entry.metadata()?.permissions().mode() & 0o100 != 0;

@@ -1,6 +1,6 @@
-//! What the charm carries, built.
+//! Builds the executables that the charm ships.
 //!
-//! All of it in one build of the profile `dist`, so that what the programs share is compiled once.
+//! All are built in one cargo invocation with the `dist` profile, so that shared dependencies are compiled once.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -32,15 +32,15 @@ impl Profile {
     }
 }
 
-/// The packages whose programs the charm carries, and the stand-in that plays it.
+/// The packages whose programs the charm ships, and `quorate-model`, the stand-in for Juju that runs it.
 const PLAYED: &[&str] =
     &["quorate", "quorate-ctl", "quorate-hooks", "quorate-actions", "quorate-model"];
 
-/// The launcher that is in the charm under every name. They differ in nothing but the path that they are
-/// started by.
+/// The launcher binary that is shipped under every hook and action name. The launchers differ only in the path by which
+/// they are invoked.
 const LAUNCHER: &str = "install";
 
-/// The programs that are shipped, each after its package.
+/// The shipped programs, as (package, binary).
 pub(crate) const SHIPPED: [(&str, &str); 4] = [
     ("quorate", "quorate"),
     ("quorate-ctl", "quoratectl"),
@@ -48,19 +48,19 @@ pub(crate) const SHIPPED: [(&str, &str); 4] = [
     ("quorate-hooks", LAUNCHER),
 ];
 
-/// Names of what the charm carries, and where the built, stripped executables are.
+/// The charm's hook and action names, and the paths of its stripped executables.
 pub(crate) struct Executables {
     /// Names of the hooks.
     pub(crate) hooks: Vec<String>,
     /// Names of the actions.
     pub(crate) actions: Vec<String>,
-    /// What Juju starts under these names.
+    /// The launcher that Juju runs under each hook and action name.
     pub(crate) launcher: PathBuf,
-    /// The store.
+    /// The server, `quorate`.
     pub(crate) member: PathBuf,
-    /// The tool, which makes and restores backups.
+    /// `quoratectl`, which creates and restores backups.
     pub(crate) tool: PathBuf,
-    /// What hooks and actions start.
+    /// `quorate-charm`, which the launcher starts to run hooks and actions.
     pub(crate) program: PathBuf,
 }
 
@@ -78,7 +78,7 @@ pub(crate) fn architecture() -> Result<&'static str> {
     }
 }
 
-/// Builds everything the charm carries.
+/// Builds all executables that the charm ships.
 pub(crate) fn build(profile: Profile) -> Result<Executables> {
     match profile {
         Profile::Dist => build_programs(profile, &SHIPPED)?,
@@ -96,32 +96,32 @@ pub(crate) fn build(profile: Profile) -> Result<Executables> {
     })
 }
 
-/// Builds all there is, tests included, for tests. In one go, because cargo compiles what packages
-/// share once for every selection of packages: each has another union of features.
+/// Builds the whole workspace, including tests. It uses one invocation because each package selection unifies features
+/// differently, so cargo would recompile the shared dependencies for each.
 pub(crate) fn build_workspace() -> Result<()> {
     must(&mut cargo(["build", "--locked", "--workspace", "--all-targets"]))
 }
 
-/// Builds the stand-in and what it deploys, in one go as well.
+/// Builds `quorate-model` and the charm's programs, also in one invocation.
 fn build_played() -> Result<()> {
     let packages = PLAYED.iter().flat_map(|package| ["--package", package]);
     must(&mut cargo(["build", "--locked", "--bins"].into_iter().chain(packages)))
 }
 
-/// Builds the store and the tool; the store.
+/// Builds `quorate` and `quoratectl`, and returns the path of the stripped `quorate`.
 pub(crate) fn member(profile: Profile) -> Result<PathBuf> {
     build_programs(profile, &SHIPPED[..2])?;
     stripped(profile.directory(), "quorate")
 }
 
-/// Builds the store and the tool; the tool.
+/// Builds `quorate` and `quoratectl`, and returns the path of the stripped `quoratectl`.
 pub(crate) fn tool(profile: Profile) -> Result<PathBuf> {
     build_programs(profile, &SHIPPED[..2])?;
     stripped(profile.directory(), "quoratectl")
 }
 
-/// Names every shipped package, whichever programs are wanted: the features are the same then, and so is the
-/// store of charm, archive and image.
+/// Builds `programs`, always selecting every shipped package. Features then resolve identically, so the charm, the
+/// release archive and the image contain the same `quorate`.
 fn build_programs(profile: Profile, programs: &[(&str, &str)]) -> Result<()> {
     let mut command = cargo(["build", "--locked"]);
     if profile == Profile::Dist {
@@ -162,7 +162,7 @@ fn stripped(directory: &str, name: &str) -> Result<PathBuf> {
     let Some(strip) = on_path("strip") else {
         bail!("no strip on the PATH; install binutils, which comes with every C compiler");
     };
-    // Beside and renamed: another run may be reading the copy.
+    // Write to a temporary name and rename: another run may be reading the copy.
     let part = place.join(format!(".{name}.{}", std::process::id()));
     quiet(std::process::Command::new(strip).arg("-o").arg(&part).arg(&built))?;
     retarget(&part)?;

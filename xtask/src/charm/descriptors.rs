@@ -1,4 +1,4 @@
-//! The charm's descriptors, as far as packing looks at them.
+//! The parts of the charm's YAML descriptors that packing needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 use serde_yaml::Value;
 
-/// Hooks that have one name, those of every Juju this charm runs on.
+/// The hooks with fixed names that every supported Juju version has.
 const PLAIN_HOOKS: [&str; 8] = [
     "config-changed",
     "install",
@@ -19,10 +19,10 @@ const PLAIN_HOOKS: [&str; 8] = [
     "upgrade-charm",
 ];
 
-/// What happens to a relation. A peer relation has all but the last.
+/// Relation hook events. A peer relation has all but the last.
 const RELATION_EVENTS: [&str; 5] = ["created", "joined", "changed", "departed", "broken"];
 
-/// What happens to a storage.
+/// Storage hook events.
 const STORAGE_EVENTS: [&str; 2] = ["attached", "detaching"];
 
 /// The part of metadata.yaml that gives hooks their names.
@@ -74,7 +74,7 @@ pub(crate) fn read<T: for<'de> Deserialize<'de>>(root: &Path, name: &str) -> Res
     serde_yaml::from_str(&text).with_context(|| format!("{name} is not what it should be"))
 }
 
-/// Refuses programs that Juju would never run, and actions it would look for in vain.
+/// Rejects programs that Juju would never run, and declared actions that have no program.
 pub(crate) fn check_programs(root: &Path, hooks: &[String], actions: &[String]) -> Result<()> {
     let known = read::<Metadata>(root, "metadata.yaml")?.hooks();
     if let Some(name) = hooks.iter().find(|name| !known.contains(*name)) {
@@ -96,8 +96,8 @@ pub(crate) fn check_programs(root: &Path, hooks: &[String], actions: &[String]) 
     Ok(())
 }
 
-/// The manifest of an archive for one architecture: on machines of another kind Juju has to refuse
-/// it, since its programs would not start there.
+/// The manifest restricted to one architecture, so that Juju rejects the charm on machines where its programs cannot
+/// run.
 pub(crate) fn manifest_for(root: &Path, architecture: &str) -> Result<String> {
     let mut manifest: Manifest = read(root, "manifest.yaml")?;
     for base in &mut manifest.bases {

@@ -53,7 +53,7 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     if options.analyse { analyse::run(&charm) } else { Ok(ExitCode::SUCCESS) }
 }
 
-/// Packs a tree below the target directory. Only what is deployed has to be small.
+/// Packs a charm directory into an archive under the target directory. Only `dist` builds have to be small.
 pub(crate) fn pack(profile: Profile, directory: &Path) -> Result<PathBuf> {
     let (name, effort) = match profile {
         Profile::Dist => (format!("quorate_{}.charm", architecture()?), Effort::Best),
@@ -70,9 +70,9 @@ pub(crate) fn pack(profile: Profile, directory: &Path) -> Result<PathBuf> {
     Ok(charm)
 }
 
-/// Builds what the charm carries and writes its files to the directory.
+/// Builds the charm's programs and writes all its files to `directory`.
 pub(crate) fn write_tree(profile: Profile, directory: &Path) -> Result<()> {
-    // Before the build, which takes minutes.
+    // Check before the build, which takes minutes.
     let (hooks, actions) = (build::program_names("hooks")?, build::program_names("actions")?);
     descriptors::check_programs(&root(), &hooks, &actions)?;
     let plan = plan::plan(&build::build(profile)?)?;

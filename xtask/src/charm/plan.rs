@@ -27,7 +27,7 @@ const VERSION_CHARACTERS_MAX: usize = 100;
 pub(crate) struct File {
     /// Path in the charm, with `/`.
     pub(crate) path: String,
-    /// What is in it.
+    /// The source of the file's contents.
     pub(crate) content: Content,
 }
 
@@ -37,7 +37,7 @@ pub(crate) enum Content {
     Program(PathBuf),
     /// A file of the repository.
     Copy(PathBuf),
-    /// Made here.
+    /// Generated text.
     Text(String),
 }
 

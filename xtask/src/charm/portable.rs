@@ -14,7 +14,7 @@ use object::elf::{self, DT_NEEDED, SHT_DYNSYM};
 use object::read::SymbolIndex;
 use object::read::elf::{FileHeader, SectionTable};
 
-/// What Ubuntu 22.04, the oldest base, has.
+/// The glibc version of Ubuntu 22.04, the oldest base.
 const GLIBC_MAX: Glibc = Glibc(2, 35);
 
 /// Libraries of every Ubuntu installation; the rest of the name is `.so` and a number.
@@ -30,7 +30,7 @@ type Header = elf::FileHeader64<Endianness>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Glibc(u32, u32);
 
-/// What a program wants from the machine it runs on.
+/// A program's dynamic linking requirements.
 #[derive(Debug, Default)]
 struct Needs {
     libraries: Vec<String>,
@@ -83,7 +83,7 @@ pub(super) fn is_too_new(version: &str) -> bool {
 }
 
 impl Glibc {
-    /// Parses `GLIBC_2.34` and `GLIBC_2.2.5`; the third number never decides.
+    /// Parses `GLIBC_2.34` and `GLIBC_2.2.5`, ignoring the third number.
     fn parse(version: &str) -> Option<Self> {
         let mut numbers = version.strip_prefix("GLIBC_")?.split('.').map(str::parse);
         Some(Self(numbers.next()?.ok()?, numbers.next()?.ok()?))
@@ -106,7 +106,7 @@ fn needs(data: &[u8]) -> Result<Needs> {
     for entry in dynamic.iter().filter(|entry| entry.tag == DT_NEEDED) {
         needs.libraries.push(text(dynamic.string(entry)?));
     }
-    // First every version asked for, since one without a symbol stops the start just the same.
+    // First collect every required version: one without any symbol also prevents the program from starting.
     if let Some((table, link)) = sections.gnu_verneed(endian, data)? {
         let strings = sections.strings(endian, data, link)?;
         for library in table {

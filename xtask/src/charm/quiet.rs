@@ -1,4 +1,4 @@
-//! A command that nobody wants to see unless it fails.
+//! Runs a command whose output matters only if it fails.
 
 use std::process::{Command, Stdio};
 
@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 /// Runs the command without showing what it prints.
 ///
 /// # Errors
-/// With the last line it wrote to its standard error.
+/// When the command fails; the message has the last line of its stderr.
 pub(crate) fn quiet(command: &mut Command) -> Result<()> {
     let program = command.get_program().to_string_lossy().into_owned();
     let output =

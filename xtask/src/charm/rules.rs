@@ -1,4 +1,4 @@
-//! The descriptors obey Juju's rules, and the pages for people say what the descriptors say.
+//! Tests that the charm's descriptors obey Juju's rules and that the documentation matches them.
 //!
 //! Juju accepts or refuses a charm as a whole, at upload; these tests name the key instead.
 //! Sources: juju/charm v12 (`meta.go`, `actions.go`, `config.go`, `manifest.go`) and charmcraft's
@@ -129,7 +129,7 @@ fn endpoints_have_valid_names_and_each_is_declared_once() {
             assert_name("endpoint", &name);
             assert!(seen.insert(name.clone()), "endpoint {name} is declared twice");
             let interface = section(&endpoints, &name);
-            // One is named by others, with an underscore, which Juju takes.
+            // One interface name is defined by other charms and has an underscore, which Juju accepts.
             let named = text(&interface, "interface").replace('_', "-");
             assert_name("interface", &named);
             let known = ["interface", "limit", "optional", "scope"];
@@ -181,7 +181,7 @@ fn actions_say_what_they_take_and_take_nothing_else() {
     for (name, action) in actions() {
         assert_name("action", &name);
         assert!(text(&action, "description").len() > 20, "action {name}: description");
-        // Juju up to 3 and Juju 4 differ in what they assume when it is not written.
+        // Juju 3 and Juju 4 have different defaults for `additionalProperties`, so it must be explicit.
         let additional = action.get("additionalProperties");
         assert_eq!(additional, Some(&Value::Bool(false)), "action {name}");
         for key in keys(&action) {

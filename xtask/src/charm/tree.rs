@@ -19,7 +19,7 @@ pub(crate) fn write(files: &[File], directory: &Path) -> Result<()> {
     for file in files {
         write_file(file, &part).with_context(|| format!("cannot write {}", file.path))?;
     }
-    // Renamed into place, so that nobody meets half a charm, or a program that is being written.
+    // Rename into place, so that no reader sees a partial charm or a half-written program.
     let old = beside(directory, "old");
     remove(&old)?;
     if directory.exists() {

@@ -1,4 +1,4 @@
-//! A directory as a layer: a tar archive that tells neither who made it nor when.
+//! Packs a directory as an image layer: a reproducible tar archive, independent of the building user and time.
 
 use std::fs::{self, File};
 use std::io;
@@ -10,7 +10,7 @@ use tar::{Builder, EntryType};
 use super::UID;
 use crate::release::tree::header;
 
-/// All that belongs to the ordinary user. A new Docker volume mounted there gets the same owner.
+/// The only directory that the unprivileged user owns. A new Docker volume mounted there gets the same owner.
 const HOME: &str = "var/lib/quorate";
 /// Permissions and the sticky bit; nothing is setuid or setgid.
 const MODE_MASK: u32 = 0o1777;

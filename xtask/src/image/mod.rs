@@ -19,9 +19,9 @@ use crate::release::replace;
 use crate::step::{must, root, target_dir};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
-/// The most that the shipped archive may have.
+/// The size limit of the shipped image archive.
 const ARCHIVE_BYTES_MAX: usize = 25_000_000;
-/// The image's ordinary user, and its group.
+/// The UID and GID of the image's unprivileged user.
 const UID: u64 = 65532;
 
 /// What `cargo xtask image` takes.
@@ -48,8 +48,8 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Writes the archive with the programs of that directory. The one for tests has no tag, so that
-/// loading it takes none from another image.
+/// Writes the image archive with the executables in `programs`. The test image has no tag, so that loading it cannot
+/// take a tag from another image.
 pub(crate) fn write(profile: Profile, programs: &Path) -> Result<PathBuf> {
     let place = target_dir().join("image");
     let layer = assemble(programs, &place)?;

@@ -53,7 +53,7 @@ pub(super) fn archive(layer: &[u8], tag: Option<&str>, effort: Compression) -> R
     Ok(tar.into_inner()?)
 }
 
-/// What deploy/Dockerfile says too; the suite `docker` compares them.
+/// The image configuration. It must match deploy/Dockerfile; the `docker` suite compares them.
 fn config(layer: &[u8]) -> Result<Value> {
     Ok(json!({
         "created": CREATED,
@@ -86,7 +86,7 @@ fn config(layer: &[u8]) -> Result<Value> {
     }))
 }
 
-/// Appends the content under its digest; its descriptor.
+/// Appends a blob under its digest and returns its descriptor.
 fn blob(tar: &mut Builder<Vec<u8>>, media_type: &str, content: &[u8]) -> io::Result<Value> {
     let descriptor =
         json!({"mediaType": media_type, "digest": digest(content), "size": content.len()});

@@ -1,4 +1,4 @@
-//! What a release has beside the programs, and where.
+//! The files of a release other than the programs, and their paths in the archive and the package.
 
 use std::fs;
 
@@ -23,7 +23,7 @@ const IN_ARCHIVE: [(&str, &str); 10] = [
     ("deploy/completions/quorate.fish", "completions/quorate.fish"),
 ];
 
-/// The same in a package, where Debian has such files. What ends with `.gz` there is compressed.
+/// Files of the workspace, and their paths in the Debian package. Those whose path there ends in `.gz` are compressed.
 const IN_PACKAGE: [(&str, &str); 11] = [
     ("deploy/quorate.yaml", "etc/quorate/quorate.yaml"),
     ("deploy/quorate.service", "lib/systemd/system/quorate.service"),
@@ -38,7 +38,7 @@ const IN_PACKAGE: [(&str, &str); 11] = [
     ("deploy/completions/_quorate", "usr/share/zsh/vendor-completions/_quorate"),
 ];
 
-/// Where the tool's completions for bash, zsh and fish are.
+/// The paths of quoratectl's completions for bash, zsh and fish.
 const COMPLETIONS_IN_ARCHIVE: [&str; 3] =
     ["completions/quoratectl.bash", "completions/_quoratectl", "completions/quoratectl.fish"];
 const COMPLETIONS_IN_PACKAGE: [&str; 3] = [
@@ -47,7 +47,7 @@ const COMPLETIONS_IN_PACKAGE: [&str; 3] = [
     "usr/share/fish/vendor_completions.d/quoratectl.fish",
 ];
 
-/// The archive's files. The member is at the top of its one folder: there the charm looks for it.
+/// The archive's files. `quorate` is directly in the only top-level directory, where the charm looks for it.
 pub(super) fn of_archive(programs: &Programs) -> Result<Vec<File>> {
     let mut built = built(programs, "", COMPLETIONS_IN_ARCHIVE);
     built.push(File::plain(notices::FILE, programs.notices.clone().into()));
@@ -72,7 +72,7 @@ pub(super) fn of_package(programs: &Programs) -> Result<Vec<File>> {
     Ok(files)
 }
 
-/// The programs in a folder, and the tool's completions.
+/// The two programs, placed in `folder`, and quoratectl's completions.
 fn built(programs: &Programs, folder: &str, completions: [&str; 3]) -> Vec<File> {
     let executables = [("quorate", &programs.member), ("quoratectl", &programs.tool)]
         .map(|(name, content)| File::executable(&format!("{folder}{name}"), content.clone()));

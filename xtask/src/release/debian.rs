@@ -1,6 +1,6 @@
 //! The Debian package: an `ar` archive of a version, a control archive and the files (deb(5)).
 //!
-//! Written here: on top of the tar archive that a release has anyway it is a dozen lines.
+//! The format is written by hand: given the existing tar code, it takes a dozen lines.
 
 use anyhow::{Context, Result};
 use flate2::Compression;
@@ -11,10 +11,10 @@ use super::hex;
 use super::tree::{self, File, TIME_S};
 use crate::charm::architecture;
 
-/// Where configuration is: what is below it belongs to the administrator, and dpkg asks before it changes it.
+/// Files under this prefix are conffiles: dpkg asks the administrator before replacing a modified one.
 const CONFIGURATION: &str = "etc/";
 
-/// What runs around unpacking and removing.
+/// The maintainer scripts.
 const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
 
 /// A package of these files, whose program needs that version of glibc.
@@ -27,7 +27,7 @@ pub(super) fn package(files: Vec<File>, glibc: &str, effort: Compression) -> Res
     Ok(b"!<arch>\n".iter().copied().chain(members).collect())
 }
 
-/// The release's version as Debian orders versions: what leads to 1.0.0 comes before it.
+/// The version in Debian's syntax: `~` makes a pre-release sort before its release.
 pub(super) fn version() -> String {
     env!("CARGO_PKG_VERSION").replacen('-', "~", 1)
 }
@@ -42,7 +42,7 @@ fn member(name: &str, content: &[u8]) -> Vec<u8> {
     member
 }
 
-/// What dpkg reads before it unpacks anything.
+/// The files of the control archive.
 fn control(files: &[File], glibc: &str) -> Result<Vec<File>> {
     let is_conffile = |file: &&File| file.path.starts_with(CONFIGURATION);
     let conffiles = files.iter().filter(is_conffile).map(|file| format!("/{}\n", file.path));

@@ -1,5 +1,5 @@
-//! What is installed elsewhere: the release archive, which the charm's option bin-source takes too, with its
-//! sums, and a Debian package.
+//! Builds the release artefacts: the archive (which the charm's `bin-source` option also accepts), its checksums, and a
+//! Debian package.
 
 mod contents;
 mod debian;
@@ -21,11 +21,11 @@ pub(crate) use self::programs::Programs;
 use crate::charm::{Profile, architecture, member, portable, tool};
 use crate::step::target_dir;
 
-/// Hexadecimal digits of the sum of these bytes.
+/// A function that returns the hexadecimal checksum of its input.
 type Sum = fn(&[u8]) -> String;
 
-/// The sums written beside the archive: the three kinds the option source-sum takes. They are of the archive
-/// alone, because the charm takes such a file whole where it knows no name to look for.
+/// The checksum files written next to the archive, one for each kind that `source-sum` accepts. They list only the
+/// archive, because the charm may not know a file name to select a line by.
 const SUMS: [(&str, Sum); 3] =
     [("SHA1SUMS", hex::<Sha1>), ("SHA256SUMS", hex::<Sha256>), ("SHA512SUMS", hex::<Sha512>)];
 
@@ -51,7 +51,7 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Writes the archive and its sums to the directory.
+/// Writes the archive and its checksum files to `place`.
 fn write_archive(programs: &Programs, place: &Path) -> Result<PathBuf> {
     let name = format!("quorate-{}-linux-{}", env!("CARGO_PKG_VERSION"), architecture()?);
     let files = contents::of_archive(programs)?;
@@ -64,7 +64,7 @@ fn write_archive(programs: &Programs, place: &Path) -> Result<PathBuf> {
     replace(&place.join(&file), &archive)
 }
 
-/// Writes the Debian package and its sum to the directory.
+/// Writes the Debian package and its checksum file to `place`.
 pub(crate) fn write_package(
     programs: &Programs,
     place: &Path,
@@ -77,7 +77,7 @@ pub(crate) fn write_package(
     replace(&place.join(file), &package)
 }
 
-/// Written beside and renamed: a file under its name is complete.
+/// Writes a file atomically, through a temporary file and a rename.
 pub(crate) fn replace(path: &Path, content: &[u8]) -> Result<PathBuf> {
     let mut part = path.as_os_str().to_owned();
     part.push(".part");

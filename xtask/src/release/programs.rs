@@ -1,4 +1,4 @@
-//! The two programs of a release, and what they tell of themselves.
+//! The two programs of a release, and the metadata derived from them.
 
 use std::fs;
 use std::path::Path;
@@ -9,11 +9,11 @@ use anyhow::{Context, Result, ensure};
 use crate::charm::portable;
 use crate::notices;
 
-/// Member and tool, as they are packed.
+/// The contents of `quorate` and `quoratectl`, ready to pack.
 pub(crate) struct Programs {
     pub(super) member: Vec<u8>,
     pub(super) tool: Vec<u8>,
-    /// The tool's completions for bash, zsh and fish.
+    /// quoratectl's completions for bash, zsh and fish.
     pub(super) completions: [Vec<u8>; 3],
     /// The oldest glibc that both start with.
     pub(super) glibc: String,
@@ -53,7 +53,7 @@ fn read(program: &Path) -> Result<Vec<u8>> {
 }
 
 fn completion(tool: &Path, shell: &str) -> Result<Vec<u8>> {
-    // It would refuse some `ETCDCTL_*` of whoever builds.
+    // Clear the environment: quoratectl could reject the builder's `ETCDCTL_*` variables.
     let output = Command::new(tool).args(["completion", shell]).env_clear().output();
     let output = output.with_context(|| format!("cannot run {}", tool.display()))?;
     ensure!(output.status.success(), "{} completion {shell}: {}", tool.display(), output.status);

@@ -56,12 +56,12 @@ pub(super) fn pack(top: &str, files: &[File], effort: Compression) -> io::Result
     tar.into_inner()?.finish()
 }
 
-/// Its header has neither time nor name.
+/// A gzip encoder whose header has no timestamp or file name.
 pub(crate) fn gzip(effort: Compression) -> flate2::write::GzEncoder<Vec<u8>> {
     GzBuilder::new().mtime(0).write(Vec::new(), effort)
 }
 
-/// The path is written as it is: the crate's own way takes `./` off, with which Debian's begin.
+/// Appends an entry with its path verbatim: the `tar` crate would strip the leading `./` that Debian packages use.
 pub(crate) fn append<W: Write>(
     tar: &mut Builder<W>,
     kind: EntryType,
@@ -79,7 +79,7 @@ pub(crate) fn append<W: Write>(
     tar.append(&header, content)
 }
 
-/// Of an entry that belongs to root, yet without path and checksum.
+/// A tar header for an entry owned by root, still without path and checksum.
 pub(crate) fn header(kind: EntryType, mode: u32, bytes: u64) -> Header {
     let mut header = Header::new_ustar();
     header.set_entry_type(kind);

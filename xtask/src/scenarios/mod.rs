@@ -1,6 +1,6 @@
 //! The whole list of failure scenarios, and its table in docs/scenarios.md.
 //!
-//! The suite `scenarios` owns the list. It writes that, and the figures of each case, to a directory.
+//! The `scenarios` suite owns the list. It writes the list and each case's measurements to a directory.
 
 mod table;
 
@@ -17,7 +17,7 @@ use crate::test::Suites;
 use table::{List, Outcome};
 
 const PAGE: &str = "docs/scenarios.md";
-/// What follows this line of the page is written here.
+/// Everything after this line of the page is generated.
 const MARKER: &str = "<!-- Written by `cargo xtask scenarios` from here on. -->\n";
 const LISTING: &str = "binary(=scenarios) & test(=every_row_has_a_test_or_a_reason)";
 
@@ -69,7 +69,7 @@ fn add_outcomes(list: &mut List, report: &str, results: &Path) -> Result<()> {
         if has("failure") || has("error") {
             entry.outcome = Outcome::Failed;
         } else if case.is_some() && !has("skipped") {
-            // Tests of other suites leave no figures.
+            // Tests of other suites record no measurements.
             entry.outcome = Outcome::Passed(read(results, test).ok());
         }
     }

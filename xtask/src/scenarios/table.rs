@@ -84,13 +84,13 @@ impl List {
 }
 
 impl Entry {
-    /// Whether it did not run, and the list knows no reason.
+    /// Whether the test did not run although the list gives no reason for that.
     pub fn is_missing(&self) -> bool {
         matches!(self.outcome, Outcome::NotRun) && self.reason.is_none()
     }
 }
 
-/// Failures first. The cases with figures are one sentence, with the worst of each.
+/// Summarizes a row's results, failures first. Measured cases are merged into one sentence with the worst values.
 fn results(entries: &[&Entry]) -> Vec<String> {
     let (mut failures, mut others, mut measured) = (Vec::new(), Vec::new(), Vec::new());
     for entry in entries {

@@ -1,5 +1,5 @@
-//! Every test, or those that are asked for. The runner's own summary is the last thing printed,
-//! but for the names of tests that failed once and passed alone.
+//! `cargo xtask test`: runs all tests, or those that a filter selects. The runner's summary is printed last, followed
+//! only by the names of flaky tests.
 
 mod once_more;
 mod repeat;
@@ -19,13 +19,13 @@ use crate::reference;
 use crate::release;
 use crate::step::{self, cargo, has_cargo, must, on_path, target_dir};
 
-/// Names the member under test to the product suites.
+/// The variable that gives the product suites the `quorate` binary under test.
 const BINARY: &str = "QUORATE_TEST_BINARY";
-/// Names the unpacked charm under test to the charm's suites.
+/// The variable that gives the charm's suites the unpacked charm under test.
 const CHARM: &str = "QUORATE_TEST_CHARM";
-/// Names the Debian package under test to the suite that installs it.
+/// The variable that gives the installation suite the Debian package under test.
 const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
-/// Names the image's archive to the suite that runs it in Docker.
+/// The variable that gives the Docker suite the image archive under test.
 const IMAGE: &str = "QUORATE_TEST_IMAGE";
 /// The package whose suites deploy the charm.
 const CHARM_SUITES: &str = "quorate-model";
@@ -69,7 +69,7 @@ fn run_once(filter: &[String]) -> Result<ExitCode> {
     }
 }
 
-/// What the suites are to test, and which of them.
+/// The artefacts under test, and the package scope of the run.
 pub(crate) struct Suites {
     scope: Option<&'static str>,
     member: OsString,
@@ -79,10 +79,10 @@ pub(crate) struct Suites {
 }
 
 impl Suites {
-    /// Builds what no test target builds for them, and sees to it that real etcd is there.
+    /// Builds the artefacts that no test target builds, and installs etcd and the other third-party tools.
     fn prepare(filter: &[String]) -> Result<Self> {
         let (charm, member) = std::thread::scope(|threads| -> Result<_> {
-            // It mostly waits for downloads.
+            // Install in parallel with the build: it mostly waits for downloads.
             threads.spawn(reference::provide);
             Ok((deploys_charm(filter).then(unpacked_charm).transpose()?, member_process(filter)?))
         })?;
@@ -92,7 +92,7 @@ impl Suites {
         Ok(Self { scope: scope(filter), member, charm, package, image })
     }
 
-    /// The same for all crates, without package and image.
+    /// Prepares the suites of all crates, without building the Debian package or the image.
     pub(crate) fn prepare_members_and_charm() -> Result<Self> {
         reference::provide();
         let (charm, member) = (Some(unpacked_charm()?), member_process(&[])?);
@@ -119,7 +119,7 @@ impl Suites {
     }
 }
 
-/// The member that the product suites start as a process, with the tool beside it.
+/// The `quorate` binary that the product suites start, with `quoratectl` in the same directory.
 fn member_process(filter: &[String]) -> Result<OsString> {
     if let Some(named) = std::env::var_os(BINARY) {
         return Ok(named);
@@ -139,8 +139,7 @@ fn member_process(filter: &[String]) -> Result<OsString> {
     Ok(target_dir().join("debug").join("quorate").into())
 }
 
-/// The charm the suites deploy: the one that was named, else one made, and packed, from what is
-/// here.
+/// The charm under test: from `QUORATE_TEST_CHARM` if set, otherwise built and packed from this workspace.
 fn unpacked_charm() -> Result<OsString> {
     if let Some(named) = std::env::var_os(CHARM) {
         return Ok(named);
@@ -151,7 +150,7 @@ fn unpacked_charm() -> Result<OsString> {
     Ok(directory.into())
 }
 
-/// The package the suite installs: the one that was named, else one with the member under test.
+/// The Debian package under test: from `QUORATE_TEST_PACKAGE` if set, otherwise built around `member`.
 fn debian_package(member: &OsStr) -> Result<OsString> {
     if let Some(named) = std::env::var_os(PACKAGE) {
         return Ok(named);
@@ -162,7 +161,7 @@ fn debian_package(member: &OsStr) -> Result<OsString> {
     Ok(release::write_package(&programs, &place, Compression::fast())?.into())
 }
 
-/// The image the suite runs: the one that was named, else one with the member under test.
+/// The image under test: from `QUORATE_TEST_IMAGE` if set, otherwise built around `member`.
 fn image_archive(member: &OsStr) -> Result<OsString> {
     if let Some(named) = std::env::var_os(IMAGE) {
         return Ok(named);
@@ -170,8 +169,8 @@ fn image_archive(member: &OsStr) -> Result<OsString> {
     Ok(image::write(charm::Profile::Dev, &Path::new(member).with_file_name(""))?.into())
 }
 
-/// Whether the suites of package and image may be among what the filter selects. A member that was named may be
-/// real etcd, of which there is no package here.
+/// Whether the filter may select the package and image suites. Never with `QUORATE_TEST_BINARY`, which may name a real
+/// etcd, for which no package is built here.
 fn installs(filter: &[String]) -> bool {
     let is_selected = filter.iter().any(|word| word.ends_with(PRODUCT_SUITES));
     std::env::var_os(BINARY).is_none() && (scope(filter).is_some() || is_selected)

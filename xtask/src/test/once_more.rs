@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use super::Suites;
 use crate::step::{self, target_dir};
 
-/// With more than these the product is wrong, not the tests.
+/// More failures than this indicate a product bug rather than flaky tests, so none is retried.
 const FAILED_MAX: usize = 8;
 
 /// Suites whose tests all drive a third-party program, by the start of their binary ID.
@@ -24,7 +24,8 @@ const SUITES_WITH_PROGRAMS: [&str; 7] = [
     "quorate-tests::scripts",      // etcd, etcdctl
 ];
 
-/// Single tests that do, by a part of their name. Cases with a real etcd carry its label, as `etcd-3.4`.
+/// Individual tests that drive a third-party program, by a substring of their name. Cases that use a real etcd have a
+/// label such as `etcd-3.4`.
 const TESTS_WITH_PROGRAMS: [&str; 3] =
     ["etcd-3.", "ours::a_browser_shows_", "ours::a_bucket_that_is_away_"];
 
@@ -85,7 +86,7 @@ fn tests(count: usize) -> String {
     format!("{count} test{}", if count == 1 { "" } else { "s" })
 }
 
-/// What the report calls a failure or an error: time-outs are failures, crashes too.
+/// The tests that the JUnit report marks as a failure or an error, which includes timeouts and crashes.
 fn failed(report: &str) -> Result<Vec<Failed>> {
     let report = roxmltree::Document::parse(report).context("the report of the runner")?;
     let cases = report.descendants().filter(|node| node.has_tag_name("testcase"));

@@ -1,5 +1,4 @@
-//! The same tests over and over while every core has other work: what passes so does not depend on
-//! an idle machine.
+//! Repeats tests while every core is busy, to expose tests that pass only on an idle machine.
 
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -24,11 +23,11 @@ pub(super) fn run(times: u16, since: &str, filter: &[String]) -> Result<ExitCode
         filter.to_vec()
     };
     let suites = Suites::prepare(filter)?;
-    // Builds need no competitors.
+    // Build before starting the CPU load.
     let mut build = cargo(["nextest", "run", "--locked", "--no-run"]);
     step::must(suites.tell(&mut build))?;
     let failed = beside_a_busy_processor(|| -> Result<u16> {
-        // Not by --stress-count: the runner then calls it a success when the last round was one.
+        // Loop here: with `--stress-count`, nextest reports success whenever the last round passes.
         let mut failed = 0;
         for round in 1..=times {
             eprintln!("round {round} of {times}, {failed} failed so far");
@@ -42,7 +41,7 @@ pub(super) fn run(times: u16, since: &str, filter: &[String]) -> Result<ExitCode
     Ok(ExitCode::SUCCESS)
 }
 
-/// Keeps every core at work, with a thread each, until `work` is through.
+/// Keeps every core busy with a spinning thread until `work` returns.
 fn beside_a_busy_processor<T>(work: impl FnOnce() -> T) -> T {
     let is_done = AtomicBool::new(false);
     let cores = thread::available_parallelism().map_or(1, usize::from);

@@ -1,4 +1,4 @@
-//! From changed files to the tests that stand in them, or beside them.
+//! Maps changed files to the tests in them or in their sibling modules.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -7,8 +7,8 @@ use anyhow::Result;
 
 use crate::workspace::{Target, Workspace, changed_since};
 
-/// An expression of the runner's for the tests of all files that differ from `commit`, new ones
-/// included; none when they have no tests.
+/// A nextest filterset for the tests of all files that differ from `commit`, including new files; `None` if they have
+/// no tests.
 pub(super) fn since(commit: &str) -> Result<Option<String>> {
     let workspace = Workspace::members()?;
     let files = changed_since(commit)?.into_iter().filter(|file| file.exists());
@@ -18,7 +18,7 @@ pub(super) fn since(commit: &str) -> Result<Option<String>> {
 }
 
 impl Workspace {
-    /// The target with the deepest root above the file is the one that compiles it.
+    /// The filterset for one file's tests. The target with the deepest root above the file is the one that compiles it.
     fn tests_of(&self, file: &Path) -> Option<String> {
         if file.extension()? != "rs" {
             return None;
@@ -49,8 +49,8 @@ impl Target {
         is_root || owns_folder && self.src_path.parent().is_some_and(|own| file.starts_with(own))
     }
 
-    /// Patterns for the names of the module's own tests and of those beside it; a root has only
-    /// tests without a module, and a file that is a target by itself none to choose from.
+    /// Name patterns for the tests of a file's module and the tests beside it. For a crate root, only tests outside any
+    /// module match; a file that is a whole target needs no pattern.
     fn module(&self, file: &Path) -> impl Iterator<Item = Option<String>> {
         let folder = self.src_path.parent().unwrap_or(Path::new(""));
         let inner = file.strip_prefix(folder).unwrap_or(file).with_extension("");
