@@ -1,15 +1,15 @@
-//! What Linux says about a process: processor time, memory.
+//! Reads a process's CPU time and memory usage from `/proc`.
 
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 
-/// Processor time of one process or of several.
+/// The CPU time of one or more processes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// User plus system time of all threads, also of those that ended. Linux counts in ticks of
-    /// 10 ms, so windows must last seconds.
+    /// User plus system time of all threads, including exited ones. Linux counts in 10 ms ticks, so a measurement
+    /// window must last seconds.
     pub cpu: Duration,
 }
 
@@ -22,7 +22,7 @@ impl Add for Usage {
 
 impl Sub for Usage {
     type Output = Self;
-    /// Saturating: the figures only grow, but a restarted process starts at 0.
+    /// Saturates at zero: the counters only grow, but a restarted process starts again at 0.
     fn sub(self, earlier: Self) -> Self {
         Self { cpu: self.cpu.saturating_sub(earlier.cpu) }
     }
@@ -31,9 +31,9 @@ impl Sub for Usage {
 /// Memory of one process or of several, bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Memory {
-    /// Resident now.
+    /// The current resident set size.
     pub resident_bytes: u64,
-    /// The most that was ever resident.
+    /// The peak resident set size.
     pub peak_bytes: u64,
 }
 
@@ -47,7 +47,7 @@ impl Add for Memory {
     }
 }
 
-/// What `process` (a pid, or "self") used since it started.
+/// The CPU time that `process` (a PID, or "self") has used since it started.
 ///
 /// # Errors
 /// When the process is gone or /proc is not Linux's.
@@ -74,7 +74,8 @@ fn read(process: &str, file: &str) -> Result<String> {
     std::fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))
 }
 
-/// Fields 14 and 15 of proc(5)'s stat, counted behind the name, which may hold spaces and braces.
+/// Adds fields 14 and 15 of proc(5)'s stat. Fields are counted after the name, which may contain spaces and
+/// parentheses.
 fn cpu_ticks(stat: &str) -> Result<u64> {
     let (_, rest) = stat.rsplit_once(')').context("stat without a process name")?;
     let mut fields = rest.split_ascii_whitespace().skip(11);

@@ -1,4 +1,4 @@
-//! See `quorate_benches`: the program is a thin face of the library.
+//! The `compare` binary, a thin wrapper around `quorate_benches`.
 
 use std::process::ExitCode;
 

@@ -1,8 +1,8 @@
-//! What a ratio of ours to the best etcd must be.
+//! Thresholds for the ratio of Quorate's result to the best etcd's.
 
 use serde::Serialize;
 
-/// Which way a figure is better.
+/// Whether lower or higher values of a metric are better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Better {
@@ -12,17 +12,17 @@ pub enum Better {
     Higher,
 }
 
-/// The first bar, which must be met, and the goal behind it.
+/// The required threshold and the stretch goal for a ratio.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Bar {
-    /// Missing it is a failure.
+    /// The required ratio; missing it is a failure.
     pub first: f64,
-    /// Where we want to be.
+    /// The stretch goal.
     pub goal: f64,
 }
 
 impl Bar {
-    /// A bar and a goal.
+    /// Pairs the required ratio `first` with the stretch goal `goal`.
     pub const fn new(first: f64, goal: f64) -> Self {
         Self { first, goal }
     }
@@ -47,7 +47,7 @@ impl Better {
     }
 }
 
-/// The median; 0 of nothing. Of an even number the mean of the two in the middle.
+/// The median, or 0 for an empty list. For an even count, the mean of the two middle values.
 pub fn median(mut figures: Vec<f64>) -> f64 {
     figures.sort_by(f64::total_cmp);
     let middle = figures.len() / 2;

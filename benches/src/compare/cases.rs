@@ -1,4 +1,4 @@
-//! The cases of the table, with the load each one makes and the bars it must meet.
+//! The benchmark cases, each with its load and its thresholds.
 
 use std::time::Duration;
 
@@ -6,12 +6,12 @@ use crate::compare::bars::Bar;
 use crate::compare::options::Options;
 use crate::load::{Case, Keyspace, Limit, Order, Workload};
 
-/// Keys and values of all cases.
+/// The key size in all cases.
 pub const KEY_BYTES: usize = 8;
-/// See [`KEY_BYTES`].
+/// The value size in all cases, with keys of [`KEY_BYTES`].
 pub const VALUE_BYTES: usize = 256;
 
-/// Load before the window opens.
+/// How long the load runs before measuring starts.
 const WARMUP: Duration = Duration::from_millis(300);
 
 const CPU_WRITE: Option<Bar> = Some(Bar::new(0.6, 0.4));
@@ -25,15 +25,15 @@ const P99_OFFERED: Option<Bar> = Some(Bar::new(1.0, 0.5));
 /// One case.
 #[derive(Clone, Copy, Debug)]
 pub struct Spec {
-    /// For `--cases`.
+    /// The name that `--cases` accepts.
     pub name: &'static str,
-    /// For the table.
+    /// The row label in the table.
     pub label: &'static str,
     case: Case,
     connections: usize,
     clients: usize,
     rate: Rate,
-    /// Clients that list all keys meanwhile, again and again.
+    /// The number of background clients that repeatedly list all keys.
     listers: usize,
     /// Server CPU per operation.
     pub cpu: Option<Bar>,
@@ -153,7 +153,7 @@ const SPECS: [Spec; 14] = [
     },
 ];
 
-/// Measurements that are no rounds of load.
+/// The cases that are not rounds of load.
 const OTHERS: [&str; 6] = ["stalls", "footprint", "million", "restart", "put-snapshot", "failover"];
 
 /// What `--cases` may name.
@@ -168,13 +168,13 @@ pub fn selected(options: &Options) -> impl Iterator<Item = &'static Spec> {
 }
 
 impl Spec {
-    /// What runs beside that load, and is not measured.
+    /// The unmeasured background load that runs alongside `measured`, if any.
     pub fn beside(&self, measured: &Workload) -> Option<Workload> {
         let case = Case::Range { keys: measured.keyspace.count, serializable: false };
         (self.listers > 0).then(|| Workload { case, clients: self.listers, ..measured.clone() })
     }
 
-    /// The load against these endpoints.
+    /// This case's workload against `endpoints`.
     pub fn workload(&self, options: &Options, endpoints: Vec<String>) -> Workload {
         Workload {
             case: self.case,
@@ -191,7 +191,7 @@ impl Spec {
     }
 }
 
-/// Puts at the offered load, for one turn.
+/// A workload of puts at the fixed offered rate, for one turn.
 pub fn offered(options: &Options, endpoints: Vec<String>) -> Workload {
     Spec { rate: Rate::Offered, ..BASE }.workload(options, endpoints)
 }

@@ -9,19 +9,19 @@ use tokio::time::timeout;
 use crate::load::requests;
 use client::{Channel, Credentials, Fields, Keep, Method, block_on, encode};
 
-/// Pause between two questions to a server that is not ready.
+/// The interval between polls of a server that is not ready.
 const POLL: Duration = Duration::from_millis(2);
 
-/// One question may take this long.
+/// The timeout of one request.
 const CALL_MAX: Duration = Duration::from_millis(500);
 
 /// A snapshot, or a compaction, may take this long.
 const SNAPSHOT_MAX: Duration = Duration::from_secs(300);
 
-/// Waits until every endpoint answers a linearizable read; `alive` is asked in between.
+/// Waits until every endpoint serves a linearizable read, calling `alive` between polls.
 ///
 /// # Errors
-/// When `alive` says no, or the time is over.
+/// When `alive` fails or `max` elapses.
 pub fn wait_healthy(
     endpoints: &[String],
     max: Duration,
@@ -43,10 +43,10 @@ pub fn wait_healthy(
     })?
 }
 
-/// Which of the endpoints leads.
+/// The index of the leader's endpoint.
 ///
 /// # Errors
-/// When none says so within 10 s.
+/// When no member reports itself as leader within 10 s.
 pub fn leader(endpoints: &[String]) -> Result<usize> {
     let deadline = Instant::now() + Duration::from_secs(10);
     block_on(async {
@@ -62,7 +62,7 @@ pub fn leader(endpoints: &[String]) -> Result<usize> {
     })?
 }
 
-/// Streams a snapshot to nowhere but a counter and `sink`; returns its bytes.
+/// Streams a snapshot into `sink` and returns its size in bytes.
 ///
 /// # Errors
 /// When the stream fails or `sink` does.
@@ -86,7 +86,7 @@ pub fn snapshot(endpoint: &str, sink: &mut dyn std::io::Write) -> Result<u64> {
         .context("the snapshot took too long")?
 }
 
-/// Gives up all history.
+/// Compacts the history up to the current revision.
 ///
 /// # Errors
 /// When the server refuses.

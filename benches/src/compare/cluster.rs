@@ -1,4 +1,4 @@
-//! A cluster of one server on loopback.
+//! A cluster on loopback whose members all run the same server program.
 
 use std::fs::{self, File};
 use std::net::TcpListener;
@@ -14,10 +14,10 @@ use crate::compare::processes::Processes;
 use crate::compare::server::Server;
 use crate::process::{self, Memory, Usage};
 
-/// From start to healthy, also with a million keys on disk.
+/// The time allowed from start to healthy, even with a million keys on disk.
 const HEALTHY_MAX: Duration = Duration::from_secs(120);
 
-/// After a pause the members hear of each other again before anything is measured.
+/// The delay after resuming, so that the members exchange heartbeats again before anything is measured.
 const SETTLE: Duration = Duration::from_millis(500);
 
 /// etcd stops writes at 2 GiB unless told otherwise, and many rounds write more than that.
@@ -32,21 +32,20 @@ struct Member {
 
 /// Members, their processes and their data. Dropping it kills the processes.
 pub struct Cluster {
-    /// What runs here.
+    /// The server program that the members run.
     pub server: Server,
     members: Vec<Member>,
     processes: Processes,
 }
 
 impl Cluster {
-    /// Starts a new, empty cluster below a fresh directory and waits until it is healthy; also
-    /// says how long that took.
+    /// Starts an empty cluster in a fresh directory and waits until it is healthy. Also returns how long that took.
     ///
     /// # Errors
     /// When a member cannot be started or does not become healthy.
     pub fn start(bench: &Bench, server: &Server, members: usize) -> Result<(Self, Duration)> {
         let directory = tempfile::Builder::new().prefix("cluster-").tempdir_in(&bench.directory)?;
-        let directory = directory.keep(); // goes with the whole working directory
+        let directory = directory.keep(); // removed with the whole working directory
         let ports = free_ports(2 * members)?;
         let (client_ports, peer_ports) = ports.split_at(members);
         let names = (1..=members).map(|number| format!("m{number}"));
@@ -67,7 +66,7 @@ impl Cluster {
         Ok((cluster, took))
     }
 
-    /// Client endpoints, the leader's first: that is where few connections go.
+    /// The client endpoints, the leader's first, so that a load with few connections goes to the leader.
     ///
     /// # Errors
     /// When no member leads.
@@ -78,7 +77,7 @@ impl Cluster {
         Ok(endpoints)
     }
 
-    /// Starts all members that do not run; how long until the cluster was healthy.
+    /// Starts all stopped members, and returns the time until the cluster was healthy.
     ///
     /// # Errors
     /// As [`start`](Self::start).
@@ -91,10 +90,10 @@ impl Cluster {
         Ok(started.elapsed())
     }
 
-    /// Ends all members politely; their data stays.
+    /// Stops all members with SIGTERM, keeping their data.
     ///
     /// # Errors
-    /// When one does not end.
+    /// When a member does not exit in time.
     pub fn stop_members(&mut self) -> Result<()> {
         for pid in self.members.iter_mut().filter_map(|member| member.pid.take()) {
             self.processes.terminate(pid)?;
@@ -102,11 +101,11 @@ impl Cluster {
         Ok(())
     }
 
-    /// What kills the member with this endpoint; call [`start_members`](Self::start_members)
+    /// Returns a closure that kills the member with this endpoint; call [`start_members`](Self::start_members)
     /// afterwards.
     ///
     /// # Errors
-    /// When there is none that runs.
+    /// When no running member has this endpoint.
     pub fn killer(&mut self, endpoint: &str) -> Result<impl FnOnce() + use<>> {
         let member = self.members.iter_mut().find(|member| member.endpoint == endpoint);
         let pid = member.and_then(|member| member.pid.take()).context("no such member")?;
@@ -114,12 +113,12 @@ impl Cluster {
         Ok(move || processes.kill(pid))
     }
 
-    /// Stops all members where they are.
+    /// Suspends all members with SIGSTOP.
     pub fn pause(&self) {
         self.pids().for_each(|pid| self.processes.pause(pid));
     }
 
-    /// Lets them go on, and waits until the cluster is healthy and quiet.
+    /// Resumes all members, and waits until the cluster is healthy and has settled.
     ///
     /// # Errors
     /// When it does not become healthy.
@@ -130,10 +129,10 @@ impl Cluster {
         Ok(())
     }
 
-    /// What all members used since they started.
+    /// The total CPU time of all members since they started.
     ///
     /// # Errors
-    /// When one is gone.
+    /// When a member's process has exited.
     pub fn usage(&self) -> Result<Usage> {
         self.pids()
             .try_fold(Usage::default(), |sum, pid| Ok(sum + process::usage(&pid.to_string())?))
@@ -142,13 +141,13 @@ impl Cluster {
     /// Memory of all members.
     ///
     /// # Errors
-    /// When one is gone.
+    /// When a member's process has exited.
     pub fn memory(&self) -> Result<Memory> {
         self.pids()
             .try_fold(Memory::default(), |sum, pid| Ok(sum + process::memory(&pid.to_string())?))
     }
 
-    /// Blocks on disk of all members' data directories.
+    /// The allocated disk space of all members' data directories, in bytes.
     ///
     /// # Errors
     /// When a directory cannot be read.
@@ -237,7 +236,7 @@ fn free_ports(count: usize) -> Result<Vec<u16>> {
 /// As du(1) counts: blocks that are allocated, so a hole in a file is free.
 fn disk_bytes(path: &Path) -> Result<u64> {
     use std::os::unix::fs::MetadataExt as _;
-    /// stat(2) counts in these, whatever the file system does.
+    /// The unit of stat(2)'s block count, regardless of the file system's block size.
     const BLOCK_BYTES: u64 = 512;
     let mut bytes = 0;
     for entry in fs::read_dir(path)? {

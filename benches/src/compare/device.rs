@@ -1,7 +1,7 @@
-//! What a block device was told to write.
+//! Counts the bytes written to a block device.
 //!
-//! A process' own figure (`write_bytes` of `/proc/<pid>/io`) counts every page of a large folio of
-//! the page cache when a few bytes of it change, and so up to forty times what goes to the disk.
+//! The per-process counter (`write_bytes` in `/proc/<pid>/io`) counts a whole large page-cache folio when a few of its
+//! bytes change, and so reports up to forty times what reaches the disk.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -12,11 +12,11 @@ use anyhow::{Context, Result};
 /// Bytes of a sector, whatever the device's own are (Linux, Documentation/block/stat).
 const SECTOR_BYTES: u64 = 512;
 
-/// Place of the sectors written in a device's stat file.
+/// The index of the sectors-written field in a device's stat file.
 const SECTORS_WRITTEN: usize = 6;
 
-/// Bytes the device below `path` has written since the machine started, after everything in memory
-/// has gone there; `None` where no block device is behind the path.
+/// Syncs all file systems, then returns the bytes written since boot to the device that holds `path`; `None` if `path`
+/// is not on a block device.
 ///
 /// # Errors
 /// When the path is gone, or the device's counters are not Linux's.

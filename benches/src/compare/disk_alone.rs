@@ -1,4 +1,4 @@
-//! What no server can undercut: the waits of writes that are synced, and nothing else.
+//! The latency of synced writes without any server: a lower bound for all servers.
 
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-/// From when a write was due until it was on disk.
+/// The disk's latency, measured from when a write was due until it was synced.
 #[derive(Clone, Debug, Serialize)]
 pub struct DiskAlone {
     pub per_s: u64,
@@ -30,7 +30,7 @@ impl DiskAlone {
         while due <= end {
             if let Some(early) = due.checked_duration_since(Instant::now()) {
                 sleep(early);
-                // As in the generator, waking up late is not counted.
+                // As in the load generator, oversleeping does not count as latency.
                 due = Instant::now();
             }
             let begin = Instant::now();

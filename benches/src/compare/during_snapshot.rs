@@ -1,4 +1,4 @@
-//! What a snapshot of a big store does to puts: their p99 at the offered load, without one and during one.
+//! The effect of a large snapshot on put latency: p99 at the offered load, with and without a running snapshot.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{io, thread};
@@ -16,7 +16,7 @@ use crate::load::{self, Workload};
 const MEASURES: [&str; 3] =
     ["put p99 us, no snapshot", "put p99 us, during a snapshot", "put p99, during by without"];
 
-/// Loads each server once, and measures both in every round. One member only.
+/// Loads each server once, then measures both latencies in every round. Single-member clusters only.
 ///
 /// # Errors
 /// When a put or a snapshot fails.
@@ -55,7 +55,8 @@ fn p99_us(puts: &Workload) -> Result<f64> {
     Ok(report.p99_us)
 }
 
-/// One follows the other, so that every put meets one. They are not stored: a backup goes to another disk.
+/// The p99 of puts while snapshots run back to back, so that every put overlaps one. The snapshots are discarded,
+/// because a real backup goes to another disk.
 fn p99_us_during_snapshots(puts: &Workload) -> Result<f64> {
     let (is_over, endpoint) = (AtomicBool::new(false), &puts.endpoints[0]);
     thread::scope(|scope| {

@@ -1,4 +1,4 @@
-//! The leader of three dies at once: how long no write is acknowledged.
+//! Kills the leader of three members and measures how long no write is acknowledged.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -18,11 +18,11 @@ use client::{Channel, Credentials, Keep, Method, block_on};
 
 const GAP: Option<Bar> = Some(Bar::new(1.0, 0.5));
 
-/// A put is sent this often, to the endpoints in turns, whatever became of the ones before:
-/// a client that waits for a lost answer would measure its own time limit.
+/// The interval between puts, sent round-robin to the endpoints without waiting for earlier ones: a client that waited
+/// for a lost response would measure its own timeout.
 const PROBE_EVERY: Duration = Duration::from_millis(10);
 
-/// A put without an answer is given up; this also bounds how many are under way.
+/// The timeout of a put, which also bounds how many are in flight.
 const PROBE_MAX: Duration = Duration::from_secs(3);
 
 /// Puts go on this long before the kill and after the first one that succeeds again.
@@ -31,7 +31,7 @@ const AROUND: Duration = Duration::from_millis(500);
 /// A cluster that takes no writes for this long has failed.
 const GAP_MAX: Duration = Duration::from_secs(60);
 
-/// Acknowledged puts: when.
+/// The times at which puts were acknowledged.
 type Acknowledged = Rc<RefCell<Vec<Instant>>>;
 
 /// Kills the leader of each server's cluster once per repeat.
@@ -96,8 +96,8 @@ async fn probe(channel: Rc<Channel>, acknowledged: Acknowledged) {
     }
 }
 
-/// Whether a put succeeded after the kill, and some time has passed since. What the dying leader
-/// still acknowledged arrives within moments and must not count as recovery.
+/// Whether a put succeeded after the kill, more than `AROUND` ago. Acknowledgements that the leader sent just before it
+/// died arrive moments later and must not count as recovery.
 fn recovered(killed: Option<Instant>, acknowledged: &[Instant]) -> bool {
     const LAST_WORDS: Duration = Duration::from_millis(20);
     let Some(killed) = killed else { return false };
@@ -105,7 +105,7 @@ fn recovered(killed: Option<Instant>, acknowledged: &[Instant]) -> bool {
     first.is_some_and(|first| first.elapsed() > AROUND)
 }
 
-/// The longest interval between neighbours, from the last one before the kill on.
+/// The longest interval between consecutive acknowledgements, starting with the last one before the kill.
 fn gap_around(killed: Instant, acknowledged: &[Instant]) -> Duration {
     let before = acknowledged.iter().rposition(|&at| at <= killed).unwrap_or(0);
     let neighbours = acknowledged[before..].windows(2);

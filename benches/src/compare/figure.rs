@@ -1,4 +1,4 @@
-//! One figure of all servers, and what to think of it.
+//! One metric for all servers, and whether Quorate meets its threshold.
 
 use std::collections::BTreeMap;
 
@@ -12,15 +12,15 @@ use crate::compare::server::ServerKind;
 pub struct Figure {
     /// Cluster size.
     pub members: usize,
-    /// What was done.
+    /// The name of the benchmark case.
     pub case: String,
     /// What was measured, with its unit.
     pub measure: &'static str,
     /// Which way is better.
     pub better: Better,
-    /// Medians.
+    /// Each server's median.
     pub values: BTreeMap<ServerKind, f64>,
-    /// What the ratio must be, where something is asked for.
+    /// The thresholds for the ratio, if it has any.
     pub bar: Option<Bar>,
 }
 
@@ -36,7 +36,7 @@ impl Figure {
         self.ratio_to(self.best_etcd()?)
     }
 
-    /// The same to the earlier build.
+    /// Our value divided by that of the earlier build.
     pub fn ratio_to_earlier(&self) -> Option<f64> {
         self.ratio_to(*self.values.get(&ServerKind::Earlier)?)
     }
@@ -46,7 +46,7 @@ impl Figure {
         (ours > 0.0 && other > 0.0).then(|| ours / other)
     }
 
-    /// Whether the bar is met, and the goal; None without a ratio or a bar.
+    /// Whether the ratio meets the required threshold and the goal; `None` without a ratio or thresholds.
     pub fn verdict(&self) -> Option<(bool, bool)> {
         let (ratio, bar) = (self.ratio()?, self.bar?);
         Some((self.better.meets(ratio, bar.first), self.better.meets(ratio, bar.goal)))

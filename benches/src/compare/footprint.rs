@@ -1,4 +1,4 @@
-//! What a server takes besides requests: time to start, memory, disk, idle processor time.
+//! A server's footprint: startup time, memory, disk space and idle CPU time.
 
 use std::collections::BTreeMap;
 use std::thread::sleep;
@@ -15,10 +15,10 @@ use crate::compare::outcome::Outcome;
 use crate::compare::rounds::measure;
 use crate::compare::server::{Server, ServerKind};
 
-/// After load, before memory is read: collectors get a chance.
+/// The pause between a load and reading memory usage, so that garbage collectors can run.
 pub const REST: Duration = Duration::from_secs(3);
 
-/// Memory as people read it.
+/// Bytes per megabyte.
 pub const MB: f64 = 1e6;
 
 const MEMORY: Option<Bar> = Some(Bar::new(0.7, 0.5));

@@ -24,7 +24,7 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Looks around, and measures the disk that holds `directory`.
+    /// Reads the machine's properties, and measures fsync latency on the disk that holds `directory`.
     ///
     /// # Errors
     /// When the disk cannot be written.

@@ -90,7 +90,7 @@ fn one(bench: &Bench, server: &Server, figures: &mut Figures) -> Result<()> {
             push(&mut figures.snapshot_s, seconds);
             push(&mut figures.snapshot_mb, bytes as f64 / MB);
         }
-        // A server may be without the call; its other figures count all the same.
+        // A server may not implement Snapshot; its other results still count.
         Err(error) => bench.say(format!("{}: no snapshot: {error:#}", kind.label())),
     }
 

@@ -89,10 +89,10 @@ const EXAMPLES: &str = "Examples:
   compare --ours /usr/bin/etcd --cases failover        etcd as a stand-in for ours";
 
 impl Options {
-    /// Checks what clap cannot.
+    /// Validates the option values beyond what clap checks.
     ///
     /// # Errors
-    /// Says which option is wrong and what it may be.
+    /// When an option is invalid; the message names it and its allowed values.
     pub fn check(&self) -> Result<()> {
         ensure!((1..=1000).contains(&self.rounds), "--rounds must be between 1 and 1000");
         for seconds in [self.seconds, self.idle_seconds, self.stall_seconds] {
@@ -113,7 +113,7 @@ impl Options {
         Ok(())
     }
 
-    /// Who takes part, in the order of the columns.
+    /// The servers to benchmark, in column order.
     fn kinds(&self) -> BTreeSet<ServerKind> {
         let earlier = self.earlier.as_ref().map(|_| ServerKind::Earlier);
         let other = self.other_etcd.as_ref().map(|_| ServerKind::OtherEtcd);
@@ -130,7 +130,7 @@ impl Options {
         Duration::from_secs_f64(self.seconds)
     }
 
-    /// Measurements that need a fresh or damaged cluster each time are repeated less often.
+    /// The repeat count of measurements that need a fresh or damaged cluster each time: at most 3.
     pub fn repeats(&self) -> usize {
         self.rounds.min(3)
     }
@@ -138,15 +138,15 @@ impl Options {
 
 /// What all measurements share.
 pub struct Bench {
-    /// As given.
+    /// The parsed command line.
     pub options: Options,
-    /// Those that take part, ours first.
+    /// The servers to benchmark, ours first.
     pub servers: Vec<Server>,
     /// All servers' processes; ends them when dropped.
     pub processes: Processes,
     /// Where data directories go; removed when dropped.
     pub directory: TempDir,
-    /// Says on stderr what is going on.
+    /// The progress bar on stderr.
     pub progress: ProgressBar,
 }
 
@@ -180,7 +180,7 @@ impl Bench {
 
 impl Drop for Bench {
     fn drop(&mut self) {
-        self.processes.end_all(); // before the directory goes
+        self.processes.end_all(); // before the directory is removed
     }
 }
 

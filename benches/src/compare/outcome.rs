@@ -1,4 +1,4 @@
-//! Everything a run of `compare` found out.
+//! The results of a `compare` run.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,10 @@ use crate::compare::options::Bench;
 use crate::compare::server::ServerKind;
 use crate::load::Report;
 
-/// One turn of one server.
+/// The result of one turn: one measurement window of one case on one server.
 #[derive(Clone, Debug, Serialize)]
 pub struct Turn {
-    /// What the generator saw.
+    /// The load generator's report.
     pub report: Report,
     /// Server CPU per operation, microseconds, all members.
     pub cpu_us_per_op: f64,
@@ -27,9 +27,9 @@ pub struct Turn {
 pub struct CaseOutcome {
     /// Cluster size.
     pub members: usize,
-    /// As in the table.
+    /// The case's row label in the table.
     pub label: &'static str,
-    /// By server.
+    /// Each server's turns.
     pub turns: BTreeMap<ServerKind, Vec<Turn>>,
 }
 
@@ -44,24 +44,24 @@ impl CaseOutcome {
 /// The whole run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Outcome {
-    /// Where.
+    /// The machine that ran the benchmark.
     pub machine: Machine,
-    /// Measured with the longest waits.
+    /// The disk's own write latency, measured as part of the `stalls` case.
     pub disk_alone: Option<DiskAlone>,
-    /// Who, and which version.
+    /// Each server's version.
     pub servers: BTreeMap<ServerKind, String>,
     /// Turns per case.
     pub rounds: usize,
     /// Length of a turn.
     pub seconds: f64,
-    /// Cases of load.
+    /// The results of the load cases.
     pub cases: Vec<CaseOutcome>,
     /// All figures that are compared, those of the cases included.
     pub figures: Vec<Figure>,
 }
 
 impl Outcome {
-    /// Nothing measured yet.
+    /// An empty result with the machine's description.
     ///
     /// # Errors
     /// When the machine cannot be described.
@@ -78,7 +78,7 @@ impl Outcome {
         })
     }
 
-    /// Adds a figure of which less is better; medians of what was measured.
+    /// Adds a metric for which lower is better, as the median of each server's values.
     pub fn add(
         &mut self,
         members: usize,

@@ -1,5 +1,5 @@
-//! All keys by page, as Kubernetes lists: the first page now, the others as of its revision, while
-//! writes go on. Each answer counts the keys from its page on.
+//! Lists all keys in pages, as Kubernetes does: later pages are read at the first page's revision while writes
+//! continue. Each response counts the keys from its page onward.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use client::{Channel, Credentials, Fields, Keep, Method, block_on, encode};
 /// Keys on a page; Kubernetes' clients ask for 500, its API server for 10,000.
 const PAGE_KEYS: u64 = 1000;
 
-/// A key is created among the others after each so many pages.
+/// A new key is created inside the listed range once per this many pages.
 const PAGES_PER_PUT: u64 = 10;
 
 /// One page may take this long.

@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, bail};
 use rustix::process::{Pid, Signal, kill_process};
 
-/// A server asked to end politely gets this long.
+/// How long a server gets to exit after SIGTERM.
 const END_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 struct Table {
-    /// By pid. A child in here was not reaped, so its pid cannot belong to somebody else.
+    /// The children by PID. None of them has been reaped, so their PIDs cannot have been reused.
     children: BTreeMap<u32, Child>,
     /// The benchmark is ending: nothing may be started any more.
     closed: bool,
@@ -65,10 +65,10 @@ impl Processes {
         }
     }
 
-    /// Asks the process to end and waits for that.
+    /// Sends SIGTERM and waits for the process to exit.
     ///
     /// # Errors
-    /// When it does not in time; it is killed then.
+    /// When the process does not exit in time; it is then killed.
     pub fn terminate(&self, pid: u32) -> Result<()> {
         self.signal(pid, Signal::CONT);
         self.signal(pid, Signal::TERM);
@@ -104,7 +104,7 @@ impl Processes {
     }
 }
 
-/// SIGKILL also ends a stopped process; waiting takes it out of the kernel's table.
+/// Kills and reaps a child. SIGKILL also terminates a stopped process.
 fn end(mut child: Child) {
     let _ = child.kill();
     let _ = child.wait();

@@ -1,4 +1,4 @@
-//! From the start of a member with many keys to its first answer.
+//! Measures the time from starting a member with many keys to its first response.
 
 use anyhow::Result;
 

@@ -1,4 +1,4 @@
-//! The cases of load: all servers in turns, round by round.
+//! Runs the load cases: in each round, every server takes one turn per case.
 
 use anyhow::{Result, anyhow, ensure};
 
@@ -24,7 +24,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     let mut measured: Vec<_> = specs.iter().map(|spec| empty(spec, members)).collect();
     for round in 0..bench.options.rounds {
         for (spec, measured) in specs.iter().zip(&mut measured) {
-            // Another one begins each round, so that nobody always comes first.
+            // Rotate the order each round, so that no server always runs first.
             for index in 0..clusters.len() {
                 let cluster = &clusters[(round + index) % clusters.len()];
                 let kind = cluster.server.kind;
@@ -42,7 +42,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     Ok(())
 }
 
-/// All clusters, loaded and stopped.
+/// Starts one cluster per server, loads its keys and suspends it.
 fn start(bench: &Bench, members: usize) -> Result<Vec<Cluster>> {
     let mut clusters = Vec::new();
     for server in &bench.servers {
@@ -58,7 +58,7 @@ fn start(bench: &Bench, members: usize) -> Result<Vec<Cluster>> {
 /// Runs a load of which every operation must succeed.
 ///
 /// # Errors
-/// When one did not.
+/// When an operation fails.
 pub fn load_keys(cluster: &Cluster, workload: &Workload) -> Result<load::Report> {
     let report = load::run(workload, &mut |_| {})?;
     let (label, expected) = (cluster.server.kind.label(), workload.keyspace.count);
@@ -87,10 +87,10 @@ fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<Turn> {
     Ok(Turn { cpu_us_per_op: used.cpu.as_secs_f64() * 1e6 / report.operations as f64, report })
 }
 
-/// Makes the load and says what the servers used inside the window.
+/// Runs the load, and returns its report and the servers' CPU time within the measurement window.
 ///
 /// # Errors
-/// When the load cannot be made or a member ended.
+/// When the load cannot run or a member has exited.
 pub fn measure(cluster: &Cluster, workload: &Workload) -> Result<(load::Report, Usage)> {
     let mut at: [Result<Usage>; 2] = [Err(anyhow!("no window")), Err(anyhow!("no window"))];
     let report = load::run(workload, &mut |edge| match edge {

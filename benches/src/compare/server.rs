@@ -1,4 +1,4 @@
-//! A server that takes part: which, and where its program is.
+//! A server under test and the path of its program.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -39,20 +39,20 @@ impl ServerKind {
         }
     }
 
-    /// Whether it is what we are measured against.
+    /// Whether this is an etcd release, and so a baseline.
     pub fn is_etcd(self) -> bool {
         !matches!(self, Self::Ours | Self::Earlier)
     }
 }
 
-/// A program that is there and runs.
+/// A server program that was found and can be run.
 #[derive(Clone, Debug)]
 pub struct Server {
-    /// Which one.
+    /// Which of the compared servers this is.
     pub kind: ServerKind,
-    /// Its program.
+    /// The path of the server's executable.
     pub program: PathBuf,
-    /// First line of what it says to `--version`.
+    /// The first line of its `--version` output.
     pub version: String,
 }
 
@@ -60,7 +60,7 @@ impl Server {
     /// Finds the program and asks for its version.
     ///
     /// # Errors
-    /// Says which option helps when the program is not there.
+    /// When the program is missing; the message names the option that sets its path.
     pub fn find(kind: ServerKind, options: &Options) -> Result<Self> {
         let (program, option) = match kind {
             ServerKind::Ours => (options.ours.clone(), "--ours"),

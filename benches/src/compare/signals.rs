@@ -1,4 +1,4 @@
-//! Ctrl-C and SIGTERM, and panics: the servers end with the benchmark.
+//! Kills the servers on Ctrl-C, SIGTERM or a panic.
 
 use std::path::PathBuf;
 
@@ -28,7 +28,7 @@ pub fn end_processes_on_signal(bench: &Bench) {
 
 fn end(processes: &Processes, directory: PathBuf) {
     processes.end_all();
-    let _ = std::fs::remove_dir_all(directory); // as good as it gets on the way out
+    let _ = std::fs::remove_dir_all(directory); // best effort while exiting
     std::process::exit(INTERRUPTED);
 }
 

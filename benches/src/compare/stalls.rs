@@ -1,4 +1,4 @@
-//! The longest waits: puts at a modest rate for long, by themselves and beside a cluster's upkeep.
+//! Worst-case latency: a long run of puts at a modest rate, alone and during cluster maintenance.
 
 use std::time::Duration;
 use std::{io, thread};
@@ -17,7 +17,8 @@ use crate::load::{self, Limit, Report, Workload};
 
 const PUTS_PER_S: u64 = 2_000;
 
-/// A disk may stall seconds after files were deleted: those of the cluster before must not count against the next.
+/// The pause between clusters. A disk may stall for seconds after files are deleted, and the previous cluster's cleanup
+/// must not count against the next.
 const SETTLE: Duration = Duration::from_secs(8);
 
 const STEADY: Option<Bar> = Some(Bar::new(1.0, 0.5));
@@ -26,7 +27,7 @@ const UPKEEP: Option<Bar> = Some(Bar::new(1.0, 0.7));
 /// One window of each kind for each server and repeat.
 ///
 /// # Errors
-/// When a put, or a step of the upkeep, fails.
+/// When a put or a maintenance step fails.
 pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     if !bench.options.wants("stalls") {
         return Ok(());
@@ -74,7 +75,7 @@ fn settle() {
     thread::sleep(SETTLE);
 }
 
-/// A snapshot, a compaction, and the return of a follower that was away for both.
+/// Runs puts during a snapshot, a compaction, and the restart of a follower that was down for both.
 fn beside_upkeep(cluster: &mut Cluster, mut puts: Workload, window: Duration) -> Result<Report> {
     (puts.endpoints, puts.limit) = (cluster.endpoints()?, Limit::Duration(window));
     if let [_, .., follower] = &puts.endpoints[..] {

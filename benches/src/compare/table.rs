@@ -71,7 +71,7 @@ fn write_cases(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     Ok(())
 }
 
-/// Errors are added up, not averaged: one is worth a look.
+/// Each server's errors, summed rather than averaged, because even a single error matters.
 fn errors(case: &CaseOutcome) -> BTreeMap<ServerKind, f64> {
     let total = |turns: &[Turn]| turns.iter().map(|turn| turn.report.errors_total()).sum::<u64>();
     case.turns.iter().map(|(&kind, turns)| (kind, total(turns) as f64)).collect()
@@ -129,7 +129,7 @@ fn ratio_cell(ratio: Option<f64>) -> String {
     ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.2}"))
 }
 
-/// Three digits, thousands apart; a dash for what was not measured.
+/// Formats a value with about three significant digits and thousands separators; a dash if it was not measured.
 fn cell(value: Option<f64>) -> String {
     match value {
         None => "-".to_owned(),

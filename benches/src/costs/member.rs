@@ -14,18 +14,18 @@ use crate::compare::Processes;
 use crate::load::requests;
 use client::{CallError, Channel, Credentials, Keep, Method, block_on, encode};
 
-/// From start to serving.
+/// The time allowed from start until the member serves requests.
 const SERVING_MAX: Duration = Duration::from_secs(30);
-/// Pause between two questions to a member that does not serve yet.
+/// The interval between polls of a member that is not serving yet.
 const POLL: Duration = Duration::from_millis(5);
 
-/// The user of the member that authenticates.
+/// The user name and password for the member with authentication enabled.
 const USER: (&str, &str) = ("root", "secret");
 
 /// Which feature is on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// None.
+    /// Neither TLS nor authentication.
     Plain,
     /// Clients speak TLS.
     Tls,
@@ -37,7 +37,7 @@ impl Kind {
     /// In the order of the table; the first one is what the others are measured against.
     pub const ALL: [Self; 3] = [Self::Plain, Self::Tls, Self::Auth];
 
-    /// For the table.
+    /// The label in the table.
     pub fn label(self) -> &'static str {
         match self {
             Self::Plain => "plain",
@@ -47,15 +47,15 @@ impl Kind {
     }
 }
 
-/// A member that runs; ends with the processes.
+/// A running member. It is killed together with the benchmark's other processes.
 pub struct Member {
     /// Which feature is on.
     pub kind: Kind,
-    /// Its process.
+    /// The member's process ID.
     pub pid: u32,
-    /// Where clients reach it.
+    /// The member's client endpoint.
     pub endpoint: String,
-    /// How they show who they are.
+    /// The TLS settings and token that clients use.
     pub credentials: Credentials,
 }
 

@@ -1,7 +1,7 @@
-//! What security and idle watchers cost, beside the same server without them.
+//! Measures the overhead of TLS, authentication and idle watchers against the same server without them.
 //!
-//! One member each: plain, with TLS, with authentication. They take turns as in `compare`, and only
-//! the one under test runs. Idle watchers are counted in memory of a member of their own.
+//! One member each runs plain, with TLS and with authentication. They take turns as in `compare`, and only the member
+//! under test runs. The memory of idle watchers is measured on a separate member.
 
 mod member;
 mod options;
@@ -18,11 +18,11 @@ use crate::process;
 use member::{Kind, Member};
 use options::Options;
 
-/// What a feature may cost, as part of the throughput without it (benches/README.md).
+/// The allowed overhead, as a fraction of the throughput without the feature (benches/README.md).
 const TLS_COST_MAX: f64 = 0.25;
 const AUTH_COST_MAX: f64 = 0.10;
 
-/// What a turn came to.
+/// The result of one measurement window.
 #[derive(Clone, Copy, Debug)]
 struct Turn {
     operations_per_s: f64,
@@ -51,7 +51,7 @@ pub fn main() -> Result<()> {
     let mut turns = vec![Vec::new(); members.len()];
     for round in 0..options.rounds {
         for index in 0..members.len() {
-            // Another one begins each round, so that nobody always comes first.
+            // Rotate the order each round, so that no member always runs first.
             let at = (round + index) % members.len();
             progress.set_message(members[at].kind.label());
             turns[at].push(turn(&options, &members[at], &processes)?);

@@ -38,10 +38,10 @@ pub struct Options {
 }
 
 impl Options {
-    /// Checks what clap cannot.
+    /// Validates the option values beyond what clap checks.
     ///
     /// # Errors
-    /// Says which option is wrong and what it may be.
+    /// When an option is invalid; the message names it and its allowed values.
     pub fn check(&self) -> Result<()> {
         ensure!((1..=1000).contains(&self.rounds), "--rounds must be between 1 and 1000");
         ensure!((0.1..=3600.0).contains(&self.seconds), "--seconds must be between 0.1 and 3600");
@@ -55,7 +55,8 @@ impl Options {
         Duration::from_secs_f64(self.seconds)
     }
 
-    /// Load before the window opens: connections are made, and with TLS that is most of the work.
+    /// How long the load runs before measuring starts. This covers connection setup, which with TLS is most of the
+    /// work.
     pub fn warmup(&self) -> Duration {
         Duration::from_millis(500)
     }

@@ -1,4 +1,4 @@
-//! What watchers to which nothing happens hold in memory.
+//! Measures the memory used by idle watchers.
 
 use std::path::Path;
 
@@ -12,11 +12,11 @@ use crate::process;
 
 /// Watchers on one stream.
 const PER_STREAM: usize = 100;
-/// What ten thousand of them may take, MB.
+/// The memory limit for 10,000 idle watchers, in MB.
 const MEGABYTES_MAX_PER_10_000: f64 = 15.0;
 const MEGABYTE: f64 = 1_000_000.0;
 
-/// Opens the watchers on a member of their own and says what they took.
+/// Opens the watchers on a separate member and reports the memory they use.
 ///
 /// # Errors
 /// When the member does not start or a watch is not created.
@@ -27,7 +27,7 @@ pub fn measure(options: &Options, directory: &Path, processes: &Processes) -> Re
     let resident = || -> Result<f64> {
         Ok(process::memory(&member.pid.to_string())?.resident_bytes as f64 / MEGABYTE)
     };
-    // A first round with as good as no watchers, so that what a load takes by itself is not counted.
+    // Run once with a single watcher first, so that the load's own memory is not counted.
     run(&member, 1, &mut |_| {})?;
     let before = resident()?;
     let mut with = None;
@@ -47,7 +47,7 @@ pub fn measure(options: &Options, directory: &Path, processes: &Processes) -> Re
     ))
 }
 
-/// One put in a window of half a second, elsewhere than the watchers look.
+/// Keeps `watchers` watches open for a half-second window in which they receive no events.
 fn run(member: &Member, watchers: usize, at: &mut dyn FnMut(Edge)) -> Result<()> {
     let workload = Workload {
         endpoints: vec![member.endpoint.clone()],

@@ -23,15 +23,15 @@ pub struct Keyspace {
     pub key_bytes: usize,
     /// Numbers 0 to count - 1 are used.
     pub count: u64,
-    /// The order of taking them.
+    /// The order in which keys are chosen.
     pub order: Order,
 }
 
 impl Keyspace {
-    /// Checks that every number fits behind the prefix.
+    /// Checks that `key_bytes` is long enough for the prefix and the largest number.
     ///
     /// # Errors
-    /// Says how long keys must be.
+    /// When there are no keys or they are too short; the message gives the required length.
     pub fn check(&self) -> Result<()> {
         ensure!(self.count > 0, "--key-count must be above 0");
         let needed = self.prefix.len() + self.count.to_string().len();

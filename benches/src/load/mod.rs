@@ -1,8 +1,8 @@
-//! Puts one kind of load on any etcd endpoints and says how it went.
+//! The load generator: runs one kind of load against any etcd endpoints and reports throughput and latency.
 //!
-//! Threads (`worker`) each own a single-threaded runtime with a share of the connections and of
-//! the clients; a client is a task that makes one call after the other. `run` leads them through
-//! set-up, warm-up and the measured window, and merges what they counted.
+//! Each thread (`worker`) owns a single-threaded runtime with a share of the connections and clients; a client is a
+//! task that sends requests one at a time. `run` coordinates the workers through setup, warm-up and the measured
+//! window, and merges their counts.
 
 mod cases;
 mod keys;

@@ -220,13 +220,13 @@ impl Options {
         Ok(workload)
     }
 
-    /// Whether a machine reads the outcome.
+    /// Whether to print the report as JSON.
     pub fn json(&self) -> bool {
         self.common.json
     }
 }
 
-/// Shows on stderr where the run is. The bar is drawn at edges only, to leave the cores alone.
+/// Shows the run's phase on stderr. The spinner is redrawn only when the phase changes, so that it uses no CPU time.
 ///
 /// # Errors
 /// Those of `work`.

@@ -17,7 +17,7 @@ const STEP: Duration = Duration::from_micros(500);
 /// Due operations that wait for a free client, per worker; those beyond are counted as not offered.
 const WAITING_MAX: usize = 65_536;
 
-/// Channels for workers that make calls, and the thread that feeds them.
+/// Distributes due operations to the workers' channels at a fixed rate.
 pub struct Pacer {
     senders: Vec<Sender<Instant>>,
     rate: u64,

@@ -1,4 +1,4 @@
-//! The outcome of a run, for people and for machines.
+//! A run's report, as text or JSON.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,19 +17,19 @@ pub struct Report {
     pub operations: u64,
     /// Successes per second.
     pub ops_per_s: f64,
-    /// Half of the successes were quicker.
+    /// The median latency of successful operations.
     pub p50_us: f64,
-    /// 99 of 100 were quicker.
+    /// The 99th percentile latency.
     pub p99_us: f64,
-    /// 999 of 1000 were quicker.
+    /// The 99.9th percentile latency.
     pub p999_us: f64,
-    /// The slowest.
+    /// The maximum latency.
     pub max_us: f64,
     /// Failures by class; never part of the figures above.
     pub errors: BTreeMap<String, u64>,
-    /// The last text of each class.
+    /// The last error message of each class.
     pub error_texts: BTreeMap<String, String>,
-    /// The generator's own processor time per success, to tell its share of the cores.
+    /// The load generator's own CPU time per successful operation, which shows its share of the cores.
     pub generator_cpu_us_per_op: f64,
 }
 

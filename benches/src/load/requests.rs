@@ -55,7 +55,7 @@ pub fn lease_keepalive(id: i64) -> Bytes {
     encode(&LeaseKeepAliveRequest { id })
 }
 
-/// Ends a lease.
+/// Revokes a lease.
 pub fn lease_revoke(id: i64) -> Bytes {
     encode(&LeaseRevokeRequest { id })
 }

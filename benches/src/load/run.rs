@@ -1,4 +1,4 @@
-//! Leads the workers through a run.
+//! Coordinates the workers through a run.
 
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
@@ -15,16 +15,16 @@ use crate::load::worker::{self, Share};
 use crate::load::workload::{Limit, Workload};
 use crate::process;
 
-/// Everybody is set up within this time, or the run fails.
+/// The run fails unless all clients and watchers are set up within this time.
 const SETUP_MAX: Duration = Duration::from_secs(30);
 
 /// A run that counts operations ends after this time in any case.
 const COUNTED_MAX: Duration = Duration::from_secs(1800);
 
-/// Workers end by themselves within 5 s ([`worker::FINISH_MAX`]); this is for the worst.
+/// Workers exit by themselves within 5 s ([`worker::FINISH_MAX`]); this timeout is a backstop.
 const END_MAX: Duration = Duration::from_secs(15);
 
-/// The two moments at which the caller may look at the servers.
+/// The boundaries of the measurement window, at which the caller can sample the servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Edge {
     /// Counting begins.
@@ -33,11 +33,11 @@ pub enum Edge {
     End,
 }
 
-/// Makes the load and blocks until it is over. `edge` is called on this thread.
+/// Runs the load and blocks until it finishes. `edge` is called on this thread.
 ///
 /// # Errors
-/// When the workload makes no sense or clients could not be set up. Failed operations are no
-/// error here: they are in the report.
+/// When the workload is invalid or clients cannot be set up. Failed operations are not an error here: they are counted
+/// in the report.
 pub fn run(workload: &Workload, edge: &mut dyn FnMut(Edge)) -> Result<Report> {
     workload.check()?;
     let budget = match workload.limit {
@@ -48,7 +48,7 @@ pub fn run(workload: &Workload, edge: &mut dyn FnMut(Edge)) -> Result<Report> {
     };
     let shared = Arc::new(Shared::new(budget));
     let outcome = lead(workload, &shared, edge);
-    shared.enter(Phase::Done); // also after an error: nobody is left behind
+    shared.enter(Phase::Done); // also after an error, so that all workers exit
     outcome
 }
 
@@ -65,7 +65,7 @@ fn lead(workload: &Workload, shared: &Arc<Shared>, edge: &mut dyn FnMut(Edge)) -
         let pace = if share.clients > 0 { paces.pop() } else { None };
         let (workload, shared, sender) = (workload.clone(), Arc::clone(shared), sender.clone());
         thread::Builder::new().name(format!("load-{}", share.index)).spawn(move || {
-            // Fails only when the leader gave up waiting.
+            // Fails only if the coordinating thread has stopped waiting.
             let _ = sender.send(worker::run(workload, shared, share, pace));
         })?;
     }

@@ -1,4 +1,4 @@
-//! What all threads of a run look at.
+//! State shared by all threads of a run.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicI64, AtomicU8, AtomicU64, AtomicUsize, Ordering};
@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use tokio::sync::watch;
 
-/// Where a run is. Only moves forward.
+/// The phase of a run. It only moves forward.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     /// Connecting, granting leases, opening watches.
@@ -15,15 +15,15 @@ pub enum Phase {
     Warmup,
     /// Load with counting.
     Measure,
-    /// Finish the calls in flight and go.
+    /// Workers finish the calls in flight and exit.
     Done,
 }
 
-/// Shared by the leading thread and the workers.
+/// State shared by the coordinating thread and the workers.
 pub struct Shared {
     /// For the hot path: one relaxed load per operation.
     phase: AtomicU8,
-    /// For those who wait for a change.
+    /// Notifies tasks that wait for a phase change.
     changes: watch::Sender<Phase>,
     /// Clients and watchers that are set up.
     ready: AtomicUsize,
@@ -33,12 +33,12 @@ pub struct Shared {
     sequence: AtomicU64,
     /// The first failure of a set-up.
     failure: Mutex<Option<String>>,
-    /// Time stamps inside values count from here.
+    /// The origin of the timestamps embedded in values.
     epoch: Instant,
 }
 
 impl Shared {
-    /// A run that has not begun, and how many operations it may start.
+    /// A run in its setup phase that may start `budget` operations.
     pub fn new(budget: i64) -> Self {
         Self {
             phase: AtomicU8::new(Phase::Setup as u8),
@@ -51,7 +51,7 @@ impl Shared {
         }
     }
 
-    /// Moves on.
+    /// Enters `phase` and wakes the tasks that wait for it.
     pub fn enter(&self, phase: Phase) {
         self.phase.store(phase as u8, Ordering::Release);
         self.changes.send_replace(phase);
@@ -79,7 +79,7 @@ impl Shared {
         self.ready.fetch_add(1, Ordering::Release);
     }
 
-    /// How many are set up.
+    /// The number of clients and watchers that are set up.
     pub fn ready(&self) -> usize {
         self.ready.load(Ordering::Acquire)
     }
@@ -105,7 +105,7 @@ impl Shared {
         self.failure.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
     }
 
-    /// Now, nanoseconds since the run was made.
+    /// The current time, in nanoseconds since the run was created.
     pub fn stamp_ns(&self) -> u64 {
         self.epoch.elapsed().as_nanos() as u64
     }

@@ -7,7 +7,7 @@ use hdrhistogram::Histogram;
 
 use client::CallError;
 
-/// Latencies up to here are told apart; longer ones count as this long.
+/// The histogram's upper bound; longer latencies are recorded as this value.
 const LATENCY_MAX: Duration = Duration::from_secs(100);
 
 /// Significant decimal digits of a latency.
@@ -16,13 +16,13 @@ const DIGITS: u8 = 3;
 /// Counts and latencies; those of all workers are merged at the end.
 #[derive(Debug)]
 pub struct Tally {
-    /// Successes: calls, or keys or events where one call brings several.
+    /// Successful operations: calls, or keys or events where one call carries several.
     pub operations: u64,
     /// Nanoseconds.
     latency: Histogram<u64>,
     /// Failures by [`CallError::class`].
     pub errors: BTreeMap<String, u64>,
-    /// The last text seen for each class, for a person to read.
+    /// The last error message of each class.
     pub texts: BTreeMap<String, String>,
 }
 
@@ -39,7 +39,7 @@ impl Default for Tally {
 }
 
 impl Tally {
-    /// Counts a success that brought `operations` and took `latency`.
+    /// Records a successful call that carried `operations` operations and took `latency`.
     pub fn succeeded(&mut self, operations: u64, latency: Duration) {
         self.operations += operations;
         self.latency.saturating_record(latency.as_nanos().max(1) as u64);
@@ -52,7 +52,7 @@ impl Tally {
         self.count(class, 1);
     }
 
-    /// Counts `times` failures without a call to blame, for instance operations never answered.
+    /// Counts `times` failures that have no call error, such as operations that never got a response.
     pub fn count(&mut self, class: String, times: u64) {
         if times > 0 {
             *self.errors.entry(class).or_default() += times;

@@ -22,10 +22,10 @@ use client::{CallError, Channel};
 /// Calls in flight at the end of the window get this long; then they count as unanswered.
 pub const FINISH_MAX: Duration = Duration::from_secs(5);
 
-/// Pause of a client after a transport error: a server that is away must not be hammered.
+/// A client's pause after a transport error, so that it does not flood an unavailable server.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 
-/// What one worker takes of the whole.
+/// One worker's share of the workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Share {
     /// Which worker, from 0.
@@ -59,7 +59,7 @@ impl Share {
             .collect()
     }
 
-    /// Clients and watchers.
+    /// The number of clients plus watchers.
     pub fn tasks(&self) -> usize {
         self.clients + self.watchers
     }
@@ -67,11 +67,11 @@ impl Share {
 
 /// What the tasks of one worker share; they take turns on one thread.
 pub struct Worker {
-    /// What to do.
+    /// The workload to generate.
     pub workload: Workload,
     /// The state of the run.
     pub shared: Arc<Shared>,
-    /// What is put; the same bytes every time.
+    /// The value of every put.
     pub value: bytes::Bytes,
     channels: Vec<Channel>,
     tally: RefCell<Tally>,
@@ -100,7 +100,7 @@ pub fn run(
     worker.tally.take()
 }
 
-/// Starts everybody, waits for the callers, ends the watchers.
+/// Starts all clients and watchers, waits for the clients to finish, then stops the watchers.
 async fn drive(worker: &Rc<Worker>, share: Share) {
     let mut watchers = JoinSet::new();
     for index in 0..share.watchers {
@@ -160,7 +160,8 @@ impl Worker {
         self.shared.reached(Phase::Warmup).await;
     }
 
-    /// When the next operation began or was due; None when the client shall end.
+    /// Waits until the next operation may start, and returns the time from which its latency counts; `None` when the
+    /// client should stop.
     pub async fn next(&self) -> Option<Instant> {
         if self.shared.done() {
             return None;
@@ -180,7 +181,7 @@ impl Worker {
         self.settle_many(started, outcome, 1).await;
     }
 
-    /// As [`settle`](Self::settle), for a call that brought several operations.
+    /// As [`settle`](Self::settle), for a call that carries several operations.
     pub async fn settle_many<T>(
         &self,
         started: Instant,
@@ -231,7 +232,7 @@ impl Worker {
         SmallRng::seed_from_u64(client as u64)
     }
 
-    /// Sets up a client within a time, or fails the run.
+    /// Runs a client's setup with a timeout. A failure fails the whole run.
     pub async fn set_up<T>(&self, setup: impl Future<Output = Result<T, CallError>>) -> Option<T> {
         let outcome = timeout(Duration::from_secs(20), setup).await;
         match outcome.unwrap_or(Err(CallError::Reply("set-up took too long"))) {

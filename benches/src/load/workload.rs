@@ -19,7 +19,7 @@ pub enum Case {
     Txn,
     /// One key per operation.
     Get {
-        /// Answered by the member from what it has, without asking the leader.
+        /// Served from the member's local state, without contacting the leader.
         serializable: bool,
     },
     /// Several neighbouring keys per operation.
@@ -36,9 +36,9 @@ pub enum Case {
     },
     /// One lease and one stream per client, one renewal per operation.
     LeaseKeepalive,
-    /// Watches on one key each time it is put; an operation is an event delivered.
+    /// Watchers receive an event for every put; an operation is one delivered event.
     Watch {
-        /// How many watch, all of them all keys.
+        /// The number of watchers; each watches all keys.
         watchers: usize,
         /// gRPC streams they are spread over. One client process of etcd's library has one stream
         /// for all its watches, so a stream stands for a process.
@@ -63,27 +63,27 @@ pub enum Limit {
 /// Everything the generator needs to know.
 #[derive(Clone, Debug)]
 pub struct Workload {
-    /// `host:port`; connections take them in turns, in this order.
+    /// `host:port` addresses, assigned to connections round-robin in this order.
     pub endpoints: Vec<String>,
     /// The kind of load.
     pub case: Case,
     /// HTTP/2 connections in all, at least one per thread.
     pub connections: usize,
-    /// Calls in flight at most. For [`Case::Watch`]: those who put.
+    /// The maximum number of calls in flight. For [`Case::Watch`], the number of writers.
     pub clients: usize,
     /// Threads with a runtime each.
     pub threads: usize,
     /// The measured window.
     pub limit: Limit,
-    /// Load before the window opens; none when operations are counted.
+    /// How long the load runs before measuring starts; unused when the limit is an operation count.
     pub warmup: Duration,
     /// Which keys.
     pub keyspace: Keyspace,
     /// Length of values put.
     pub value_bytes: usize,
-    /// Operations per second to offer, whatever the server does; None for as many as it takes.
+    /// Operations per second to offer, regardless of the server's speed; `None` for as many as the server can handle.
     pub rate: Option<u64>,
-    /// Who makes the load.
+    /// The clients' TLS settings and auth token.
     pub credentials: Credentials,
 }
 
@@ -91,7 +91,7 @@ impl Workload {
     /// Checks that the numbers fit together.
     ///
     /// # Errors
-    /// Says which option is wrong and what it must be.
+    /// When an option is invalid; the message names it and its allowed values.
     pub fn check(&self) -> Result<()> {
         ensure!(!self.endpoints.is_empty(), "--endpoints needs at least one host:port");
         ensure!(self.threads > 0 && self.clients > 0, "--threads and --clients must be above 0");

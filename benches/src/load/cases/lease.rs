@@ -4,7 +4,7 @@ use crate::load::requests;
 use crate::load::worker::Worker;
 use client::{CallError, Channel, Fields, Keep, Method, Stream, header_revision};
 
-/// Longer than any run, so that no lease ends in between.
+/// Longer than any run, so that no lease expires during one.
 const TTL_S: i64 = 3600;
 
 /// A granted lease.
@@ -36,13 +36,13 @@ impl Lease {
         }
     }
 
-    /// Opens the stream anew after a failure.
+    /// Reopens the keep-alive stream after a failure.
     pub async fn reopen(&mut self, channel: &Channel) -> Result<(), CallError> {
         self.stream = channel.stream(Method::LeaseKeepAlive).await?;
         Ok(())
     }
 
-    /// Ends the lease, and with it the keys attached to it.
+    /// Revokes the lease, which deletes its keys.
     pub async fn revoke(self, worker: &Worker, channel: &Channel) {
         let frame = requests::lease_revoke(self.id);
         if let Err(error) = channel.call(Method::LeaseRevoke, frame, Keep::Head).await {

@@ -19,7 +19,7 @@ const NAMESPACE_KEYS: u64 = 1000;
 /// Page of a list: half a namespace, so the reply says that there is more.
 const PAGE_KEYS: u64 = 500;
 
-/// Objects one client created and has not deleted yet; with this many, it deletes.
+/// The most live objects that one client may have created; at this limit it deletes instead of creating.
 const CREATED_MAX: usize = 100;
 
 /// KeyValue.mod_revision.
@@ -107,7 +107,7 @@ impl Actor<'_> {
         Ok(())
     }
 
-    /// A conflict with another client is an answer too; the next update begins with a read.
+    /// A conflict with another client counts as a success; the next update then starts with a read.
     async fn update(&mut self, key: Bytes, revision: i64) -> Result<(), CallError> {
         let value = self.worker.value.clone();
         let frame = requests::put_if_unchanged(key.clone(), value, revision, 0);
@@ -118,7 +118,7 @@ impl Actor<'_> {
 
     async fn create(&mut self) -> Result<(), CallError> {
         let keyspace = &self.worker.workload.keyspace;
-        // Behind all keys of the keyspace, so that lists and gets never meet them.
+        // The name sorts after the whole keyspace, so that lists and gets never see these keys.
         let name = format!("{}~{:04}/{:08}", keyspace.prefix, self.number, self.creations);
         self.creations += 1;
         let (key, value) = (Bytes::from(name), self.worker.value.clone());

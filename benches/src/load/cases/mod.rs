@@ -33,7 +33,7 @@ pub async fn client(worker: Rc<Worker>, number: usize) {
     }
 }
 
-/// A watcher: opens a stream with its watches, says so, listens until it is dropped.
+/// Runs a watcher: opens a stream with its watches, reports that it is ready, and listens until it is dropped.
 pub async fn watcher(worker: Rc<Worker>, number: usize) {
     match worker.workload.case {
         Case::Watch { watchers, streams } => {

@@ -22,7 +22,7 @@ pub async fn client(worker: &Worker, number: usize, keys: u64, serializable: boo
     }
 }
 
-/// One key must be there; of a list, which is not decoded, at least so many bytes.
+/// Checks that a get found its key. A list response is not decoded, so only its minimum size is checked.
 fn check(reply: &Reply, keys: u64, key_bytes: usize) -> Result<(), CallError> {
     if keys == 1 {
         let found = Fields::bytes(&reply.message, 2).is_some() || reply.bytes > reply.message.len();

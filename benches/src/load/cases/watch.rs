@@ -64,7 +64,7 @@ async fn listen(worker: &Worker, number: usize, watches: usize, seen: &mut dyn F
 async fn open(worker: &Worker, number: usize, watches: usize) -> Result<Stream, CallError> {
     let keyspace = &worker.workload.keyspace;
     let mut stream = worker.channel(number).stream(Method::Watch).await?;
-    // One after the other; nobody puts yet, so nothing but the answers can arrive.
+    // Create the watches one at a time. No puts have started, so only the creation responses can arrive.
     for _ in 0..watches {
         stream.send(requests::watch(keyspace.key(0), keyspace.key(keyspace.count)))?;
         let created = stream.next().await?.ok_or(CallError::Reply("watch stream ended"))?;
