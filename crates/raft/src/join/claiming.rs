@@ -11,6 +11,7 @@ use super::{JoinProgress, Joiner, Round};
 use crate::controller::{Claim, ClaimAnswer, ClaimKind, INCARNATION_TAKEN};
 use crate::fail_point::fail_point;
 use crate::machine::blocking;
+use crate::marker::Agent;
 use crate::refusal::StartFault;
 use crate::start::StartError;
 
@@ -29,7 +30,11 @@ impl Joiner<'_> {
         // Whoever claims founds nothing any more.
         self.reception.present(None);
         let disk = blocking(|| directory.disk_space(cluster))?;
-        let space = SpaceNeeded::of(cluster, answers, disk.former_bytes);
+        let own = Agent {
+            name: self.settings.name.clone(),
+            peer_urls: self.config.advertise_peer_urls.clone(),
+        };
+        let space = SpaceNeeded::of(cluster, &own, answers, disk.former_bytes);
         if space.missing_bytes(disk.free_bytes, disk.redundant_bytes) > 0 {
             return Ok(Round::after(format!(
                 "not enough disk space in {} for the data of cluster {cluster:x}; enlarge the disk, or \

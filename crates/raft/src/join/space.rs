@@ -1,6 +1,7 @@
 //! Whether the cluster's data fit on this disk beside what earlier members left there: pure functions.
 
 use super::probe::Answer;
+use crate::marker::Agent;
 
 /// The raft log and the database's write-ahead file need about this much beside a large database.
 const WORKING_BYTES: u64 = 64 << 20;
@@ -12,20 +13,26 @@ pub(super) struct SpaceNeeded {
     pub(super) least_bytes: u64,
     /// Below this, redundant archives are emptied.
     pub(super) wanted_bytes: u64,
-    /// A quorum answers, and at least two other members hold the data.
+    /// A quorum answers, and has at least two voters besides the member that the joining one replaces.
     pub(super) may_empty_archives: bool,
 }
 
 impl SpaceNeeded {
     /// By what the members of `cluster` report. Released versions report no size: `former_bytes`, the largest
-    /// member that this directory has held, stands in.
-    pub(super) fn of(cluster: u64, answers: &[Answer], former_bytes: u64) -> Self {
+    /// member that this directory has held, stands in. Nor do they tell voters from learners, so no archive is
+    /// emptied on their word. `own` is the joining member.
+    pub(super) fn of(cluster: u64, own: &Agent, answers: &[Answer], former_bytes: u64) -> Self {
         let members = || answers.iter().filter(|it| it.found.cluster == cluster);
         let running = || members().filter_map(Answer::running);
         let least_bytes = running().map(|it| it.in_use_bytes).min().unwrap_or_default();
         let reported = running().map(|it| it.database_bytes).max().filter(|bytes| *bytes > 0);
         let size = reported.unwrap_or(former_bytes).max(least_bytes);
-        let holders = members().filter(|it| it.has_quorum()).map(|it| it.found.members.len());
+        let is_other = |voter: &&Agent| {
+            voter.name != own.name && !voter.peer_urls.iter().any(|url| own.peer_urls.contains(url))
+        };
+        let holders = running()
+            .filter(|it| it.has_quorum)
+            .map(|it| it.voters.iter().filter(is_other).count());
         Self {
             least_bytes,
             wanted_bytes: size.saturating_add(size / 4).saturating_add(size.min(WORKING_BYTES)),

@@ -66,6 +66,8 @@ pub(crate) struct Running {
     pub(crate) database_bytes: u64,
     /// The bytes that count towards the quota.
     pub(crate) in_use_bytes: u64,
+    /// The voters of its membership. Released versions report none.
+    pub(crate) voters: Vec<Agent>,
 }
 
 impl Presence {
@@ -81,6 +83,7 @@ impl Presence {
             named.map(|it| it.id.0).collect()
         };
         let last = shared.raft.data_metrics().borrow_watched().last_log;
+        let voters = shared.members().into_iter().filter(|it| it.votes);
         let holding = Holding::Running(Running {
             has_quorum: shared.sees_quorum(),
             last: last.map(|last| (last.leader_id.term, last.index)),
@@ -92,6 +95,7 @@ impl Presence {
             keeps_predecessor: shared.keeps_predecessor(),
             database_bytes: shared.local.machine.backend.size_bytes(),
             in_use_bytes: shared.local.machine.store.read(|store| store.bytes_in_use()),
+            voters: voters.map(|it| Agent { name: it.name, peer_urls: it.peer_urls }).collect(),
         });
         Self { agent: Agent { name, peer_urls: listed.peer_urls }, token: owner.token, holding }
     }

@@ -161,12 +161,21 @@ fn rule_4_auto_goes_on_from_superseded_data_only_when_they_are_the_last() {
 #[test]
 fn rule_9_archives_make_way_only_for_data_that_two_others_have() {
     let sized = Running { database_bytes: 120, in_use_bytes: 100, ..quorum() };
-    let needed = |members| SpaceNeeded::of(CLUSTER, &[running(members, sized.clone())], 0);
-    assert_eq!(needed(&[2, 3]).wanted_bytes, 270);
-    assert_eq!(needed(&[2, 3]).missing_bytes(80, 110), 0);
-    assert_eq!(needed(&[2, 3]).missing_bytes(80, 0), 20);
-    assert_eq!(needed(&[2]).missing_bytes(80, 110), 20);
-    let of_released = SpaceNeeded::of(CLUSTER, &[quorate()], 100);
+    let needed = |own: &Agent, voters: &[&str]| {
+        let voters = voters.iter().copied().map(agent).collect();
+        let answer = running(&[1, 2, 3], Running { voters, ..sized.clone() });
+        SpaceNeeded::of(CLUSTER, own, &[answer], 0)
+    };
+    let of_three = needed(&agent("a"), &["a", "b", "c"]);
+    assert_eq!(of_three.wanted_bytes, 270);
+    assert_eq!((of_three.missing_bytes(80, 110), of_three.missing_bytes(80, 0)), (0, 20));
+    // The third member is a learner, and `a` is replaced by name or by address.
+    for (name, at) in [("a", "a"), ("a", "x"), ("x", "a")] {
+        let own = Agent { name: name.to_owned(), ..agent(at) };
+        assert_eq!(needed(&own, &["a", "b"]).missing_bytes(80, 110), 20);
+    }
+    let of_released = SpaceNeeded::of(CLUSTER, &agent("a"), &[quorate()], 100);
+    assert!(!of_released.may_empty_archives);
     assert_eq!((of_released.least_bytes, of_released.wanted_bytes), (0, 225));
 }
 
