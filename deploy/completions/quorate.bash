@@ -43,6 +43,9 @@ _quorate() {
             quorate__subcmd__admin,compact)
                 cmd="quorate__subcmd__admin__subcmd__compact"
                 ;;
+            quorate__subcmd__admin,confirm-move)
+                cmd="quorate__subcmd__admin__subcmd__confirm__subcmd__move"
+                ;;
             quorate__subcmd__admin,defragment)
                 cmd="quorate__subcmd__admin__subcmd__defragment"
                 ;;
@@ -849,7 +852,7 @@ _quorate() {
             return 0
             ;;
         quorate__subcmd__admin)
-            opts="-h --socket --timeout-s --help status leave remove compact defragment disarm reset-password recover lock"
+            opts="-h --socket --timeout-s --help status leave remove compact defragment disarm reset-password confirm-move recover lock"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -881,6 +884,28 @@ _quorate() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout-s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        quorate__subcmd__admin__subcmd__confirm__subcmd__move)
+            opts="-h --socket --timeout-s --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
                 --socket)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0

@@ -98,6 +98,8 @@ enum Verb {
         #[arg(long)]
         v2: bool,
     },
+    /// State that this member no longer runs at its old address, so that it takes part from the new one.
+    ConfirmMove,
     /// Recover from quorum loss: compare the survivors and print a plan, or carry out a confirmed plan.
     Recover {
         /// The plan's confirmation token. Makes this member the only member of a new cluster.
@@ -200,6 +202,7 @@ fn request(verb: Verb) -> (Method, String, Option<Value>) {
         Verb::ResetPassword { user, v2 } => {
             post("/v1/reset-password", json!({ "user": user, "v2": v2 }))
         }
+        Verb::ConfirmMove => post("/v1/confirm-move", json!({})),
         Verb::Recover { confirm: None, .. } => (Method::GET, "/v1/recovery".to_owned(), None),
         Verb::Recover { confirm, bump_revision } => {
             post("/v1/recovery", json!({ "confirm": confirm, "bump_revision": bump_revision }))
@@ -278,6 +281,7 @@ mod tests {
                 "/v1/turn",
                 Some(json!({ "name": "restart", "ttl_s": 5 })),
             ),
+            ("confirm-move", "POST", "/v1/confirm-move", Some(json!({}))),
             ("recover", "GET", "/v1/recovery", None),
             (
                 "recover --confirm 1f --bump-revision 0",

@@ -24,6 +24,7 @@ enum Call {
     Defragment,
     Disarm,
     ResetPassword,
+    ConfirmMove,
     TakeLock,
     ReleaseLock,
     PlanRecovery,
@@ -39,6 +40,7 @@ const ROUTES: &[(&str, &[(Method, Call)])] = &[
     ("/v1/defragment", &[(Method::POST, Call::Defragment)]),
     ("/v1/alarms/disarm", &[(Method::POST, Call::Disarm)]),
     ("/v1/reset-password", &[(Method::POST, Call::ResetPassword)]),
+    ("/v1/confirm-move", &[(Method::POST, Call::ConfirmMove)]),
     ("/v1/recovery", &[(Method::GET, Call::PlanRecovery), (Method::POST, Call::Recover)]),
     ("/v1/turn", &[(Method::POST, Call::TakeLock), (Method::DELETE, Call::ReleaseLock)]),
 ];
@@ -77,6 +79,7 @@ async fn dispatch(call: Call, lifecycle: &Arc<Lifecycle>, request: Request<Incom
         Call::Defragment => response::of(calls::defragment(lifecycle, request).await),
         Call::Disarm => response::of(calls::disarm(lifecycle, request).await),
         Call::ResetPassword => response::of(calls::reset_password(lifecycle, request).await),
+        Call::ConfirmMove => response::of(calls::confirm_move(lifecycle, request).await),
         Call::PlanRecovery => response::of(calls::plan_recovery(lifecycle).await),
         Call::Recover => response::of(calls::recover(lifecycle, request).await),
         Call::TakeLock => response::of(calls::take_lock(lifecycle, request).await),

@@ -50,8 +50,17 @@ const START: [&str; 6] = ["start", "server", "serve", "run", "etcd", "quorate"];
 
 /// The commands of `quorate admin`. `lock` is listed by its old name `turn`, because etcdctl has a `lock`
 /// too.
-const OF_ADMIN: [&str; 8] =
-    ["status", "leave", "remove", "compact", "defragment", "disarm", "reset-password", "turn"];
+const OF_ADMIN: [&str; 9] = [
+    "status",
+    "leave",
+    "remove",
+    "compact",
+    "defragment",
+    "disarm",
+    "reset-password",
+    "confirm-move",
+    "turn",
+];
 
 /// Commands of etcdctl.
 const OF_ETCDCTL: [&str; 22] = [

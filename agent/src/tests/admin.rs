@@ -181,6 +181,7 @@ async fn before_there_is_a_member_only_the_status_answers() {
         ("/v1/compact", json!({})),
         ("/v1/defragment", json!({})),
         ("/v1/alarms/disarm", json!({})),
+        ("/v1/confirm-move", json!({})),
         ("/v1/leave", json!({})),
         ("/v1/remove", json!({ "member": "b" })),
         ("/v1/turn", json!({ "name": "restart" })),

@@ -66,7 +66,9 @@ mod witness;
 
 pub use check::check;
 pub use config::{Config, DiskSettings, PeerListener, ReverseLookup};
-pub use controller::{LeaveError, Operation, OperationKind, RemovalReason, RemoveError, Tombstone};
+pub use controller::{
+    LeaveError, MoveRefused, Operation, OperationKind, RemovalReason, RemoveError, Tombstone,
+};
 pub use durations::{DurationCounts, DurationHistogram};
 pub use fail_point::fail_point;
 pub use founding::BootstrapPolicy;

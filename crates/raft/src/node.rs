@@ -25,7 +25,8 @@ use tokio::task::JoinSet;
 use crate::candidacy::Candidacy;
 use crate::codec::Wire;
 use crate::controller::{
-    LeaveError, Operation, RemovalReason, RemoveError, Retirement, SlowSyncs, Tombstone, Unchanged,
+    Hold, LeaveError, MoveRefused, Operation, RemovalReason, RemoveError, Retirement, SlowSyncs,
+    Tombstone, Unchanged,
 };
 use crate::departure::Departure;
 use crate::failover::Failover;
@@ -68,6 +69,7 @@ pub(crate) struct Shared {
     /// Membership changes happen one at a time.
     pub(crate) changing: Mutex<()>,
     pub(crate) departure: Departure,
+    pub(crate) hold: Hold,
     /// Since when this member leads.
     pub(crate) leading: SyncMutex<Leading>,
     pub(crate) request_timeout: Duration,
@@ -275,6 +277,16 @@ impl Node {
     /// The members, by id.
     pub fn members(&self) -> Vec<MemberInfo> {
         self.shared.members()
+    }
+
+    /// Takes the operator's word that the original at this member's old address no longer runs, and lets the
+    /// member take part in raft. Returns whether it was held. The confirmation is not stored.
+    ///
+    /// # Errors
+    /// When the original answers this member or a peer, or has done so before: it may have voted and
+    /// acknowledged entries that this directory lacks. Also when the seeds lead to copies.
+    pub async fn confirm_move(&self) -> Result<bool, MoveRefused> {
+        self.shared.confirm_move().await
     }
 
     /// Peer URLs that members have announced, this one too, and that the membership does not have yet.

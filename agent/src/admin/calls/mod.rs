@@ -1,6 +1,7 @@
 //! The handlers of the admin API.
 
 mod compact;
+mod confirm_move;
 mod defragment;
 mod disarm;
 mod leave;
@@ -12,6 +13,7 @@ mod reset_password;
 use std::sync::Arc;
 
 pub use compact::compact;
+pub use confirm_move::confirm_move;
 pub use defragment::defragment;
 pub use disarm::disarm;
 use http::StatusCode;

@@ -6,6 +6,8 @@ use std::sync::atomic::Ordering;
 
 use futures::future::join_all;
 use storage::BootRecord;
+use thiserror::Error;
+use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use super::moves::{
@@ -31,7 +33,54 @@ struct Sighting {
     running: Running,
 }
 
+/// What the search for this member's original needs.
+pub(crate) struct Hold {
+    /// The peer URLs of this process.
+    pub(super) advertised: Vec<String>,
+    /// `None` without self-healing: such a member announces nothing and, as in etcd, may run with stale flags,
+    /// so only a running original holds it.
+    pub(super) seeds: Option<SeedSource>,
+    /// The original was found running, even if the mark could not be written. Locked for a whole search, so that
+    /// the operator's confirmation cannot overtake a search that finds the original.
+    is_copy: Mutex<bool>,
+}
+
+impl Hold {
+    pub(crate) fn new(config: &Config) -> Self {
+        Self {
+            advertised: config.advertise_peer_urls.clone(),
+            seeds: config.join.as_ref().map(|join| join.seeds.clone()),
+            is_copy: Mutex::new(false),
+        }
+    }
+}
+
+/// Why [`crate::Node::confirm_move`] leaves the member out of raft, with the remedy.
+#[derive(Debug, Error)]
+#[error("cannot confirm the move: {0}")]
+pub struct MoveRefused(String);
+
 impl Shared {
+    /// See [`crate::Node::confirm_move`].
+    pub(crate) async fn confirm_move(&self) -> Result<bool, MoveRefused> {
+        let mut is_copy = self.hold.is_copy.lock().await;
+        if !self.local.is_held.load(Ordering::Acquire) {
+            return Ok(false);
+        }
+        let listed = self.listed_urls(self.local.member);
+        let refusal = match self.check_move(&mut is_copy, true).await {
+            MoveDecision::Unconfirmed(_) => Some(format!(
+                "a member of this cluster is starting at the old address {listed}; retry when it has started"
+            )),
+            decision => self.explain(&decision, &listed),
+        };
+        if let Some(reason) = refusal {
+            return Err(MoveRefused(reason));
+        }
+        tracing::warn!(old_address = %listed, "the operator confirmed that this member has moved");
+        Ok(true)
+    }
+
     /// Opens the peer connections, unless this member may run somewhere else than `membership` says: it advertises
     /// other URLs, or only IP addresses that it does not listen on. A member without peers cannot disturb any.
     /// Called once, before the peer port is served.
@@ -66,43 +115,59 @@ impl Shared {
         !matches!(blocking(|| self.local.data_dir.boot_record(BootRecord::Copy)), Ok(None))
     }
 
-    /// Returns once this member takes part in raft. `seeds` is `None` without self-healing: such a member
-    /// announces nothing and, as in etcd, may run with stale flags, so only a running original holds it.
-    pub(super) async fn wait_for_release(&self, advertised: &[String], seeds: Option<&SeedSource>) {
-        let (began, mut is_copy) = (Instant::now(), self.is_known_copy());
-        while self.local.is_held.load(Ordering::Acquire) {
-            let listed = self.listed_urls(self.local.member);
-            // Behind a forwarded port the listed address is its own, and there is nothing to announce.
-            let seeds = seeds.filter(|_| listed != advertised.join(","));
-            let mut facts = MoveFacts {
-                member: self.local.member,
-                voters: self.membership().get_joint_config().clone(),
-                old_address: self
-                    .probe_old_address(self.local.member, Some(self.local.process))
-                    .await,
-                confirmed: BTreeSet::new(),
-                is_known_copy: is_copy,
-                is_among_copies: false,
-                is_decided: seeds.is_none(),
-            };
-            let is_open = !is_copy && facts.old_address <= OldAddress::Silent;
-            if let Some(seeds) = seeds.filter(|_| is_open) {
-                self.ask_peers(&mut facts, advertised, seeds).await;
+    /// Returns once this member takes part in raft.
+    pub(super) async fn wait_for_release(&self) {
+        let began = Instant::now();
+        loop {
+            let mut is_copy = self.hold.is_copy.lock().await;
+            let decision = self.check_move(&mut is_copy, false).await;
+            if decision == MoveDecision::Release {
+                return;
             }
-            let decision = decide(&facts);
-            match &decision {
-                MoveDecision::Release => return self.release(),
-                MoveDecision::Copy => {
-                    is_copy = true;
-                    self.record_copy(&listed);
-                }
-                MoveDecision::AmongCopies | MoveDecision::Unconfirmed(_) => {}
-            }
-            if is_copy || began.elapsed() >= REPORTED_AFTER * self.election_timeout {
+            if *is_copy || began.elapsed() >= REPORTED_AFTER * self.election_timeout {
+                let listed = self.listed_urls(self.local.member);
                 self.upkeep.waits.set(WAIT, self.explain(&decision, &listed));
             }
-            tokio::time::sleep(self.election_timeout / if is_copy { 1 } else { 4 }).await;
+            let pause = self.election_timeout / if *is_copy { 1 } else { 4 };
+            drop(is_copy);
+            tokio::time::sleep(pause).await;
         }
+    }
+
+    /// Looks for the original once, and releases this member or marks it as a copy if the facts say so.
+    /// `is_copy` is the locked [`Hold::is_copy`].
+    async fn check_move(&self, is_copy: &mut bool, is_operator_confirmed: bool) -> MoveDecision {
+        if !self.local.is_held.load(Ordering::Acquire) {
+            return MoveDecision::Release;
+        }
+        *is_copy |= self.is_known_copy();
+        let (listed, advertised) = (self.listed_urls(self.local.member), &self.hold.advertised);
+        // Behind a forwarded port the listed address is its own, and there is nothing to announce.
+        let seeds = self.hold.seeds.as_ref().filter(|_| listed != advertised.join(","));
+        let mut facts = MoveFacts {
+            member: self.local.member,
+            voters: self.membership().get_joint_config().clone(),
+            old_address: self.probe_old_address(self.local.member, Some(self.local.process)).await,
+            confirmed: BTreeSet::new(),
+            is_known_copy: *is_copy,
+            is_among_copies: false,
+            is_decided: seeds.is_none(),
+            is_operator_confirmed,
+        };
+        let is_open = !*is_copy && facts.old_address <= OldAddress::Silent;
+        if let Some(seeds) = seeds.filter(|_| is_open) {
+            self.ask_peers(&mut facts, advertised, seeds).await;
+        }
+        let decision = decide(&facts);
+        match &decision {
+            MoveDecision::Release => self.release(),
+            MoveDecision::Copy => {
+                *is_copy = true;
+                self.record_copy(&listed);
+            }
+            MoveDecision::AmongCopies | MoveDecision::Unconfirmed(_) => {}
+        }
+        decision
     }
 
     fn record_copy(&self, listed: &str) {
@@ -132,7 +197,8 @@ impl Shared {
                 let names: Vec<_> = missing.iter().map(|id| self.name_of(*id)).collect();
                 format!(
                     "this member may still run at its old address {listed}, and too few voters confirm the \
-                     move; make these reachable: {}. If they are lost for good, run quorate recover",
+                     move; make these reachable: {}. Or, if you are certain that it no longer runs there, run \
+                     quorate admin confirm-move on this member",
                     if names.is_empty() { listed.to_owned() } else { names.join(", ") }
                 )
             }
@@ -149,7 +215,7 @@ impl Shared {
         let membership = self.membership();
         let urls = membership.get_node(&member).into_iter().flat_map(|peer| &peer.peer_urls);
         let probes = urls.filter_map(|url| PeerAddress::parse(url)).map(async |address| {
-            classify(self.survey(&address).await, self.local.cluster, member, mover)
+            classify(self.survey(&address).await, &address, self.local.cluster, member, mover)
         });
         join_all(probes).await.into_iter().max().unwrap_or(OldAddress::Vacated)
     }
@@ -221,6 +287,7 @@ impl Shared {
 /// What an answer from the old address of `member` shows.
 fn classify(
     answer: io::Result<(Discovered, Option<Presence>)>,
+    address: &PeerAddress,
     cluster: u64,
     member: u64,
     mover: Option<u64>,
@@ -236,6 +303,10 @@ fn classify(
         }
     };
     let is_member = found.speaker.map(|it| it.member == member);
+    let others = found.members.iter().filter(|it| it.id != member);
+    let is_taken_over = others
+        .flat_map(|it| &it.peer_urls)
+        .any(|url| PeerAddress::parse(url).as_ref() == Some(address));
     match (presence.map(|it| it.holding), is_member) {
         _ if found.cluster != cluster => OldAddress::Vacated,
         (Some(Holding::Starting), _) => OldAddress::Starting,
@@ -243,8 +314,33 @@ fn classify(
             OldAddress::Own
         }
         (Some(Holding::Running(_)), Some(true)) => OldAddress::Occupied,
-        // The first release does not say which member answers; it is most likely the one listed there.
-        (None, None) if !found.members.is_empty() => OldAddress::Occupied,
+        // The first release does not say which member answers; it is most likely the one that it lists there.
+        (None, None) if !found.members.is_empty() && !is_taken_over => OldAddress::Occupied,
         _ => OldAddress::Vacated,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::machine::Lineage;
+    use crate::peer::DiscoveredMember;
+
+    #[test]
+    fn a_first_release_member_is_the_original_unless_it_lists_another_member_at_the_address() {
+        const OLD: &str = "http://127.0.0.1:1";
+        let address = PeerAddress::parse(OLD).expect("a URL");
+        let with_second_at = |url| {
+            let members = [(1, OLD), (2, url)].map(|(id, url): (u64, &str)| DiscoveredMember {
+                id,
+                peer_urls: vec![url.to_owned()],
+                is_pinned: true,
+            });
+            let (members, lineage) = (members.to_vec(), Lineage::default());
+            let found = Discovered { cluster: 7, members, removed: vec![], speaker: None, lineage };
+            classify(Ok((found, None)), &address, 7, 1, Some(9))
+        };
+        assert_eq!(with_second_at("http://127.0.0.1:2"), OldAddress::Occupied);
+        assert_eq!(with_second_at(OLD), OldAddress::Vacated);
     }
 }

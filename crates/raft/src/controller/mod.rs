@@ -15,6 +15,8 @@ mod admission;
 mod claim;
 mod claims;
 #[cfg(test)]
+mod copy_tests;
+#[cfg(test)]
 mod crash_tests;
 mod drive;
 mod farewell;
@@ -44,6 +46,8 @@ pub(crate) use admission::{INCARNATION_TAKEN, Life};
 pub(crate) use claim::{Claim, ClaimAnswer, ClaimKind, STANDBY};
 pub(crate) use first_sync::watch_first_sync;
 pub(crate) use forgotten::ask_seeds_when_forgotten;
+pub(crate) use hold::Hold;
+pub use hold::MoveRefused;
 pub(crate) use leader_loop::run_leader_loop;
 pub(crate) use leave::Retirement;
 pub use leave::{LeaveError, RemoveError};

@@ -103,30 +103,27 @@ impl Wire for Announcement {
     }
 }
 
-/// Waits until this member may take part from the `advertised` URLs. A member with `seeds` then announces them
+/// Waits until this member may take part from its advertised URLs. A member with seeds then announces them
 /// for as long as the membership lists others.
-pub(crate) async fn announce_addresses(
-    shared: Arc<Shared>,
-    advertised: Vec<String>,
-    seeds: Option<SeedSource>,
-) {
-    shared.wait_for_release(&advertised, seeds.as_ref()).await;
-    let Some(seeds) = seeds else { return };
+pub(crate) async fn announce_addresses(shared: Arc<Shared>) {
+    shared.wait_for_release().await;
+    let Some(seeds) = &shared.hold.seeds else { return };
+    let advertised = &shared.hold.advertised;
     let (mut metrics, announcement) =
-        (shared.raft.server_metrics(), shared.announcement(&advertised));
+        (shared.raft.server_metrics(), shared.announcement(advertised));
     let mut rounds_alone = 0u32;
     loop {
         let known = metrics.borrow_watched().membership_config.clone();
         let own = known.get_node(&shared.local.member).map(|peer| &peer.peer_urls);
         // Before the first membership arrives there is nothing to compare with.
-        if own.is_none_or(|urls| *urls == advertised) {
+        if own.is_none_or(|urls| urls == advertised) {
             shared.upkeep.waits.clear(WAIT);
             if metrics.changed().await.is_err() {
                 return;
             }
             continue;
         }
-        let addresses = shared.with_members(&seed_addresses(&seeds).await);
+        let addresses = shared.with_members(&seed_addresses(seeds).await);
         let told = join_all(addresses.iter().map(|at| shared.announce_at(at, &announcement)));
         // When this member leads, it is the one that has to act.
         let (own, replies) = tokio::join!(shared.hear_announcement(&announcement), told);

@@ -37,6 +37,9 @@ pub(super) struct MoveFacts {
     pub(super) is_among_copies: bool,
     /// A peer's membership already has the new address, or no longer has the member.
     pub(super) is_decided: bool,
+    /// The operator states that the original no longer runs. This stands in for voters that do not answer, and
+    /// never overrides evidence of a copy.
+    pub(super) is_operator_confirmed: bool,
 }
 
 /// What a member at a new address does.
@@ -48,7 +51,7 @@ pub(super) enum MoveDecision {
     Copy,
     /// It stays out while its seeds are copies.
     AmongCopies,
-    /// It stays out until more of these voters answer.
+    /// It stays out until more of these voters answer, or the operator confirms the move.
     Unconfirmed(BTreeSet<u64>),
 }
 
@@ -61,6 +64,7 @@ pub(super) fn decide(facts: &MoveFacts) -> MoveDecision {
         _ if facts.is_among_copies => MoveDecision::AmongCopies,
         OldAddress::Vacated => MoveDecision::Release,
         OldAddress::Silent if facts.is_decided || is_confirmed(facts) => MoveDecision::Release,
+        OldAddress::Silent if facts.is_operator_confirmed => MoveDecision::Release,
         OldAddress::Silent | OldAddress::Starting => {
             let is_missing = |id: &u64| *id != facts.member && !facts.confirmed.contains(id);
             let voters = facts.voters.iter().flatten().copied();
@@ -93,6 +97,7 @@ mod tests {
             is_known_copy: false,
             is_among_copies: false,
             is_decided: false,
+            is_operator_confirmed: false,
         }
     }
 
@@ -115,6 +120,17 @@ mod tests {
     fn a_vacated_old_address_needs_nobody_and_one_where_a_member_starts_is_waited_for() {
         assert_eq!(decide(&facts(3, OldAddress::Vacated, &[])), Release);
         assert_eq!(decide(&facts(3, OldAddress::Starting, &[2, 3])), Unconfirmed([].into()));
+    }
+
+    #[test]
+    fn the_operator_overrides_only_silence() {
+        let stated = |old| MoveFacts { is_operator_confirmed: true, ..facts(3, old, &[2]) };
+        let silent = || stated(OldAddress::Silent);
+        assert_eq!(decide(&silent()), Release);
+        assert_eq!(decide(&stated(OldAddress::Occupied)), Copy);
+        assert_eq!(decide(&stated(OldAddress::Starting)), Unconfirmed([3].into()));
+        assert_eq!(decide(&MoveFacts { is_known_copy: true, ..silent() }), Copy);
+        assert_eq!(decide(&MoveFacts { is_among_copies: true, ..silent() }), AmongCopies);
     }
 
     #[test]

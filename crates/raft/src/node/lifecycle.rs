@@ -16,7 +16,8 @@ use super::{Node, Shared};
 use crate::candidacy::{Candidacy, pause_after_votes};
 use crate::config::{Config, PeerListener};
 use crate::controller::{
-    SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop, watch_first_sync,
+    Hold, SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop,
+    watch_first_sync,
 };
 use crate::departure::Departure;
 use crate::failover::{Failover, succeed_ended_leaders};
@@ -105,6 +106,7 @@ impl Node {
             gate: Gate::default(),
             changing: Mutex::default(),
             departure: Departure::default(),
+            hold: Hold::new(&config),
             leading: SyncMutex::default(),
             request_timeout: config.request_timeout(),
             election_timeout: config.election_timeout,
@@ -125,8 +127,7 @@ impl Node {
         tasks.spawn(in_turn(proposals.run(shared.clone())));
         tasks.spawn(make_snapshots(shared.clone(), log_limits));
         tasks.spawn(answer_calls(shared.clone(), calls));
-        let seeds = config.join.as_ref().map(|join| join.seeds.clone());
-        tasks.spawn(announce_addresses(shared.clone(), config.advertise_peer_urls, seeds));
+        tasks.spawn(announce_addresses(shared.clone()));
         if let Some((join, notes)) = config.join.zip(notes) {
             tasks.spawn(notes);
             tasks.spawn(note_peers(shared.clone()));

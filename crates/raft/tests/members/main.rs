@@ -3,7 +3,6 @@
 mod back_pressure;
 mod cluster;
 mod common;
-mod copies;
 mod cuts;
 mod joining;
 mod openraft_2116;

@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
-use quorate_raft::{JoinProgress, join};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-use crate::common::{
+use crate::harness::{
     Member, found, get, join_and_start, join_new, joining, listen_at, listeners, put, settled,
     until,
 };
+use crate::{JoinProgress, join};
 
 async fn three() -> [Member; 3] {
     let first = found("m0").await;
@@ -58,12 +58,15 @@ async fn a_copy_of_a_running_member_stays_out_also_once_the_original_has_stopped
     // It listens elsewhere, and still advertises the original's address.
     let copy = start(copied, (listeners(1).await.remove(0).0, url.clone()), &first).await;
     reports(&copy, "is a copy").await;
+    copy.node.confirm_move().await.expect_err("the original answers");
     let revision = put(&first.node, "k", "v").await;
     assert_eq!(get(&original.node, "k").await.as_deref(), Some("v"));
 
     stop(original).await;
     let copy = start(stop(copy).await.0, listeners(1).await.remove(0), &first).await;
     reports(&copy, "is a copy").await;
+    let refusal = copy.node.confirm_move().await.expect_err("the original has run since the copy");
+    assert!(refusal.to_string().contains("is a copy"), "{refusal}");
     assert!(copy.node.store().current_revision() < revision);
     assert!(first.node.members().iter().any(|member| member.peer_urls == [url.clone()]));
     for member in [copy, first, second] {
@@ -80,6 +83,7 @@ async fn a_member_whose_old_address_is_silent_completes_no_quorum_until_all_vote
     let _silent = listen_at(&url).await;
     let moved = start(directory, listeners(1).await.remove(0), &first).await;
     reports(&moved, "make these reachable: m1").await;
+    reports(&moved, "quorate admin confirm-move").await;
     assert!(!first.node.leads_undisputed() && !moved.node.leads_undisputed());
 
     let seeds = [first.url.clone()];
@@ -88,6 +92,36 @@ async fn a_member_whose_old_address_is_silent_completes_no_quorum_until_all_vote
     put(&moved.node, "k", "v").await;
     assert_eq!(moved.node.waits().list(), []);
     for member in [moved, first, second] {
+        stop(member).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_moved_members_of_three_regain_quorum_when_the_operator_confirms_both() {
+    let members = three().await;
+    put(&members[0].node, "k", "before").await;
+    let (mut directories, mut silent) = (Vec::new(), Vec::new());
+    for member in members {
+        let (directory, url) = stop(member).await;
+        directories.push(directory);
+        silent.push(listen_at(&url).await);
+    }
+    let sockets = listeners(2).await;
+    let seeds: Vec<_> = sockets.iter().map(|(_, url)| url.clone()).collect();
+    let mut moved = Vec::new();
+    for ((name, directory), (listener, url)) in
+        ["m0", "m1"].into_iter().zip(directories).zip(sockets)
+    {
+        let config = joining(directory.path(), listener, &url, name, &seeds);
+        moved.push(join_and_start(config, name, directory, url).await);
+    }
+    for member in &moved {
+        assert!(member.node.confirm_move().await.expect("the old address is silent"));
+    }
+    assert!(!moved[0].node.confirm_move().await.expect("repeating it is no error"));
+    put(&moved[0].node, "other", "after").await;
+    assert_eq!(get(&moved[1].node, "k").await.as_deref(), Some("before"));
+    for member in moved {
         stop(member).await;
     }
 }
