@@ -1,8 +1,7 @@
-//! What only the leader can answer, asked through any member.
+//! Requests that only the leader can serve, forwarded from any member.
 //!
-//! A leader may be gone before it has answered, and one that was replaced answers that it leads no more.
-//! A question is then asked of the next leader. A change is handed on only when the one before has
-//! certainly not begun with it.
+//! A leader may fail before it responds, and a deposed leader responds with `NotLeader`. A query is then retried on
+//! the next leader. A membership change is retried only if the previous leader certainly did not start it.
 
 use std::time::Duration;
 
@@ -14,11 +13,11 @@ use tokio::time::{Instant, timeout_at};
 use crate::node::Shared;
 use crate::peer::{Kind, LinkError, Method};
 
-/// Pause before the next leader is asked: etcd's, for renewals.
+/// Pause before retrying on the next leader. Same as etcd's pause for lease renewals.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 impl Shared {
-    /// Asks the leader something; see [`crate::Node::call_leader`].
+    /// Sends a request to the leader; see [`crate::Node::call_leader`].
     pub(crate) async fn call_leader(&self, method: u8, payload: Bytes) -> Result<Bytes, Error> {
         let deadline = Instant::now() + self.request_timeout;
         let is_change = Method::from_byte(method).is_some();
@@ -33,7 +32,7 @@ impl Shared {
                 answer.await.unwrap_or(Err(LinkError::Failed(Error::Timeout)))
             };
             match answer {
-                // A leader that is known and cannot be reached would be asked for ever.
+                // Without the deadline, a known but unreachable leader would be retried forever.
                 Err(error) if is_for_the_next(is_change, &error) && Instant::now() < deadline => {}
                 answer => return answer.map_err(LinkError::into_etcd),
             }
@@ -41,7 +40,7 @@ impl Shared {
         }
     }
 
-    /// Asks a leader for as long as it leads.
+    /// Sends a query to `leader` and abandons it when the leader changes.
     async fn question(&self, leader: u64, method: u8, payload: Bytes) -> Result<Bytes, LinkError> {
         let mut leadership = self.leadership.subscribe();
         tokio::select! {
@@ -52,7 +51,7 @@ impl Shared {
         }
     }
 
-    /// Asks a member something; its answer may take `limit`.
+    /// Sends a request to a member, which may be this one. A remote member has `limit` to respond.
     pub(crate) async fn call(
         &self,
         member: u64,
@@ -66,7 +65,7 @@ impl Shared {
         self.call_peer(member, method, payload, limit).await
     }
 
-    /// The same of a member that is not this one.
+    /// Like [`Self::call`], for a remote member only.
     pub(crate) async fn call_peer(
         &self,
         member: u64,
@@ -81,7 +80,7 @@ impl Shared {
     }
 }
 
-/// Whether the next leader is to be asked, after `error`.
+/// Whether the request can safely be retried on the next leader after `error`.
 fn is_for_the_next(is_change: bool, error: &LinkError) -> bool {
     match error {
         LinkError::NotSent(_) | LinkError::Failed(Error::NotLeader) => true,

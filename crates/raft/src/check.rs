@@ -1,14 +1,14 @@
-//! Whether a node could start, as far as that shows without starting one.
+//! Checks whether a node could start, without starting it.
 
 use storage::{Backend, DataDir, Standing};
 
 use crate::config::Config;
 use crate::start::{StartError, check_listed, check_may_found, check_name};
 
-/// Looks at the directory and changes nothing. The listeners of the configuration are not needed.
+/// Inspects the data directory without changing it. The configuration needs no listeners.
 ///
 /// # Errors
-/// What [`crate::Node::start`] would end with; a directory in use is one of these.
+/// The error that [`crate::Node::start`] would return, including a data directory that is in use.
 pub fn check(config: &Config) -> Result<(), StartError> {
     let directory = DataDir::inspect(&config.data_dir, config.disk.log_dir.as_deref())?;
     let Some(identity) = directory.as_ref().and_then(DataDir::identity) else {
@@ -20,14 +20,14 @@ pub fn check(config: &Config) -> Result<(), StartError> {
         };
     };
     match identity.standing {
-        // What the members have told of their names is in the database, which is not read here.
+        // The names that members have published are in the database, which is not read here.
         Standing::Member => {
             check_name(config, identity.member_id, &[])?;
             let directory = directory.as_ref().expect("it has an identity");
             directory.check_log()?;
             Ok(Backend::check(&directory.database_directory())?)
         }
-        // One that operates itself asks for a new place, as does one whose cluster was recovered.
+        // A self-managing member rejoins under a new ID, as does a member whose cluster was recovered.
         _ if config.join.is_some() => Ok(()),
         _ if directory.as_ref().map(DataDir::heir).transpose()?.flatten().is_some() => Ok(()),
         Standing::Removed => Err(StartError::Removed),

@@ -15,7 +15,7 @@ use crate::types::{Entry, LogId, Membership, Payload, Peer, StoredMembership, Ty
 /// Bytes from disk or from a peer do not have the documented form.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub(crate) enum DecodeError {
-    /// They end too early.
+    /// The input is truncated.
     #[error("message ends in the middle of {0}")]
     Short(&'static str),
     /// A field has a value that is not defined.
@@ -28,7 +28,7 @@ pub(crate) enum DecodeError {
 
 type Result<T> = std::result::Result<T, DecodeError>;
 
-/// An entry's kind as the log and the wire know it.
+/// Entry kinds as encoded in the raft log and on the wire.
 pub(crate) const ENTRY_BLANK: u8 = 0;
 pub(crate) const ENTRY_COMMAND: u8 = 1;
 pub(crate) const ENTRY_MEMBERSHIP: u8 = 2;
@@ -37,10 +37,10 @@ pub(crate) const ENTRY_MEMBERSHIP: u8 = 2;
 pub(crate) trait Wire: Sized {
     /// Appends the encoding.
     fn put(&self, buffer: &mut BytesMut);
-    /// Takes the encoding off the front of `bytes`.
+    /// Decodes a value from the front of `bytes` and advances past it.
     fn parse(bytes: &mut Bytes) -> Result<Self>;
 
-    /// The encoding on its own.
+    /// Encodes into a new buffer.
     fn to_bytes(&self) -> Bytes {
         let mut buffer = BytesMut::new();
         self.put(&mut buffer);
@@ -212,7 +212,7 @@ impl Wire for Membership {
 impl Wire for StoredMembership {
     fn put(&self, buffer: &mut BytesMut) {
         self.log_id().put(buffer);
-        // The empty membership of a state that never saw one is not a valid one for openraft.
+        // openraft rejects the empty membership of a new state machine as invalid, so a flag encodes that case.
         let known = self.membership().nodes().next().is_some();
         known.put(buffer);
         if known {

@@ -1,4 +1,4 @@
-//! What a node needs to know to start.
+//! The configuration of a node.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::upkeep::Upkeep;
 pub struct PeerListener {
     /// The socket.
     pub socket: PeerSocket,
-    /// What it lets in.
+    /// Which connections the socket accepts.
     pub door: Door,
     /// When set, a certificate with SANs is accepted only from an address that matches one of them.
     pub origin_check: Option<ReverseLookup>,
@@ -28,31 +28,29 @@ pub type ReverseLookup = fn(std::net::IpAddr) -> futures::future::BoxFuture<'sta
 /// The settings of one member; names follow etcd's flags.
 #[derive(Debug)]
 pub struct Config {
-    /// What the member is called; empty is whatever the data directory says.
+    /// The member's name. If empty, the name recorded in the data directory is used.
     pub name: String,
-    /// Where everything is kept; made when absent.
+    /// The data directory. Created if missing.
     pub data_dir: PathBuf,
     /// The open peer sockets.
     pub peer_listeners: Vec<PeerListener>,
-    /// What this member shows to peers with https URLs, and whom it trusts there; `None` cannot
-    /// reach them.
+    /// The client certificate and trusted CAs for peers with https URLs. With `None`, those peers are unreachable.
     pub peer_tls: Option<tls::Client>,
     /// The source address of connections to peers; `None` lets the kernel choose.
     pub peer_local_address: Option<std::net::IpAddr>,
-    /// What the other members reach this one by.
+    /// The URLs at which other members reach this member.
     pub advertise_peer_urls: Vec<String>,
-    /// The members a new cluster starts with, or those to ask about an existing one: names with
-    /// their peer URLs.
+    /// Names and peer URLs of the initial members of a new cluster, or of the members to contact in an existing
+    /// one.
     pub initial_cluster: Vec<(String, Vec<String>)>,
-    /// Keeps clusters apart that were made from the same URLs.
+    /// Gives different IDs to clusters that are bootstrapped with the same URLs.
     pub initial_cluster_token: String,
-    /// Why an empty data directory cannot begin with this configuration, in one line for a person;
-    /// `None` when it can. One with data ignores the initial cluster, as etcd does, and so this.
+    /// Why an empty data directory cannot start with this configuration, as a one-line message; `None` if it can.
+    /// As in etcd, a directory with data ignores the initial cluster, and therefore this field.
     pub bootstrap_fault: Option<String>,
-    /// Who has to be heard before an empty data directory founds a cluster.
+    /// Which peers must respond before an empty data directory bootstraps a cluster.
     pub bootstrap_policy: BootstrapPolicy,
-    /// Start as the only member of the cluster, with all that the data directory has: etcd's
-    /// `--force-new-cluster`.
+    /// Start as the only member of the cluster and keep all data: etcd's `--force-new-cluster`.
     pub force_new_cluster: bool,
     /// The cluster exists and this member has been added to it.
     pub join_existing: bool,
@@ -60,7 +58,7 @@ pub struct Config {
     pub heartbeat_interval: Duration,
     /// Shortest time without a heartbeat before an election; the longest is a fifth more.
     pub election_timeout: Duration,
-    /// Ask the others before raising the term.
+    /// Run a pre-vote round before incrementing the term.
     pub pre_vote: bool,
     /// Entries applied between two snapshots.
     pub snapshot_count: u64,
@@ -68,18 +66,17 @@ pub struct Config {
     pub snapshot_catchup_entries: u64,
     /// Bytes of log kept, whatever the number of entries, unless a member that is catching up needs more.
     pub log_bytes_max: u64,
-    /// Refuse changes of members after which too few of the voters would have started.
+    /// Reject membership changes that would leave fewer started voters than a quorum.
     pub strict_reconfig_check: bool,
-    /// How and where things are written.
+    /// The location of the raft log and the batching of database commits.
     pub disk: DiskSettings,
-    /// Learners at once.
+    /// Maximum number of learners.
     pub max_learners: usize,
     /// The store's own settings.
     pub store: store::Options,
-    /// Who is told how long the disk takes.
+    /// Callbacks that receive disk latencies.
     pub observers: Observers,
-    /// How this member comes to its membership by itself; `None` keeps etcd's ways: members are
-    /// added by hand.
+    /// Settings for joining a cluster automatically. With `None`, an operator adds members, as in etcd.
     pub join: Option<JoinSettings>,
     /// The settings of the membership controller.
     pub upkeep: Upkeep,
@@ -95,7 +92,7 @@ pub struct DiskSettings {
 }
 
 impl Config {
-    /// How long a request may take before it is given up: etcd's five seconds and two elections.
+    /// The request timeout: 5 seconds plus two election timeouts, as in etcd.
     pub fn request_timeout(&self) -> Duration {
         Duration::from_secs(5) + 2 * self.election_timeout
     }
@@ -111,19 +108,20 @@ impl Config {
         openraft::Config {
             cluster_name: name,
             heartbeat_interval: millis(self.heartbeat_interval),
-            // A follower stands when a leader's lease, which lasts `election_timeout_max`, and then
-            // a random time between the two have passed: together one to 1.2 of our timeout.
+            // A follower starts an election after the leader lease (`election_timeout_max`) plus a random time
+            // between these two values. The total is 1 to 1.2 times our election timeout.
             election_timeout_min: election_ms * 2 / 5,
             election_timeout_max: millis(leader_lease(self.election_timeout)),
             enable_pre_vote: Some(self.pre_vote),
-            // A restarted leader is elected again, as etcd's users expect; resuming without a vote
-            // is only safe when the committed mark was synced, and ours is not.
+            // A restarted leader must be re-elected, as etcd users expect. Resuming without an election is safe
+            // only if the commit index is fsynced, and ours is not.
             enable_leader_restore: Some(false),
-            // Snapshots are ours to trigger, and a follower gets one only when the log no longer
-            // has what it needs, however far behind it is (openraft issue 2116).
+            // We trigger snapshots ourselves. However far a follower lags, it receives a snapshot only when the log
+            // no longer has the entries that it needs (openraft issue 2116).
             snapshot_policy: openraft::SnapshotPolicy::Never,
             replication_lag_threshold: LAG_ENTRIES_MAX,
-            // Purging is ours too (`retention`): openraft would purge what a follower is about to need.
+            // We also purge the log ourselves (`retention`): openraft would purge entries that a follower is about
+            // to need.
             max_in_snapshot_log_to_keep: u64::MAX,
             install_snapshot_timeout: INSTALL_TIMEOUT_MS,
             max_payload_entries: ENTRIES_PER_APPEND_MAX,
@@ -135,18 +133,18 @@ impl Config {
     }
 }
 
-/// How long a voter is bound to the leader it has heard of: nobody gets its vote meanwhile.
+/// How long a voter rejects vote requests after it last heard from the leader.
 pub(crate) fn leader_lease(election_timeout: Duration) -> Duration {
     election_timeout * 3 / 5
 }
 
-/// Far more than two starved cores can fall behind while the log still has the entries.
+/// Far more entries than a CPU-starved follower can lag by while the log still has them.
 const LAG_ENTRIES_MAX: u64 = 1_000_000_000;
 
 /// The network layer bounds each step of a snapshot itself.
 const INSTALL_TIMEOUT_MS: u64 = 600_000;
 
-/// Entries of one append; its bytes are bounded where the log is read.
+/// Maximum entries per append request. The log reader enforces the size limit in bytes.
 const ENTRIES_PER_APPEND_MAX: u64 = 4_096;
 
 fn millis(duration: Duration) -> u64 {

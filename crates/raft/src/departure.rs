@@ -1,8 +1,8 @@
-//! Keeps a member in its cluster until its clients' commands are through.
+//! Delays a member's departure until its clients' commands have completed.
 //!
-//! The leader sends nothing more to a member that it has removed, which then never learns what became
-//! of a command on its way. So leaving waits for those there are, and holds back new ones while the
-//! leader is being asked: they go on if it refuses.
+//! The leader stops replicating to a removed member, which then never learns the outcome of its in-flight commands.
+//! Leaving therefore waits for those commands, and blocks new ones while the leader handles the removal request.
+//! The blocked commands proceed if the leader rejects it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,25 +11,24 @@ use api::Error;
 use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::time::{Instant, timeout, timeout_at};
 
-/// Who needs this member in the cluster, and whether it still is.
+/// A lock that in-flight commands share and that leaving takes exclusively, and whether the member has left.
 #[derive(Debug, Default)]
 pub(crate) struct Departure {
     needed: RwLock<()>,
     is_over: AtomicBool,
 }
 
-/// A member that nobody needs, for as long as this is held.
+/// While this guard is held, no command is in flight and new commands block.
 pub(crate) struct Prepared<'a> {
     departure: &'a Departure,
     _unneeded: RwLockWriteGuard<'a, ()>,
 }
 
 impl Departure {
-    /// Keeps the member here for one command. Waits while it may be leaving, up to `limit`.
+    /// Prevents the member from leaving during one command. Waits up to `limit` if a departure is in progress.
     ///
     /// # Errors
-    /// [`Error::HasLeft`], [`Error::NotProposed`] when the time is over: either way the
-    /// command went nowhere.
+    /// [`Error::HasLeft`], or [`Error::NotProposed`] on timeout. In both cases the command was not proposed.
     pub(crate) async fn stay(&self, limit: Duration) -> Result<RwLockReadGuard<'_, ()>, Error> {
         let needed = match self.needed.try_read() {
             Ok(needed) => needed,
@@ -38,7 +37,7 @@ impl Departure {
         if self.is_over() { Err(Error::HasLeft) } else { Ok(needed) }
     }
 
-    /// Waits for the commands on their way and holds back new ones; `None` when they take too long.
+    /// Waits for in-flight commands and blocks new ones. Returns `None` if they do not finish by `deadline`.
     pub(crate) async fn prepare(&self, deadline: Instant) -> Option<Prepared<'_>> {
         let unneeded = timeout_at(deadline, self.needed.write()).await.ok()?;
         Some(Prepared { departure: self, _unneeded: unneeded })
@@ -50,7 +49,7 @@ impl Departure {
 }
 
 impl Prepared<'_> {
-    /// The member is out.
+    /// Records that the member has left.
     pub(crate) fn complete(self) {
         self.departure.is_over.store(true, Ordering::Release);
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 #[derive(Debug)]
 pub struct DurationHistogram {
     first: Duration,
-    /// One per bound, then one for everything longer.
+    /// One counter per bound, plus one for longer durations.
     counts: Box<[AtomicU64]>,
     sum_ns: AtomicU64,
 }
@@ -16,10 +16,9 @@ pub struct DurationHistogram {
 /// What a [`DurationHistogram`] has counted so far.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DurationCounts {
-    /// Upper bounds in seconds, included, with what fell between the bound before and this one; the
-    /// last bound is infinite.
+    /// Each bucket's inclusive upper bound in seconds, and its count (not cumulative). The last bound is infinite.
     pub buckets: Vec<(f64, u64)>,
-    /// All durations together, seconds.
+    /// The sum of all durations, in seconds.
     pub sum_s: f64,
 }
 
@@ -43,12 +42,11 @@ impl DurationHistogram {
         self.sum_ns.fetch_add(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX), Relaxed);
     }
 
-    /// What has been counted. A duration that is being counted meanwhile may be in the buckets and
-    /// not in the sum.
+    /// Reads the counters. A concurrent observation may appear in the buckets but not yet in the sum.
     pub fn counts(&self) -> DurationCounts {
         let finite = self.counts.len() - 1;
-        // One division: whole seconds and the rest, taken apart and added, make 1.6383999999999999 of
-        // 1.6384, and bounds are compared as text.
+        // Use a single division. Adding whole seconds and the fraction turns 1.6384 into 1.6383999999999999, and
+        // bounds are compared as text.
         let seconds = |bound: Duration| bound.as_nanos() as f64 / 1e9;
         let bounds = (0..finite).map(|bucket| seconds(self.first * (1 << bucket)));
         let counts = self.counts.iter().map(|count| count.load(Relaxed));
@@ -60,7 +58,7 @@ impl DurationHistogram {
 }
 
 impl DurationCounts {
-    /// How many durations there were.
+    /// The total number of observations.
     pub fn count(&self) -> u64 {
         self.buckets.iter().map(|(_, count)| count).sum()
     }

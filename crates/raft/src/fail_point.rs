@@ -1,12 +1,12 @@
-//! Crashes on request, for tests of what comes after them.
+//! Fail points: deliberate crashes for crash recovery tests.
 
 use std::io::Write;
 
-/// Aborts the process when `name` is in `QUORATE_FAILPOINT`, a list with commas. Builds without debug
-/// assertions do nothing.
+/// Aborts the process if `name` is in the comma-separated list `QUORATE_FAILPOINT`. Does nothing in builds without
+/// debug assertions.
 pub fn fail_point(name: &str) {
     if is_armed(name) {
-        // Not through the log, whose queue ends with the process.
+        // Bypass the logger: its queue is lost when the process aborts.
         let line = format!("fail-point {name} is reached\n");
         drop(std::io::stderr().write_all(line.as_bytes()));
         std::process::abort();

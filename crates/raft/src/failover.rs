@@ -1,8 +1,8 @@
-//! An election before its time, when the leader's process has ended.
+//! Fast failover: an early election when the leader's process has exited.
 //!
-//! The system closes the connections of a process that ends. A follower that has lost all of them need not wait
-//! for the election timeout, only for as long as the leader counts on it. It stands by pre-vote, so one that is
-//! alone with its loss disturbs nobody.
+//! The kernel closes the connections of a process that exits. A follower that has lost all connections to the
+//! leader need not wait for the election timeout, only until the leader stops relying on its last acknowledgement.
+//! The follower uses pre-vote, so it does not disrupt the cluster if no other member has lost the leader.
 
 #[cfg(test)]
 mod tests;
@@ -20,32 +20,32 @@ use crate::node::Shared;
 use crate::peer::{LinkError, TRUSTS_FOR};
 use crate::types::Vote;
 
-/// Followers stand one after the other, this many in an election timeout.
+/// Followers start their elections in turn, with this many turns per election timeout.
 const TURNS: u32 = 25;
 
-/// How long a leader counts on voters that have answered it.
+/// How long after a quorum's acknowledgement a leader assumes that no other leader exists.
 pub(crate) fn trusted_for(election_timeout: Duration) -> Duration {
     election_timeout * 3 / 10
 }
 
-/// How long a voter is bound at least; longer than the above by what clocks may differ.
+/// The minimum time for which a voter stays bound to its leader: [`trusted_for`] plus a margin for clock drift.
 fn bound_for(election_timeout: Duration) -> Duration {
     election_timeout * 7 / 20
 }
 
-/// What a member has to remember of it.
+/// A follower's state for fast failover.
 #[derive(Default)]
 pub(crate) struct Failover {
-    /// The last term whose leader has said that it counts on voters no longer than this member would.
+    /// The last term whose leader reported a [`trusted_for`] no longer than this member's.
     allowed_in: AtomicU64,
-    /// The last term whose leader was given up; 0 is none.
+    /// The last term in which this member released the leader's lease early; 0 if none.
     released_in: AtomicU64,
 }
 
-/// Looks whenever the leader has been silent for long enough, until the node stops.
+/// Checks for an exited leader whenever the leader has been silent for [`bound_for`], until the node stops.
 pub(crate) async fn succeed_ended_leaders(shared: Arc<Shared>) {
     if shared.raft.config().enable_pre_vote != Some(true) {
-        // One that gave up a living leader would depose it at its next short pause.
+        // Without pre-vote, a follower that wrongly released a live leader would depose it at its next short pause.
         return;
     }
     let bound = bound_for(shared.election_timeout);
@@ -68,8 +68,8 @@ pub(crate) async fn succeed_ended_leaders(shared: Arc<Shared>) {
 }
 
 impl Shared {
-    /// Whether a leader that was given up is back and counts on this voter. openraft no longer refuses others
-    /// the vote in that term, so whoever asks it for one has to.
+    /// Whether a leader whose lease was released is back and relies on this voter. openraft no longer rejects other
+    /// candidates in that term, so the code that passes it vote requests must reject them.
     pub(crate) fn is_bound_again(&self) -> bool {
         let term = self.failover.released_in.load(Ordering::Acquire);
         term != 0
@@ -77,13 +77,14 @@ impl Shared {
             && self.local.silence() < bound_for(self.election_timeout)
     }
 
-    /// The answer to [`TRUSTS_FOR`].
+    /// The response to [`TRUSTS_FOR`].
     pub(crate) fn trusts_for_ms(&self) -> u64 {
         trusted_for(self.election_timeout).as_millis() as u64
     }
 
-    /// Finds out whether the leader may be given up early: not one of the first release, which does not know the
-    /// question, or with a longer election timeout. False without an answer.
+    /// Asks the leader whether its lease may be released early. That is not allowed if the leader runs the first
+    /// release, which does not know this request, or has a longer election timeout. Returns false if there was no
+    /// response.
     async fn ask_leader_of(&self, term: u64, leader: u64) -> bool {
         let limit = self.election_timeout;
         match tokio::time::timeout(limit, self.call(leader, TRUSTS_FOR, Bytes::new(), limit)).await
@@ -98,7 +99,7 @@ impl Shared {
         }
     }
 
-    /// The vote for the leader, if that has closed its connections and counts on this member no more.
+    /// Returns the current vote if the leader has closed its connections and no longer relies on this member.
     fn ended_leader(&self) -> Option<Vote> {
         let metrics = self.raft.metrics();
         let (leader, vote) = {
@@ -110,12 +111,12 @@ impl Shared {
         (is_free && self.local.has_hung_up(leader)).then_some(vote)
     }
 
-    /// One round: gives the leader up, and stands when it is this member's turn.
+    /// One failover round: releases the leader's lease, then starts an election when it is this member's turn.
     async fn succeed(&self, vote: Vote) {
         let (term, leader) = (vote.leader_id().term, vote.leader_id().voted_for);
         if self.failover.released_in.swap(term, Ordering::AcqRel) != term {
-            // A transfer to another member ends the lease and nothing else. That raft has ended, the only error
-            // here and below, is reported where it is observed.
+            // A transfer to another member only ends the lease. The only possible error, here and below, is that
+            // raft has stopped, which `leadership::observe` reports.
             let release = TransferLeaderRequest::new(vote, leader, None);
             let _ = self.raft.handle_transfer_leader(release).await;
         }

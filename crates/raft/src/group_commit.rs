@@ -1,8 +1,7 @@
-//! Proposals of clients that write side by side enter the log together.
+//! Group commit: proposals of concurrent clients are appended to the log together.
 //!
-//! A round of replication costs every member a sync and several wake-ups, whether it carries one command or
-//! fifty. So the leader holds proposals back for a moment while others are to be expected
-//! (docs/decisions/0019).
+//! A replication round costs every member an fsync and several wake-ups, whether it carries one command or fifty.
+//! The leader therefore delays proposals briefly while it expects more (docs/decisions/0019).
 
 mod pace;
 
@@ -23,20 +22,20 @@ use crate::types::TypeConfig;
 use crate::waiters::BACK_TO_BACK;
 use pace::Pace;
 
-/// Proposals that wait for the task, and that it takes at once.
+/// Capacity of the proposal queue. `TAKEN_MAX` is how many proposals the task dequeues at once.
 const QUEUED_MAX: usize = 65_536;
 const TAKEN_MAX: usize = 4_096;
 
-/// A command on its way into this member's log.
+/// A command to be appended to this member's log.
 pub(crate) struct Proposal {
     pub(crate) command: Command,
-    /// It is taken only while this member leads in that term.
+    /// If set, the command is accepted only while this member is the leader of that term.
     pub(crate) term: Option<u64>,
-    /// Called when it certainly did not enter the log.
+    /// Called if the command certainly did not enter the log.
     pub(crate) refuse: Box<dyn FnOnce() + Send>,
 }
 
-/// Where proposals line up.
+/// The sending side of the proposal queue.
 pub(crate) struct GroupCommit(mpsc::Sender<Proposal>);
 
 impl GroupCommit {
@@ -52,7 +51,7 @@ impl GroupCommit {
     /// Queues a proposal behind all earlier ones.
     ///
     /// # Errors
-    /// [`Error::Stopped`] when raft has ended.
+    /// [`Error::Stopped`] if raft has stopped.
     pub(crate) async fn propose(&self, proposal: Proposal) -> Result<(), Error> {
         self.0.send(proposal).await.map_err(|_| Error::Stopped)
     }
@@ -66,12 +65,12 @@ pub(crate) struct GroupCommitTask {
 }
 
 impl GroupCommitTask {
-    /// Works until raft has ended.
+    /// Submits groups of proposals until raft stops.
     pub(crate) async fn run(mut self, shared: Arc<Shared>) {
         let mut group = Vec::new();
         while self.queue.recv_many(&mut group, TAKEN_MAX).await > 0 {
             self.gather(&mut group, shared.local.machine.is_alone()).await;
-            // Raft would begin with a part of them if this task had to yield.
+            // If this task yielded, raft would start a round with only part of the group.
             if unconstrained(self.submit(&shared, &mut group)).await.is_err() {
                 break;
             }
@@ -83,7 +82,7 @@ impl GroupCommitTask {
     async fn gather(&mut self, group: &mut Vec<Proposal>, is_alone: bool) {
         loop {
             let in_raft = self.in_raft.count.load(Ordering::Relaxed);
-            // Without replication a round is too cheap to wait for company.
+            // Without replication a round is so cheap that waiting for more proposals does not pay.
             let is_urgent =
                 is_alone || group.iter().any(|it| it.command.id().sequence & BACK_TO_BACK != 0);
             if self.pace.releases(group.len(), in_raft, is_urgent, Instant::now()) {
@@ -119,14 +118,14 @@ impl GroupCommitTask {
     }
 }
 
-/// Proposals that raft has, and has not finished.
+/// Proposals that were submitted to raft and have not completed.
 #[derive(Default)]
 struct InRaft {
     count: AtomicUsize,
     fewer: Notify,
 }
 
-/// Counts a group until raft lets go of its last proposal, in whichever way.
+/// Counts a group as in flight until raft completes or drops its last proposal.
 struct Counted(Arc<InRaft>, usize);
 
 impl Counted {

@@ -1,4 +1,4 @@
-//! Giving leadership away.
+//! Leadership transfer.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -9,12 +9,11 @@ use store::MemberId;
 
 use crate::node::Shared;
 
-/// How long a leader that shuts down waits for its successor, and before that for a change of
-/// membership.
+/// How long a leader that is shutting down waits for a membership change in progress, and then for its successor.
 pub(crate) const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Shared {
-    /// Gives leadership away, if there is anybody to give it to.
+    /// Transfers leadership if this member is the leader and a suitable successor exists.
     pub(crate) async fn hand_over(&self) {
         if !self.leadership.borrow().is_self {
             return;
@@ -25,10 +24,11 @@ impl Shared {
         }
     }
 
-    /// Hands leadership to `target`. From here on openraft takes no proposals and sends no
-    /// heartbeats for the rest of the term, so when that fails the others elect somebody.
+    /// Transfers leadership to `target`. openraft then accepts no proposals and sends no heartbeats for the rest of
+    /// the term, so if the transfer fails the other members hold an election.
     pub(crate) async fn transfer(&self, target: MemberId, limit: Duration) -> Result<(), Error> {
-        // Before anybody else can lead: from here on nothing relies on this member as the leader.
+        // Record this before another member can be elected, so that nothing relies on this member's leadership any
+        // more.
         let term = self.raft.metrics().borrow_watched().current_term;
         self.given_away.fetch_max(term, Ordering::AcqRel);
         self.raft.trigger().transfer_leader(target.0).await.map_err(|_| Error::Stopped)?;

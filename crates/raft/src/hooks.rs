@@ -1,4 +1,4 @@
-//! What the agent is told, and what it is asked.
+//! Callbacks from the consensus layer to the agent.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -10,7 +10,7 @@ use store::{Change, MemberId, Op, Outcome};
 
 use crate::stop_reason::StopReason;
 
-/// A boxed answer that arrives later.
+/// The future response to a [`Hooks::call`].
 pub type Answer<'a> = Pin<Box<dyn Future<Output = Result<Bytes, Error>> + Send + 'a>>;
 
 /// The agent's side of the consensus layer.
@@ -19,29 +19,28 @@ pub trait Hooks: Send + Sync + 'static {
     /// and never block. The rows can be read from the database already.
     fn applied(&self, changes: &[Change], current_revision: i64);
 
-    /// The store was replaced by a snapshot: whatever was derived from single changes starts over.
+    /// The store was replaced by a snapshot. State derived from individual changes must be rebuilt.
     fn replaced(&self);
 
-    /// Applying that many commands took this long, the waiting for a database that was behind
-    /// included. Called after every batch, on the apply task: as quick as [`Self::applied`].
+    /// Reports the time taken to apply a batch, including waiting for a lagging database. Called after every batch
+    /// on the apply task, so it must not block.
     fn apply_took(&self, commands: usize, took: Duration) {
         let _ = (commands, took);
     }
 
-    /// Applying one command of a batch took this long. Called for each of them after the batch, on the
-    /// apply task: as quick as [`Self::applied`].
+    /// Reports the time taken to apply one command. Called for each command after its batch, on the apply task, so
+    /// it must not block.
     fn command_took(&self, op: &Op, outcome: &Outcome, took: Duration) {
         let _ = (op, outcome, took);
     }
 
-    /// A step of physical compaction removed that many rows. Called on the thread that took it.
+    /// Reports the rows removed by one step of physical compaction. Called on the thread that ran the step.
     fn rows_removed(&self, rows: usize) {
         let _ = rows;
     }
 
-    /// Another member (or this one) asks something only the leader's agent knows, such as the
-    /// remaining time of a lease. `method` is the agent's own number below
-    /// [`crate::RESERVED_METHODS`].
+    /// Handles a request from a member (possibly this one) that only the leader's agent can serve, such as the
+    /// remaining TTL of a lease. `method` is defined by the agent and is below [`crate::RESERVED_METHODS`].
     fn call(&self, from: MemberId, method: u8, payload: Bytes) -> Answer<'_>;
 
     /// The member cannot continue: the process must exit or restart. May be called more than once; the

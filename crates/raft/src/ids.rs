@@ -1,11 +1,11 @@
-//! How clusters and members get their ids (etcd's rules for founders).
+//! Derivation of cluster and member IDs. Initial members follow etcd's rules.
 
 use rand::RngExt;
 use sha1::{Digest, Sha1};
 use store::MemberId;
 
-/// The id of a founding member: the first eight bytes of the SHA-1 over its sorted peer URLs and
-/// the cluster token. Every founder computes the same ids.
+/// The ID of an initial member: the first eight bytes of the SHA-1 of its sorted peer URLs and the cluster token.
+/// All initial members compute the same IDs.
 pub fn founder_id(peer_urls: &[String], token: &str) -> MemberId {
     MemberId(first_eight(|hash| {
         sorted(peer_urls).iter().for_each(|url| hash.update(url));
@@ -24,7 +24,7 @@ pub fn joiner_id(peer_urls: &[String], cluster: u64) -> MemberId {
     }))
 }
 
-/// The id of a cluster: the first eight bytes of the SHA-1 over its founders' sorted ids.
+/// The ID of a cluster: the first eight bytes of the SHA-1 of its initial members' sorted IDs.
 pub fn cluster_id(founders: &[MemberId]) -> u64 {
     let mut ids: Vec<u64> = founders.iter().map(|member| member.0).collect();
     ids.sort_unstable();

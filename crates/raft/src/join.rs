@@ -1,15 +1,15 @@
-//! How a member comes to its membership: from what is in its directory and what others say, to a
-//! directory that a node can start from. One that operates itself asks the seeds; any other one only
-//! makes sure that there is no cluster yet before it founds one ([`crate::founding`]).
+//! Prepares the data directory so that a node can start, based on the directory's contents and the peers'
+//! responses. A self-managing member contacts its seeds. Any other member only verifies that no cluster exists
+//! before it bootstraps one ([`crate::founding`]).
 //!
-//! - [`mod@comeback`]: the way back into a cluster that was recovered.
-//! - [`directory`]: what state the directory is in, a pure function of what was found there.
-//! - [`mod@decide`]: what to do, a pure function of that state and of the answers.
-//! - [`mod@probe`]: asking the seeds, and making the claim.
-//! - [`mod@facts`]: gathering what is decided on.
+//! - [`mod@comeback`]: rejoining a cluster that was recovered.
+//! - [`directory`]: the state of the data directory, a pure function of its contents.
+//! - [`mod@decide`]: the next action, a pure function of that state and the peers' responses.
+//! - [`mod@probe`]: querying the seeds and sending the join request.
+//! - [`mod@facts`]: gathering the inputs of the decision.
 //! - [`mod@claiming`], [`mod@witnessed`], [`mod@recovering`], [`mod@superseded`]: carrying decisions out.
 //! - [`mod@space`]: whether the data fit on the disk; [`mod@long_wait`]: reporting a join that is stuck.
-//! - [`mod@monitor`], [`mod@loss`]: what makes a running member come here again.
+//! - [`mod@monitor`], [`mod@loss`]: conditions that make a running member stop and join again.
 
 mod boot;
 mod claiming;
@@ -58,35 +58,35 @@ use crate::start::{StartError, check_may_found};
 const PAUSE_FIRST: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
-/// The longest pause under `boot`, unscaled: the others may be waiting for this one.
+/// The longest pause under `boot`, before scaling. Short, because other members may be waiting for this one.
 const BOOT_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The shortest pause a leader may ask for.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 
-/// How long another process may keep the directory: the one before this may be ending.
+/// How long to wait for the data directory's lock: the previous process may still be exiting.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 const BOOT_LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
-/// How long founders are asked before the seeds are looked at again.
+/// How long to poll the other initial members before checking the seeds again.
 const FOUNDING_ROUND: Duration = Duration::from_secs(5);
 
-/// Where to look for members: called before every round, on a thread that may wait for a file.
+/// Returns the seed URLs. Called before every round, on a thread that may block on file I/O.
 pub type SeedSource = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
-/// What a member needs to come to its membership by itself.
+/// Settings for joining a cluster automatically.
 #[derive(Clone)]
 pub struct JoinSettings {
-    /// Its name, by which a member whose disk is gone is known again.
+    /// The member's name, which identifies it even after it has lost its disk.
     pub name: String,
-    /// Where clients will reach it.
+    /// The client URLs that the member will advertise.
     pub client_urls: Vec<String>,
     /// Peer URLs of members, as far as known.
     pub seeds: SeedSource,
-    /// What ended its last attempt to run.
+    /// Why the member's previous run stopped.
     pub finding: Option<Finding>,
-    /// What it has under `quorate boot`.
+    /// Additional settings under `quorate boot`.
     pub boot: Option<BootSettings>,
 }
 
@@ -96,43 +96,43 @@ impl fmt::Debug for JoinSettings {
     }
 }
 
-/// How far joining has come.
+/// The current stage of joining.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JoinProgress {
-    /// The directory is being looked at.
+    /// The data directory is being inspected.
     Inspecting,
-    /// Nothing can be done now; it is tried again.
+    /// Joining cannot proceed now and will be retried.
     Waiting {
         /// Why, in one line.
         reason: String,
     },
-    /// A claim is being made.
+    /// A join request is in progress.
     Claiming {
-        /// To whom, in one line.
+        /// Where the request was sent, in one line.
         reason: String,
     },
-    /// It is a member; the node can start.
+    /// Membership was granted; the node can start.
     Granted {
-        /// The cluster.
+        /// The cluster ID.
         cluster: u64,
-        /// The member it is there.
+        /// The assigned member ID.
         member: MemberId,
     },
     /// The member of this directory has left, and there are no seeds to join again.
     Left,
 }
 
-/// Brings an empty directory, or that of a member that was removed or has left, to where
-/// [`crate::Node::start`] can go on; without it an empty directory would found a cluster beside one that
-/// exists. Returns at once for a valid one. Otherwise it takes as long as it takes; dropped, it goes on
-/// from there the next time.
+/// Prepares an empty data directory, or that of a member that was removed or has left, for [`crate::Node::start`].
+/// Without this step an empty directory would bootstrap a second cluster next to an existing one. Returns
+/// immediately for a valid directory; otherwise there is no time limit. If the future is dropped, the next call
+/// resumes its work.
 ///
-/// After [`JoinProgress::Left`] it returns as well, and the node must not be started; under `boot` it
+/// Also returns after [`JoinProgress::Left`], in which case the node must not be started. Under `boot` it instead
 /// waits until the member is wanted again.
 ///
 /// # Errors
-/// When the directory cannot be used, this member has lost the data it had, or the seeds belong to
-/// another cluster: things that only a person can change.
+/// Conditions that need an operator: the directory is unusable, this member has lost its data, or the seeds belong
+/// to another cluster.
 pub fn join<'a>(
     config: &'a Config,
     progress: &'a watch::Sender<JoinProgress>,
@@ -188,8 +188,8 @@ async fn join_by(
     .await
 }
 
-/// Founds a cluster with all the others, if the directory is empty and is to do so. True when there is
-/// nothing to found, because another cluster goes on for this member's and has a place for it.
+/// Agrees with the other initial members on bootstrapping, if the directory is empty and configured for that.
+/// Returns true if this member must instead join a recovered cluster that has superseded its own.
 async fn begin(
     config: &Config,
     progress: &watch::Sender<JoinProgress>,
@@ -226,12 +226,12 @@ async fn begin(
     }
 }
 
-/// A fifth more or less, so that joiners started together do not ask together for ever.
+/// Adds 20% of jitter either way, so that members started together do not retry in lockstep.
 fn about(pause: Duration) -> Duration {
     pause.mul_f64(rand::rng().random_range(0.8..1.2))
 }
 
-/// What came of one round.
+/// The outcome of one join attempt.
 enum Round {
     Done,
     AtOnce,
@@ -258,10 +258,10 @@ struct Joiner<'a> {
     settings: &'a JoinSettings,
     progress: &'a watch::Sender<JoinProgress>,
     dialer: Dialer,
-    /// Where the other founders are answered meanwhile.
+    /// Responds to the other initial members while this member is joining.
     reception: &'a Reception,
     debounce: Debounce,
-    /// The incarnation that takes the place of corrupt data.
+    /// The new incarnation that replaces a corrupt data directory.
     successor: Option<Incarnation>,
     started: Instant,
 }
@@ -321,7 +321,7 @@ impl Joiner<'_> {
             return Ok(Round::AtOnce);
         }
         let facts = self.gather(&directory).await?;
-        // A cluster that no seed leads to shows only by its calls.
+        // A cluster that no seed points to can be detected only by its incoming connections.
         let listens = facts.boot.is_some() && self.started.elapsed() < self.config.election_timeout;
         let action = decide(&facts.situation(self.config));
         if !matches!(action, Action::OutliveHeir { .. } | Action::Foreign(_)) {
@@ -393,14 +393,14 @@ impl Joiner<'_> {
                 return Ok(Round::Done);
             }
             Agreement::Missing(reason) => reason,
-            // The next round claims its place there.
+            // The next round sends a join request to the recovered cluster.
             Agreement::Recovered { at, .. } => format!("{at} has recovered the cluster"),
             Agreement::Bootstrapped(at) => format!("{at} knows the data that this member had"),
         };
         Ok(Round::After { reason, hint: Some(PAUSE_MIN) })
     }
 
-    /// Opens the directory, waiting a little for a process that is ending.
+    /// Opens the data directory, waiting for an exiting process to release the lock.
     async fn open(&self) -> Result<DataDir, StartError> {
         let of_boot = self.config.upkeep.timers.scaled(BOOT_LOCK_TIMEOUT);
         let deadline =
@@ -415,7 +415,7 @@ impl Joiner<'_> {
         }
     }
 
-    /// Archives the member of this directory.
+    /// Archives the data of the former member in this directory.
     fn archive(&self, directory: DataDir) -> Result<Round, StartError> {
         let archive = blocking(|| directory.archive(now_s()))?;
         let archive = archive.display();

@@ -1,8 +1,8 @@
-//! Commands that the first release does not know: none of its members may ever find one in the log.
+//! Keeps commands that the first release cannot apply out of the log while any member runs that release.
 //!
-//! The cluster version does not tell them apart, as both releases behave like the same etcd. So every member
-//! is asked before the first of these commands; from then on it is in the state of all of them, and no
-//! earlier release reads that.
+//! The cluster version does not distinguish the releases, because both report the same etcd version. Every member
+//! is therefore queried before the first such command. After that command, every member's state contains data that
+//! no earlier release can read.
 
 use std::time::Duration;
 
@@ -18,22 +18,22 @@ use crate::peer::{KNOWS_COMMAND, LinkError};
 /// How long a member may take to answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
-/// Said when a member is down: it may be of the first release.
+/// Returned while a member is down, because that member may run the first release.
 const NOT_EVERYBODY_ANSWERS: &str =
     "etcdserver: the first v2 key has to wait until every member answers that it knows such keys";
 
-/// Whether this release knows a kind of command: the answer to [`KNOWS_COMMAND`].
+/// The response to [`KNOWS_COMMAND`]: whether this release supports a command kind.
 pub(crate) fn answer(kind: &[u8]) -> Bytes {
     let is_known = matches!(kind, [kind] if CommandKind::is_known(*kind));
     Bytes::copy_from_slice(&[u8::from(is_known)])
 }
 
 impl Shared {
-    /// Turns a command away that a member could not apply.
+    /// Rejects a command that some member could not apply.
     ///
     /// # Errors
-    /// `NotCapable` when there is such a member, or one may come by a downgrade that is under way;
-    /// `Unavailable` while a member does not say.
+    /// `NotCapable` if there is such a member, or a downgrade in progress may introduce one. `Unavailable` while a
+    /// member does not respond.
     pub(crate) async fn check_known_to_all(&self, command: &Command) -> Result<(), Error> {
         if !matches!(command.op(), Op::V2(_)) {
             return Ok(());
@@ -60,7 +60,7 @@ impl Shared {
     }
 }
 
-/// What the answer of one member means. The first release does not know the question, and says so.
+/// Interprets one member's response. The first release does not know the request and returns an error.
 fn verdict(answer: Result<Bytes, LinkError>) -> Result<(), Error> {
     match answer {
         Ok(answer) if *answer == [1] => Ok(()),

@@ -1,4 +1,4 @@
-//! Who leads, as this member knows it.
+//! This member's view of the current leader.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -24,13 +24,13 @@ pub struct Leadership {
     pub is_self: bool,
 }
 
-/// Since when a member leads. A process that stood still, because its machine was paused or had no
-/// processor to give, has heard of nobody for that time, and that says nothing about the others: so
-/// the time begins anew when it goes on.
+/// Since when this member has been the leader. A process that was suspended or starved of CPU hears from no peer
+/// during that time, which says nothing about the peers' health. The time therefore restarts when the process
+/// resumes.
 #[derive(Debug, Default)]
 pub(crate) struct Leading {
     since: Option<StdInstant>,
-    /// By when it is looked at again, unless the process stands still.
+    /// Deadline for the next update. If it is missed, the process is assumed to have been suspended.
     next_look: Option<StdInstant>,
 }
 
@@ -58,20 +58,20 @@ impl Shared {
         )
     }
 
-    /// Reports an end of raft that was kept quiet while it might have been meant.
+    /// Reports that raft has stopped, if the report was suppressed while the stop might have been intentional.
     pub(crate) fn report_if_ended(&self) {
         if let Some(reason) = self.why_ended() {
             self.stopped(reason);
         }
     }
 
-    /// Since when this member leads without having stood still.
+    /// Since when this member has been the leader without being suspended.
     pub(crate) fn leads_since(&self) -> Option<StdInstant> {
         self.leading.lock().since(StdInstant::now())
     }
 
-    /// Whether this member leads and no other can at this moment: those that answered it last, a
-    /// majority, are still bound to it. They are bound no more once it gives leadership away.
+    /// Whether this member is the leader and no other leader can exist now, because the quorum that last
+    /// acknowledged it is still bound by its lease. A leadership transfer ends that guarantee.
     pub(crate) fn leads_undisputed(&self) -> bool {
         let metrics = self.raft.metrics();
         let now = metrics.borrow_watched();
@@ -99,7 +99,7 @@ impl Shared {
                 return (leader.0, now.term);
             }
             if leadership.changed().await.is_err() {
-                // The node is going away; the caller's deadline ends the wait.
+                // The node is shutting down; the caller's deadline ends the wait.
                 std::future::pending::<()>().await;
             }
         }
@@ -108,16 +108,15 @@ impl Shared {
 
 #[cfg(test)]
 impl Shared {
-    /// As if this member, which leads, had done so for `age`.
+    /// Backdates the start of this member's leadership by `age`.
     pub(crate) fn pretend_to_lead_for(&self, age: Duration) {
         let since = StdInstant::now().checked_sub(age);
         self.leading.lock().since = Some(since.expect("the machine runs for longer"));
     }
 }
 
-/// Follows openraft's reports of leader, term and membership until it stops; a stop that nobody
-/// asked for is fatal. Its reports of the log's progress are left alone: they come with every
-/// write, and each would wake a task.
+/// Tracks openraft's leader, term and membership until raft stops. An unrequested stop is fatal. Log progress
+/// metrics are not watched: they change with every write, and each change would wake this task.
 pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leadership>) {
     let mut metrics = shared.raft.server_metrics();
     loop {
@@ -129,7 +128,7 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             let alone = is_self && membership.nodes().count() == 1;
             let is_only_voter = is_self && membership.voter_ids().eq([shared.local.member]);
             let current = Leadership {
-                // A majority of one is always there, also beside a learner that never comes.
+                // A single voter always has a quorum, even if a learner never connects.
                 leader: leader.filter(|_| is_only_voter || shared.hears_of_leader(is_self)),
                 term: now.vote.leader_id().term,
                 is_self,
@@ -146,8 +145,7 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             }
             alone
         };
-        // A leader without anybody else has no heartbeat to send and no rival to wait for: its
-        // clock stands still, so an idle member sleeps.
+        // A single-member cluster needs no heartbeats or elections. Disable the tick so that an idle member sleeps.
         shared.raft.runtime_config().tick(!alone);
         let limit = if alone { FOREVER } else { shared.election_timeout };
         if let Ok(Err(_)) = tokio::time::timeout(limit, metrics.changed()).await {
@@ -163,14 +161,14 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
 const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 impl Shared {
-    /// Whether there are signs of life from the leader that openraft names: a follower must have
-    /// heard from it, a leader from a majority, within two election timeouts. openraft itself
-    /// keeps naming a leader that is gone until another one is elected.
+    /// Whether the leader that openraft reports is alive: within two election timeouts, a follower must have heard
+    /// from the leader, and a leader from a quorum. openraft keeps reporting a dead leader until another is
+    /// elected.
     fn hears_of_leader(&self, is_self: bool) -> bool {
         let silence = if is_self {
             let acked = self.raft.metrics().borrow_watched().last_quorum_acked;
-            // One whose voters went away before they had answered it once took itself for the leader for
-            // ever.
+            // Without this fallback, a leader whose voters failed before their first acknowledgement would consider
+            // itself the leader forever.
             let led = || self.leads_since().map_or(Duration::ZERO, |since| since.elapsed());
             acked.map_or_else(led, |at| at.elapsed())
         } else {
@@ -192,7 +190,7 @@ mod tests {
         leading.note(began, true, second);
         leading.note(began + second / 2, true, second);
         assert_eq!(leading.since(began + second), Some(began));
-        // It should have been looked at by now.
+        // The deadline for the next update has passed.
         assert_eq!(leading.since(began + 2 * second), None);
         leading.note(began + 2 * second, true, second);
         assert_eq!(leading.since(began + 2 * second), Some(began + 2 * second));

@@ -5,7 +5,7 @@
 //! and is called back through [`Hooks`]. It must never acknowledge a command before it is on the
 //! disks of a majority and applied here, and never send a command to a leader twice.
 
-// The harness of the tests names the crate from outside.
+// The test harness refers to this crate by its external name.
 #[cfg(test)]
 extern crate self as quorate_raft;
 
@@ -98,5 +98,5 @@ pub use url::each_address;
 pub use waits::{OperatorWait, OperatorWaits};
 pub use witness::{Witness, WitnessReading};
 
-/// Call numbers from here on are this crate's own; the agent uses lower ones.
+/// Method numbers from this value up are reserved for this crate; the agent uses lower ones.
 pub const RESERVED_METHODS: u8 = peer::Method::FIRST;

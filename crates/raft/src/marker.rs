@@ -1,4 +1,4 @@
-//! The formed marker: what a witness remembers of a cluster. Its form is in docs/formats/boot.md.
+//! The marker: a witness's record that a cluster exists. The format is in docs/formats/boot.md.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::types::Peer;
 use crate::witness::{Witness, WitnessReading};
 
-/// Superseded clusters that are remembered, the newest ones.
+/// Maximum number of superseded cluster IDs in a marker. The oldest are dropped.
 const SUPERSEDED_MAX: usize = 64;
 
 /// How long a witness may take to answer.
@@ -33,7 +33,7 @@ impl From<Id> for String {
     }
 }
 
-/// Who somebody is to its platform and its peers, whatever its disk holds.
+/// A process's name and peer URLs, which identify it regardless of what its disk contains.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Agent {
     pub(crate) name: String,
@@ -45,13 +45,13 @@ impl Agent {
         self.peer_urls.iter().any(|url| peer_urls.contains(url))
     }
 
-    /// Whether it has the name or an address of the other.
+    /// Whether the two share a name or a peer URL.
     pub(crate) fn stands_for(&self, other: &Self) -> bool {
         (self.name == other.name && !self.name.is_empty()) || self.is_at(&other.peer_urls)
     }
 }
 
-/// A member of the first membership.
+/// An initial member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FirstMember {
     pub(crate) id: Id,
@@ -59,13 +59,13 @@ pub(crate) struct FirstMember {
     pub(crate) incarnation: [u8; 16],
 }
 
-/// That a cluster exists, and where.
+/// Records that a cluster exists and where its members are.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Marker {
     pub(crate) cluster: Id,
     #[serde(default)]
     pub(crate) members: Vec<Agent>,
-    /// Empty unless the cluster was founded by this witness.
+    /// Empty unless the cluster was bootstrapped through this witness.
     #[serde(default)]
     pub(crate) founders: Vec<FirstMember>,
     /// A revision that the cluster has reached.
@@ -74,7 +74,7 @@ pub(crate) struct Marker {
     /// Clusters that must never run again.
     #[serde(default)]
     pub(crate) superseded: Vec<Id>,
-    /// A leader has run with `--bootstrap-policy force`, which is thereby used up.
+    /// A leader has run with `--bootstrap-policy force`, which takes effect only once.
     #[serde(default)]
     pub(crate) is_forced: bool,
 }
@@ -99,7 +99,7 @@ impl Marker {
         self.members.iter().flat_map(|member| member.peer_urls.clone())
     }
 
-    /// What every founder writes as the first entry of its log.
+    /// The membership that every initial member writes as its first log entry.
     pub(crate) fn first_membership(&self) -> BTreeMap<u64, Peer> {
         let peer = |founder: &FirstMember| Peer {
             peer_urls: founder.peer_urls.clone(),
@@ -110,7 +110,7 @@ impl Marker {
     }
 }
 
-/// Asks a witness. What is no marker is an error, never absence.
+/// Reads the marker from a witness. Content that cannot be parsed is an error and never counts as a missing marker.
 pub(crate) async fn read(
     witness: &dyn Witness,
     limit: Duration,
@@ -121,7 +121,7 @@ pub(crate) async fn read(
     Ok((reading, marker.map_err(unknown)?))
 }
 
-/// Stores the marker; false when somebody else has changed what was `seen`.
+/// Stores the marker by compare-and-swap. Returns false if the witness has changed since `seen` was read.
 pub(crate) async fn swap(
     witness: &dyn Witness,
     seen: &WitnessReading,

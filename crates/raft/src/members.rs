@@ -1,9 +1,8 @@
-//! Changing who is a member. Only the leader does it, one change at a time; other members pass the
-//! request on.
+//! Membership changes. Only the leader makes them, one at a time; other members forward the request.
 //!
-//! Adding a voter never costs the cluster its quorum: it votes at once where that makes no difference,
-//! and otherwise comes in as a learner that gets its vote by itself (docs/decisions/0004). Clients see it
-//! as the voter it is going to be.
+//! Adding a voter never causes quorum loss. The new member votes immediately if that cannot affect the quorum.
+//! Otherwise it joins as a learner and is promoted automatically (docs/decisions/0004). Clients see it as the voter
+//! it is going to be.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -29,23 +28,23 @@ use crate::node::Shared;
 use crate::peer::{KNOWS_COMMAND, Method, REACHES, REPORT, TRUSTS_FOR};
 use crate::types::{Peer, StoredMembership, TypeConfig};
 
-/// Methods of the agent below this ask what only the leader knows: one that the others may have
-/// replaced makes sure first that they have not.
+/// Agent methods below this number need the current leader. A leader that may have been deposed confirms its
+/// leadership before it serves them.
 const ASKS_LEADER_BELOW: u8 = 16;
 
-/// How often the leader looks whether a new voter has caught up, while there is one.
+/// How often the leader checks whether a member that awaits promotion has caught up.
 pub(crate) const PROMOTION_PAUSE: Duration = Duration::from_millis(100);
 
-/// Pause between two looks at who has answered a heartbeat.
+/// Polling interval while waiting for heartbeat responses.
 const HEARING_PAUSE: Duration = Duration::from_millis(20);
 
-/// A joiner this few entries behind the leader gets its vote.
+/// A joining member is promoted once it is at most this many entries behind the leader.
 const CAUGHT_UP_ENTRIES: u64 = 1_000;
 
 /// A member as clients see it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MemberInfo {
-    /// Its id.
+    /// The member ID.
     pub id: MemberId,
     /// Empty until it has started once.
     pub name: String,
@@ -53,12 +52,12 @@ pub struct MemberInfo {
     pub peer_urls: Vec<String>,
     /// Where clients reach it; empty until it has started once.
     pub client_urls: Vec<String>,
-    /// It has no vote, and clients are told so. One that was added as a voter and has not started yet is
-    /// shown as the voter it is going to be, as in etcd: nobody can ask it for anything.
+    /// Whether clients see the member as a learner. As in etcd, a member that was added as a voter and has not
+    /// started yet is shown as a voter; it cannot receive requests anyway.
     pub is_learner: bool,
-    /// It has a vote now.
+    /// The member is currently a voter.
     pub votes: bool,
-    /// It has a vote, or gets it by itself once it has caught up.
+    /// The member is a voter, or will be promoted automatically once it has caught up.
     pub is_to_vote: bool,
 }
 
@@ -68,7 +67,7 @@ impl MemberInfo {
     }
 }
 
-/// The members of a membership, by id, with what they say of themselves.
+/// Lists the members by ID, with their published names and client URLs.
 pub(crate) fn listed(
     membership: &StoredMembership,
     attributes: &[MemberAttributes],
@@ -106,7 +105,7 @@ impl Shared {
         self.raft.metrics().borrow_watched().membership_config.as_ref().clone()
     }
 
-    /// Answers what a client or another member asked of the leader.
+    /// Handles a call from this member or a peer. Membership changes are accepted only on the leader.
     pub(crate) async fn answer_call(
         &self,
         from: u64,
@@ -127,11 +126,10 @@ impl Shared {
             return self.local.hooks.call(MemberId(from), method, payload).await;
         };
         if !self.leadership.borrow().is_self {
-            // Nothing has begun: whoever passed it on asks the next leader.
+            // Nothing has started yet, so the forwarding member can retry on the next leader.
             return Err(Error::NotLeader);
         }
-        // Nobody waits any longer for an answer that comes later; and what nobody waits for must not
-        // happen either.
+        // The caller stops waiting after the request timeout, and a change must not be made after that.
         let one_at_a_time = tokio::time::timeout(self.request_timeout, self.changing.lock())
             .await
             .map_err(|_| Error::Timeout)?;
@@ -141,7 +139,7 @@ impl Shared {
         answer
     }
 
-    /// A box for the same reason as that of [`crate::Node::start`].
+    /// Boxed for the same reason as [`crate::Node::start`].
     fn change(&self, method: Method, payload: Bytes) -> BoxFuture<'_, Result<Bytes, Error>> {
         Box::pin(async move {
             match method {
@@ -199,13 +197,13 @@ impl Shared {
         let members = self.members();
         let member = find(&members, request.id)?;
         let (matching, last) = self.progress_of(request.id);
-        // etcd's measure: nine tenths of the leader's log. It looks at that first, also for a voter.
+        // etcd's criterion: 90% of the leader's log. etcd checks this first, even for a voter.
         let has_log = member.id.0 == self.local.member
             || matching.saturating_mul(10) >= last.saturating_mul(9);
         if !has_log {
             return Err(Error::LearnerNotReady);
         }
-        // One that had caught up and is gone, and without which nobody could decide anything any more.
+        // Reject a learner that caught up and then failed, if promoting it would cause quorum loss.
         let voters = self.membership();
         let voters = voters.voter_ids().chain([request.id]).map(|id| (id, self.life_of(id)));
         let is_gone = self.life_of(request.id) == Life::Silent;
@@ -221,16 +219,16 @@ impl Shared {
         self.give_vote(request.id).await.map(|()| Bytes::new())
     }
 
-    /// Does the next thing that is due with the members, if there is one: completes a change that an
-    /// earlier leader left half done, records incarnations, goes on with the open operation, gives a
-    /// vote to a member that was added by hand. Returns whether to look again soon.
+    /// Performs the next pending membership task, if any: completes a joint configuration left by an earlier
+    /// leader, records incarnations, advances the open operation, or promotes a manually added member. Returns
+    /// whether to call again soon.
     pub(crate) async fn tend_members(&self) -> bool {
         if self.due().is_nothing() {
             return false;
         }
         let Ok(_one_at_a_time) = self.changing.try_lock() else { return true };
-        // Looked at again: what was seen before may be undone by another change since, and a member
-        // that is recorded after its removal would be one again.
+        // Check again under the lock. Another change may have happened since, and recording the incarnation of a
+        // removed member would add it back.
         let due = self.due();
         if self.leads_for_certain() {
             let doing = tokio::time::timeout(self.request_timeout, self.do_what_is_due(due));
@@ -255,7 +253,7 @@ impl Shared {
         if due.half_done {
             return self.settle().await;
         }
-        // Before anything else: a vote may count already, and should count from one disk only.
+        // This comes first: the member may already vote, and its vote must count from one data directory only.
         if self.is_time_to_record(&due.unrecorded) {
             return self.record_incarnations(due.unrecorded).await;
         }
@@ -268,15 +266,15 @@ impl Shared {
         }
     }
 
-    /// Whether a joiner may have its vote: from then on the cluster may need it, so it must not
-    /// only have the log, it must be there.
+    /// Whether a joining member can be promoted. The quorum may then depend on it, so it must be both caught up and
+    /// alive.
     pub(crate) fn has_caught_up(&self, id: u64) -> bool {
         let (matching, last) = self.progress_of(id);
         matching > 0 && matching + CAUGHT_UP_ENTRIES >= last && self.life_of(id) == Life::Alive
     }
 
-    /// Those that answer must be a majority also with the newcomer, which does not answer yet: etcd's
-    /// rule, for learners as well. A single member may always add another.
+    /// The responsive voters must form a quorum of the cluster including the new member, which does not respond
+    /// yet. This is etcd's rule. A single member may always add another.
     async fn check_majority_with_one_more(&self, members: &[MemberInfo]) -> Result<(), Error> {
         let voters = members.iter().filter(|member| member.is_to_vote).map(|member| member.id.0);
         let voters: Vec<u64> = voters.collect();
@@ -290,8 +288,8 @@ impl Shared {
         }
     }
 
-    /// Those that stay and are alive must be a majority of those that stay: without one the removal
-    /// would be decided by nobody, and nothing else either.
+    /// The remaining live voters must form a quorum of the remaining voters. Otherwise neither the removal nor
+    /// anything after it could be committed.
     pub(crate) async fn check_majority_without(&self, member: u64) -> Result<(), Error> {
         let membership = self.membership();
         let others: Vec<u64> = membership.voter_ids().filter(|id| *id != member).collect();
@@ -302,8 +300,8 @@ impl Shared {
         if self.hear_until(is_enough).await { Ok(()) } else { Err(Error::Unhealthy) }
     }
 
-    /// Whether enough members answer a heartbeat that is sent from now on, within an election timeout.
-    /// That one was heard of a second ago is not enough: it may have died since.
+    /// Whether enough members respond to a heartbeat from now on, within an election timeout. Earlier responses do
+    /// not count: the member may have failed since.
     async fn hear_until(&self, is_enough: impl Fn(&dyn Fn(u64) -> bool) -> bool) -> bool {
         let began = Instant::now();
         loop {
@@ -315,7 +313,7 @@ impl Shared {
             if is_enough(&answers) {
                 return true;
             }
-            // Nobody answers to who leads no longer, and the next leader is waiting to be asked.
+            // A deposed leader gets no heartbeat responses, and the request should be retried on the next leader.
             if elapsed >= self.election_timeout || !self.leadership.borrow().is_self {
                 return false;
             }
@@ -340,7 +338,7 @@ impl Shared {
     pub(crate) fn unused_id(&self, urls: &[String]) -> u64 {
         let membership = self.local.machine.membership.read();
         loop {
-            // Sixty-four random bits: the first try is as good as certain.
+            // With 64 random bits, the first attempt almost always succeeds.
             let id = joiner_id(urls, self.local.cluster).0;
             let known = membership.is_buried(id) || membership.stored.get_node(&id).is_some();
             if id != 0 && !known {
@@ -350,7 +348,7 @@ impl Shared {
     }
 }
 
-/// What a leader may have to do with the members.
+/// The leader's pending membership tasks.
 struct Due {
     half_done: bool,
     operation: bool,
@@ -359,7 +357,7 @@ struct Due {
 }
 
 impl Due {
-    /// A member that nobody has met does not count: meeting it wakes the leader.
+    /// Members that have never connected do not count: their first connection wakes the leader.
     fn is_nothing(&self) -> bool {
         !self.half_done
             && !self.operation
@@ -368,7 +366,7 @@ impl Due {
     }
 }
 
-/// Members that are to vote and do not yet.
+/// Learners that await automatic promotion.
 fn joiners(membership: &StoredMembership) -> Vec<u64> {
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
     membership
@@ -378,14 +376,14 @@ fn joiners(membership: &StoredMembership) -> Vec<u64> {
         .collect()
 }
 
-/// What is about to happen to the voters, as clients see them.
+/// A proposed change to the voters, as clients see them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Change {
-    /// One comes in that has not started.
+    /// Adds a voter that has not started.
     Add,
-    /// A learner becomes one.
+    /// Promotes a learner.
     Promote,
-    /// This one goes.
+    /// Removes the member with this ID.
     Remove(u64),
 }
 
@@ -459,7 +457,7 @@ mod tests {
         assert_eq!(check_started(&learner, Change::Add), Ok(()));
     }
 
-    /// One that catches up serves no client yet, and clients look for members that do in this list.
+    /// A member that is catching up serves no clients yet, and clients pick their endpoints from this list.
     #[test]
     fn a_member_that_was_added_as_a_voter_is_a_learner_while_it_runs_without_a_vote() {
         let peer = |becomes_voter| Peer { becomes_voter, ..Peer::default() };

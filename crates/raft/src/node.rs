@@ -1,4 +1,4 @@
-//! A running member: what its parts share, and what the agent asks of it.
+//! A running member: its shared state and the API that the agent uses.
 
 mod lifecycle;
 
@@ -52,19 +52,19 @@ pub(crate) struct Shared {
     pub(crate) local: Arc<Local>,
     pub(crate) pool: Arc<Pool>,
     pub(crate) log: Log,
-    /// What the log has under way; asking does not wait for its disk.
+    /// Progress of the log's writes. Reading it never blocks on the disk.
     pub(crate) pulse: Arc<Pulse>,
-    /// How often leadership was given away because the log's disk did not answer.
+    /// Number of times that a stalled log disk triggered a leadership transfer.
     pub(crate) stalls: AtomicU64,
     pub(crate) leadership: watch::Sender<Leadership>,
-    /// The last term in which this member began to give leadership away; 0 is none.
+    /// The last term in which this member started a leadership transfer; 0 if none.
     pub(crate) given_away: AtomicU64,
     pub(crate) failover: Failover,
     pub(crate) candidacy: Candidacy,
-    /// What [`Self::alone_since`] was when a read last caught up with all that was acknowledged; 0 is never.
+    /// The value of [`Self::alone_since`] when a read last caught up with all acknowledged writes; 0 if none has.
     pub(crate) caught_up_alone: AtomicU64,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
-    /// Keeps appends and the installation of snapshots apart.
+    /// Prevents appends from running concurrently with a snapshot installation.
     pub(crate) gate: Gate,
     /// Membership changes happen one at a time.
     pub(crate) changing: Mutex<()>,
@@ -77,16 +77,16 @@ pub(crate) struct Shared {
     pub(crate) max_learners: usize,
     pub(crate) strict_reconfig_check: bool,
     pub(crate) upkeep: Upkeep,
-    /// It comes to its membership by claims.
+    /// The member is self-managing: it joins by sending join requests.
     pub(crate) operates_itself: bool,
     pub(crate) slow_syncs: Arc<SlowSyncs>,
-    /// Term, newcomer, and how far that has come.
+    /// Detects a stalled learner: the term, the joining member's ID and its progress.
     pub(crate) newcomer_progress: SyncMutex<Unchanged<[u64; 4]>>,
     stopping: AtomicBool,
 }
 
 impl Shared {
-    /// Raft has ended. That is fatal unless it was asked to: openraft never comes back from it.
+    /// Handles a stop of raft. Unless it was requested, the stop is fatal: openraft cannot resume.
     pub(crate) fn stopped(&self, reason: StopReason) {
         self.local.machine.waiters.give_up();
         let is_meant =
@@ -97,7 +97,7 @@ impl Shared {
     }
 }
 
-/// What a member knows of the consensus right now.
+/// A member's current view of the raft state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Status {
     /// The leader, when one is known.
@@ -131,19 +131,19 @@ pub struct Node {
 }
 
 impl Node {
-    /// Proposes a request of a client that has not said who it is, as it came over the wire, and
-    /// waits until it is applied here.
+    /// Proposes an unauthenticated client's request, given in its wire encoding, and waits until it is applied on
+    /// this member.
     ///
     /// # Errors
-    /// What applying it answers; [`Error::TooManyRequests`]; the timeouts of etcd's table when the
-    /// outcome is unknown.
+    /// The error from applying the request; [`Error::TooManyRequests`]; one of etcd's timeout errors if the outcome
+    /// is unknown.
     pub async fn propose(&self, kind: CommandKind, raw: &[u8]) -> Outcome {
         let command = Command::from_request(self.next_command_id(), None, kind, raw)
             .map_err(|error| Error::InvalidArgument(error.to_string()))?;
         self.propose_command(command).await
     }
 
-    /// Proposes an operation of this member's own: nobody's permission is asked.
+    /// Proposes an internal operation of this member, without a permission check.
     ///
     /// # Errors
     /// As [`Self::propose`].
@@ -161,10 +161,10 @@ impl Node {
         self.shared.propose_as_leader(Command::new(self.next_command_id(), op), term).await
     }
 
-    /// Proposes an operation that a client wants; `user` is who it is, when it has said so.
+    /// Proposes an operation for a client. `user` is the client's identity, if authenticated.
     ///
     /// # Errors
-    /// As [`Self::propose`], and what the permissions at its place in the log forbid.
+    /// As [`Self::propose`], and permission errors, which are evaluated when the entry is applied.
     pub async fn propose_op_of_client(&self, user: Option<&AuthInfo>, op: Op) -> Outcome {
         self.propose_command(Command::of_client(self.next_command_id(), user, op)).await
     }
@@ -178,7 +178,7 @@ impl Node {
         self.shared.propose(command).await
     }
 
-    /// A name for a new command of this member.
+    /// Returns a unique ID for a new command of this member.
     pub fn next_command_id(&self) -> CommandId {
         self.shared.local.machine.waiters.next_id()
     }
@@ -186,7 +186,7 @@ impl Node {
     /// Returns once everything that was acknowledged before the call can be read here.
     ///
     /// # Errors
-    /// [`Error::Timeout`] when no leader confirms itself in time.
+    /// [`Error::Timeout`] if no leader confirms its leadership in time.
     pub async fn read_index(&self) -> Result<(), Error> {
         if self.shared.has_everything_acknowledged() {
             return Ok(());
@@ -199,7 +199,7 @@ impl Node {
         &self.shared.local.machine.store
     }
 
-    /// The database behind it.
+    /// The database that persists the store.
     pub fn backend(&self) -> &Backend {
         &self.shared.local.machine.backend
     }
@@ -209,9 +209,9 @@ impl Node {
         &self.shared.log
     }
 
-    /// What this member knows of the consensus right now.
+    /// This member's current view of the raft state.
     pub fn status(&self) -> Status {
-        // Before the metrics are held: who reads them twice at once may wait for itself.
+        // Call this before borrowing the metrics: a nested borrow can deadlock.
         let suffrage = self.suffrage();
         let leadership = *self.leadership.borrow();
         let metrics = self.shared.raft.metrics();
@@ -226,8 +226,8 @@ impl Node {
         }
     }
 
-    /// Whether this member leads and no other can at this moment. One that was cut off leads in its own
-    /// eyes for a while after the others have elected somebody.
+    /// Whether this member is the leader and no other leader can exist now. A partitioned leader still considers
+    /// itself the leader for a while after the others have elected a new one.
     pub fn leads_undisputed(&self) -> bool {
         self.shared.leads_undisputed()
     }
@@ -243,12 +243,12 @@ impl Node {
         Suffrage::of(self.shared.local.member, newest, &machine.membership.read())
     }
 
-    /// The newest term seen; cheap enough for every answer's header.
+    /// The newest term seen. Cheap enough to call for every response header.
     pub fn term(&self) -> u64 {
         self.leadership.borrow().term
     }
 
-    /// Tells when the leader or the term changes.
+    /// Subscribes to changes of the leader or the term.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.clone()
     }
@@ -263,13 +263,13 @@ impl Node {
         self.shared.local.machine.waiters.in_flight()
     }
 
-    /// What has gone over the connections with each peer, by id; also with one that is connected
-    /// and not yet, or no longer, a member.
+    /// Traffic statistics per peer, ordered by ID. Includes connected peers that are not yet, or no longer,
+    /// members.
     pub fn peer_stats(&self) -> Vec<PeerStats> {
         self.shared.local.peer_stats()
     }
 
-    /// Whether a member of that id was there once and has been removed.
+    /// Whether a member with this ID was removed from the cluster.
     pub fn was_removed(&self, member: MemberId) -> bool {
         self.shared.local.machine.is_removed(member.0)
     }
@@ -316,8 +316,8 @@ impl Node {
     pub async fn member_remove(&self, id: MemberId) -> Result<(), Error> {
         let local = &self.shared.local;
         match self.change_members(Method::Remove, &MemberRemoveRequest { id: id.0 }).await {
-            // The leader ends the connections of a removed member, at times ahead of its answer; but it
-            // has said farewell by then.
+            // The leader closes a removed member's connections, sometimes before its response arrives. By then it
+            // has sent the removal notice.
             Err(Error::TimeoutDueToConnectionLost | Error::Timeout)
                 if id.0 == local.member && local.is_removed() =>
             {
@@ -336,7 +336,7 @@ impl Node {
         self.change_members(Method::Update, &request).await.map(|_| ())
     }
 
-    /// Gives a learner its vote.
+    /// Promotes a learner to a voter.
     ///
     /// # Errors
     /// [`Error::MemberNotFound`], [`Error::MemberNotLearner`], [`Error::LearnerNotReady`].
@@ -348,16 +348,16 @@ impl Node {
         self.call_leader(method as u8, request.encode_to_vec().into()).await
     }
 
-    /// Asks the leader's agent (this one, when it leads) something only it knows. One that is gone
-    /// before it has answered is followed by the next, for as long as a request may take.
+    /// Sends a request to the leader's agent, which may be the local one. If the leader fails before it responds,
+    /// retries on the next leader until the request timeout.
     ///
     /// # Errors
-    /// What the leader answers; [`Error::Timeout`] when none does in time.
+    /// The leader's error; [`Error::Timeout`] if no leader responds in time.
     pub async fn call_leader(&self, method: u8, payload: Bytes) -> Result<Bytes, Error> {
         self.shared.call_leader(method, payload).await
     }
 
-    /// Hands leadership to `target` and returns when it leads.
+    /// Transfers leadership to `target` and waits until it is the leader.
     ///
     /// # Errors
     /// [`Error::NotLeader`] when this member does not lead; [`Error::BadLeaderTransferee`] when
@@ -376,17 +376,17 @@ impl Node {
         self.shared.transfer(target, limit).await
     }
 
-    /// Gives leadership to the voter with the longest log that is alive, not corrupt and none of
-    /// `avoid`, and returns when it leads.
+    /// Transfers leadership to the voter with the longest log that is alive, not corrupt and not in `avoid`. Waits
+    /// until that voter is the leader.
     ///
     /// # Errors
-    /// As [`Self::move_leader`]; [`Error::BadLeaderTransferee`] when there is nobody to give it to.
+    /// As [`Self::move_leader`]; [`Error::BadLeaderTransferee`] if no voter qualifies.
     pub async fn resign(&self, avoid: &[MemberId]) -> Result<(), Error> {
         let successor = self.shared.best_successor(avoid).ok_or(Error::BadLeaderTransferee)?;
         self.move_leader(successor).await
     }
 
-    /// Whether this member comes to its membership by itself.
+    /// Whether this member is self-managing, that is, joins its cluster automatically.
     pub fn operates_itself(&self) -> bool {
         self.shared.operates_itself
     }
@@ -396,22 +396,22 @@ impl Node {
         &self.shared.upkeep.waits
     }
 
-    /// Whether this member stands for elections; it votes either way.
+    /// Sets whether this member starts elections. It votes either way.
     pub fn stand_for_election(&self, stands: bool) {
         self.shared.stand_for_election(stands);
     }
 
-    /// How often this member gave leadership away because the disk of its log did not answer.
+    /// Number of times that a stalled log disk triggered a leadership transfer.
     pub fn disk_stalls(&self) -> u64 {
         self.shared.stalls.load(Ordering::Relaxed)
     }
 
-    /// Asks the agent of a member, which may be this one. What nobody answers in `limit` is given
-    /// up; the other side may still be at it.
+    /// Sends a request to the agent of a member, which may be this one. Gives up after `limit`; the member may
+    /// still be processing the request then.
     ///
     /// # Errors
-    /// What the member answers; [`Error::Timeout`]; [`Error::TimeoutDueToConnectionLost`] when it
-    /// cannot be reached or its answer did not arrive.
+    /// The member's error; [`Error::Timeout`]; [`Error::TimeoutDueToConnectionLost`] if the member is unreachable
+    /// or its response was lost.
     pub async fn call_member(
         &self,
         id: MemberId,
@@ -452,18 +452,18 @@ impl Node {
         self.shared.local.machine.freeze()
     }
 
-    /// Leaves the cluster in order: hands leadership over, finishes its clients' commands, has the leader
-    /// remove this member and marks the directory as left. What remains is to shut down. The fatal hook
-    /// is not called. Takes up to a minute, with every change of leader and every other leaver in
-    /// between; commands that come meanwhile wait only while the leader is being asked.
+    /// Leaves the cluster gracefully: transfers leadership, completes in-flight commands, asks the leader to remove
+    /// this member and marks the data directory as left. The caller must then shut down; the fatal hook is not
+    /// called. Takes up to a minute, including leader changes and waiting for other members that are leaving. New
+    /// commands block only while the leader handles the removal request.
     ///
     /// # Errors
-    /// Then nothing has changed, and the node runs on.
+    /// After an error nothing has changed, and the node keeps running.
     pub async fn leave(&self) -> Result<(), LeaveError> {
         self.shared.leave().await
     }
 
-    /// Whether this member has left. It has finished every command that it took, and takes no other.
+    /// Whether this member has left. If so, it has completed every accepted command and accepts no more.
     pub fn has_left(&self) -> bool {
         self.shared.departure.is_over()
     }
@@ -482,39 +482,37 @@ impl Node {
         self.shared.remove_in_order(asked).await
     }
 
-    /// What the leader is doing with the members, as far as this member has applied. `None` when
-    /// nothing is open.
+    /// The open membership operation, if any, according to this member's applied state.
     pub fn operation(&self) -> Option<Operation> {
         self.shared.operation()
     }
 
-    /// The members that are no more, by id.
+    /// The removed members, ordered by ID.
     pub fn tombstones(&self) -> Vec<Tombstone> {
         self.shared.tombstones()
     }
 
-    /// How long ago a member was heard of. Of the leader, and for the leader of everybody, that is
-    /// their raft's last sign; for others the last answer of a process whose raft may stand still.
-    /// `None` when this member cannot tell: about itself, and about one it has not asked yet.
+    /// Time since the last contact with a member. Between the leader and a follower this is the last raft message.
+    /// Between followers it is the last response of the process, whose raft may be stalled. `None` for this member
+    /// itself and for a member that has not been contacted yet.
     pub fn last_contact(&self, id: MemberId) -> Option<Duration> {
         self.shared.last_contact(id)
     }
 
-    /// Members that have a vote now; one that was added as a voter gets its vote when it has caught
-    /// up.
+    /// The current number of voters. A member that was added as a voter counts once it has caught up.
     pub fn voters(&self) -> usize {
         self.shared.local.machine.membership.read().stored.voter_ids().count()
     }
 
-    /// Members whose data directory the applied membership names. Less than all of them only until
-    /// the leader has met them all.
+    /// Number of members whose incarnation is in the applied membership. Lower than the member count only until
+    /// every member has connected to the leader.
     pub fn incarnations_recorded(&self) -> usize {
         let membership = self.shared.local.machine.membership.read();
         membership.stored.nodes().filter(|(_, peer)| peer.incarnation.is_some()).count()
     }
 
-    /// Returns when a cluster that this member has recovered by itself has enough voters to serve clients;
-    /// at once for any other.
+    /// After an automatic recovery by this member, waits until the cluster has enough voters to serve clients.
+    /// Otherwise returns immediately.
     pub async fn leave_quarantine(&self) {
         self.shared.leave_quarantine().await;
     }
@@ -542,7 +540,7 @@ impl Node {
         })
     }
 
-    /// What earlier members in this data directory left, oldest first.
+    /// The archives of earlier members in this data directory, oldest first.
     pub fn archives(&self) -> Vec<PathBuf> {
         self.shared.local.data_dir.archives().unwrap_or_else(|error| {
             tracing::warn!(%error, "the archives cannot be listed");
@@ -571,20 +569,20 @@ impl Shared {
 
 #[cfg(test)]
 impl Node {
-    /// What the parts share.
+    /// The node's shared state.
     pub(crate) fn shared(&self) -> &Arc<Shared> {
         &self.shared
     }
 
-    /// Ends everything that runs beside raft, with nothing handed over and nothing flushed.
+    /// Stops all background tasks, without a leadership transfer or a flush.
     pub(crate) async fn stop_tasks(&self) {
         self.tasks.lock().await.shutdown().await;
     }
 
-    /// Ends like a process that is killed, as the others see it.
+    /// Stops so that peers see the same as for a killed process.
     pub(crate) async fn kill(&self) {
         self.shared.stop_being_fatal();
-        // It may have ended by itself.
+        // Raft may have stopped already.
         let _ = self.shared.raft.shutdown().await;
         self.stop_tasks().await;
     }
@@ -592,7 +590,7 @@ impl Node {
 
 #[cfg(test)]
 impl Shared {
-    /// From here on the end of raft is not reported.
+    /// Suppresses the fatal hook for any later stop of raft.
     pub(crate) fn stop_being_fatal(&self) {
         self.stopping.store(true, Ordering::Release);
     }

@@ -1,19 +1,19 @@
-//! Who is told how long the disk took.
+//! Callbacks that receive disk latencies.
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Told a duration on the thread that did the work: must be quick and never block.
+/// Receives a duration on the thread that did the I/O. Must be quick and never block.
 pub type Observer = Arc<dyn Fn(Duration) + Send + Sync>;
 
 /// The observers of one node; each may be absent.
 #[derive(Clone, Default)]
 pub struct Observers {
-    /// Told of every sync of the raft log: what a write waits for.
+    /// Called for every fsync of the raft log. Client writes wait for this fsync.
     pub log_synced: Option<Observer>,
-    /// Told of every transaction of the database, with the sync and the checkpoint when one was
-    /// due. It happens behind the answers.
+    /// Called for every database transaction, including its fsync and checkpoint if one was due. Responses to
+    /// clients do not wait for these transactions.
     pub database_committed: Option<Observer>,
 }
 

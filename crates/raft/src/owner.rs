@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use storage::{BootRecord, DataDir};
 
-/// Tells a volume that is mounted in the wrong place before anything is written to it.
+/// Detects a volume that is mounted on the wrong member, before anything is written to it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Owner {
     pub(crate) name: String,
@@ -11,7 +11,7 @@ pub(crate) struct Owner {
 }
 
 impl Owner {
-    /// Nobody when it cannot be read: the member's data are none the worse for that.
+    /// Returns an empty owner if the record is unreadable: that does not affect the member's data.
     pub(crate) fn of(directory: &DataDir) -> Self {
         let line = directory.boot_record(BootRecord::Owner).ok().flatten();
         line.and_then(|line| serde_json::from_str(&line).ok()).unwrap_or_default()
@@ -30,7 +30,7 @@ impl Owner {
     }
 }
 
-/// A token that was not given differs from none.
+/// Tokens differ only if both are set.
 pub(crate) fn tokens_differ(one: Option<&String>, other: Option<&String>) -> bool {
     one.zip(other).is_some_and(|(one, other)| one != other)
 }

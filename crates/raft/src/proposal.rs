@@ -1,4 +1,4 @@
-//! How openraft reports what became of a proposal.
+//! The responder through which openraft reports a proposal's result.
 
 use openraft::raft::responder::Responder;
 
@@ -6,8 +6,8 @@ use crate::types::TypeConfig;
 
 /// Runs a closure with the result of a proposal.
 ///
-/// The outcome of an applied command does not come this way: it goes straight from the state
-/// machine to whoever waits on this member. This one is here for proposals that never get there.
+/// The outcome of an applied command goes directly from the state machine to the local waiter. This responder
+/// exists for proposals that never reach the state machine.
 pub(crate) struct ProposalResponder<T>(Box<dyn FnOnce(T) + Send>);
 
 impl<T> ProposalResponder<T> {

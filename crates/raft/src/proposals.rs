@@ -1,8 +1,8 @@
-//! The way of a client's command into the log, from any member.
+//! Proposing a client's command from any member.
 //!
-//! A command is sent to the leader at most once: after it may have entered a log it is only waited
-//! for, until it is certain that it gets into none. What comes back of it is decided by applying it here, so a client that wrote through this
-//! member reads its own write here, even serializably.
+//! A command is sent to the leader at most once. If it may have entered a log, it is not retried until it is
+//! certain that it can never be committed. The response comes from applying the command locally, so a client that
+//! wrote through this member reads its own write here, even with a serializable read.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,11 +18,11 @@ use crate::node::Shared;
 use crate::peer::{Frame, Kind, ProposalWay};
 use crate::waiters::Signal;
 
-/// Entries that may be committed and not applied here before commands are turned away: etcd's number.
-/// Beyond it this member would only make its clients wait.
+/// Commands are rejected when more than this many committed entries are not yet applied here, as in etcd. Accepting
+/// more would only make clients wait.
 const ENTRIES_BEHIND_MAX: u64 = 5000;
 
-/// Pause before a command that was turned away is proposed again: leadership is changing hands.
+/// Pause before a rejected command is proposed again, to let a leader change complete.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 
 /// How a command gets to the leader.
@@ -33,7 +33,7 @@ enum Way {
 }
 
 impl Way {
-    /// Whether the leader takes a command for one term only; members of the first release do not.
+    /// Whether the leader can restrict a command to one term. Members of the first release cannot.
     fn keeps_to_term(&self) -> bool {
         match self {
             Self::Here => true,
@@ -43,8 +43,8 @@ impl Way {
 }
 
 impl Shared {
-    /// Proposes a command and waits until it has been applied on this member. One that certainly never
-    /// got into a leader's log in time ends with [`Error::NotProposed`], and no other does.
+    /// Proposes a command and waits until it is applied on this member. Returns [`Error::NotProposed`] only if the
+    /// command certainly did not enter a leader's log before the deadline.
     pub(crate) async fn propose(&self, mut command: Command) -> Outcome {
         self.check_backlog()?;
         self.check_known_to_all(&command).await?;
@@ -76,14 +76,14 @@ impl Shared {
         }
     }
 
-    /// The same command for another attempt. What is said of the last one, however late, must not be taken
-    /// for the outcome of the next: it would be made a third time, and applied twice.
+    /// Copies the command with a new ID for a retry. Otherwise a late rejection of the previous attempt could be
+    /// mistaken for the retry's outcome, causing a third attempt and a duplicate apply.
     fn renamed(&self, command: &Command) -> Command {
         let id = self.local.machine.waiters.next_id();
         Command::with_origin(id, command.origin().clone(), command.op().clone())
     }
 
-    /// Turns commands away while applying lags behind what is decided.
+    /// Rejects commands while the applied index lags too far behind the commit index.
     fn check_backlog(&self) -> Result<(), Error> {
         let applied = self.local.machine.applied_index().unwrap_or_default();
         if self.pulse.committed() > applied + ENTRIES_BEHIND_MAX {
@@ -92,7 +92,8 @@ impl Shared {
         Ok(())
     }
 
-    /// One attempt: to the leader, then wait. `None` when it certainly did not get there.
+    /// Makes one attempt to propose a command and waits for the outcome. `None` if it certainly did not reach the
+    /// leader.
     async fn propose_once(
         &self,
         command: &Command,
@@ -120,18 +121,18 @@ impl Shared {
         let waiters = &self.local.machine.waiters;
         let mut waiting =
             waiters.register(command.id(), command.memory_bytes(), deadline, only_in)?;
-        // Neither of these waits, and so neither needs its timer, unless a queue is full.
+        // Sending blocks, and so starts the timer, only if a queue is full.
         match (way, timeout_at(deadline, self.send(command, way, term)).await) {
             (_, Ok(Ok(true))) => {}
             (_, Ok(Err(error))) => return Err(error),
-            // A queue to another member that had no room has not taken it.
+            // A timeout on the full queue to a peer means that the command was not queued.
             (_, Ok(Ok(false))) | (Way::To(_), Err(_)) => return Ok(None),
             (Way::Here, Err(_)) => return Ok(Some(Signal::TimedOut)),
         }
         (&mut waiting.receiver).await.map(Some).map_err(|_| Error::Stopped)
     }
 
-    /// How a leader is reached; `None` when it is not.
+    /// Returns the route to the leader, or `None` if the leader is unreachable.
     async fn way_to(&self, leader: u64) -> Option<Way> {
         if leader == self.local.member {
             return Some(Way::Here);
@@ -155,8 +156,8 @@ impl Shared {
         self.group_commit.propose(Proposal { command, term: Some(term), refuse }).await
     }
 
-    /// Proposes what another member forwarded; only a refusal is answered, because the other member
-    /// applies the command itself. With a `term` it is taken only while this member leads in it.
+    /// Proposes a command that a peer forwarded. Only a rejection gets a response, because the peer applies the
+    /// command itself. With a `term`, the command is accepted only while this member is the leader of that term.
     pub(crate) async fn propose_for_peer(
         self: &Arc<Self>,
         number: u64,
@@ -165,7 +166,7 @@ impl Shared {
         replies: mpsc::Sender<Frame>,
     ) {
         let refuse = move || {
-            // A connection too busy to take the refusal leaves the client to its timeout.
+            // If the connection's queue is full, the rejection is dropped and the client times out.
             let _ = replies.try_send(Frame::new(Kind::ProposeFailed, number, Bytes::new()));
         };
         let Ok(command) = Command::decode(Bytes::copy_from_slice(&encoded)) else {
@@ -177,7 +178,7 @@ impl Shared {
         }
     }
 
-    /// etcd tells apart why a request timed out.
+    /// Picks the timeout error as etcd does, depending on whether the leader has changed since `term`.
     fn timeout_since(&self, term: u64) -> Error {
         let now = self.leadership.borrow();
         if now.term != term || now.leader.is_none() {

@@ -1,7 +1,7 @@
-//! Linearizable reads: one question to the leader at a time, everyone else joins the next.
+//! Linearizable reads. One ReadIndex request is in flight at a time; reads that arrive meanwhile share the next.
 //!
-//! Every attempt is a question of its own: an answer that was on its way before a pause or a change
-//! of leader can satisfy only those who asked before it was asked (etcd issue 20418).
+//! Every attempt is a separate request. A response that was in flight during a pause or a leader change can satisfy
+//! only the reads that arrived before its request was sent (etcd issue 20418).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,27 +19,26 @@ use crate::codec::Wire;
 use crate::node::Shared;
 use crate::peer::Kind;
 
-/// Reads that may wait for their turn.
+/// Maximum number of queued reads.
 const READS_QUEUED_MAX: usize = 65_536;
 
-/// The first question's time; then it is asked again, as etcd does every 500 ms. Each further one may
-/// take twice as long: where no answer is faster, as on a machine that has no processor to give, all
-/// questions would be dropped half-way.
+/// Timeout of the first ReadIndex request; etcd also retries after 500 ms. It doubles with each timeout, because
+/// otherwise no request would ever complete on a machine that is starved of CPU.
 const ATTEMPT_TIMEOUT_FIRST: Duration = Duration::from_millis(500);
 
-/// Pause after a question nobody could answer.
+/// Pause after a failed ReadIndex request.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 
 type Waiting = oneshot::Sender<Result<(), Error>>;
 
-/// Where reads line up.
+/// The sending side of the queue of linearizable reads.
 #[derive(Clone)]
 pub(crate) struct ReadIndex {
     queue: mpsc::Sender<Waiting>,
 }
 
 impl ReadIndex {
-    /// The queue and the task that serves it; the task ends with the last queue.
+    /// Returns the queue and the task that serves it. The task exits when the last sender is dropped.
     pub(crate) fn new() -> (Self, ReadIndexTask) {
         let (queue, waiting) = mpsc::channel(READS_QUEUED_MAX);
         (Self { queue }, ReadIndexTask { waiting })
@@ -72,14 +71,14 @@ impl ReadIndexTask {
 }
 
 impl Shared {
-    /// Whether all that was acknowledged is applied here, without a question: nobody but this member can
-    /// acknowledge anything, it does so after applying, and it has caught up with what was there before.
+    /// Whether a read can skip ReadIndex. That holds if only this member can acknowledge writes, which it does
+    /// after applying them, and it has caught up with all writes from before it became the only member.
     pub(crate) fn has_everything_acknowledged(&self) -> bool {
         let caught_up = self.caught_up_alone.load(Ordering::Acquire);
         caught_up > 0 && self.alone_since() == Some(caught_up)
     }
 
-    /// The entry behind the one that made this member the whole cluster, as long as it leads it.
+    /// The index after the entry that made this member the only member. `None` unless it is alone and the leader.
     fn alone_since(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let now = metrics.borrow_watched();
@@ -99,7 +98,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Asks until the leader answers, then waits until its answer is applied here.
+    /// Obtains a read index from the leader, with retries, then waits until that index is applied here.
     async fn catch_up(&self) -> Result<(), Error> {
         let deadline = Instant::now() + self.request_timeout;
         let index = ask_until(deadline, || self.ask_read_index()).await?;
@@ -112,7 +111,7 @@ impl Shared {
             .map_err(|_| Error::TimeoutWaitAppliedIndex)
     }
 
-    /// One question, here or to the leader; its answer is worth nothing once another one leads.
+    /// Makes one ReadIndex request, locally or to the leader. Abandons it if the leader changes.
     async fn ask_read_index(&self) -> Result<u64, Error> {
         let leader = self.wait_for_leader().await;
         let mut leadership = self.leadership.subscribe();
@@ -137,7 +136,7 @@ impl Shared {
         u64::parse(&mut answer).map_err(|error| Error::Internal(error.to_string()))
     }
 
-    /// Makes sure that this member still leads, for as long as a request may take.
+    /// Confirms with a quorum that this member is still the leader, within the request timeout.
     pub(crate) async fn confirm_leadership(&self) -> Result<(), Error> {
         let deadline = Instant::now() + self.request_timeout;
         let mut leadership = self.leadership.subscribe();
@@ -157,7 +156,7 @@ impl Shared {
     }
 }
 
-/// Asks again and again, giving each question more time, until one is answered.
+/// Retries `ask` until it succeeds or `deadline` passes, doubling the attempt's timeout whenever it expires.
 async fn ask_until<F>(deadline: Instant, mut ask: impl FnMut() -> F) -> Result<u64, Error>
 where
     F: Future<Output = Result<u64, Error>>,
@@ -193,7 +192,7 @@ mod tests {
             assert_eq!(node.read_index().await, Ok(()));
             let shared = node.shared();
             assert_eq!(shared.has_everything_acknowledged(), count == 1, "{count} members");
-            // Another time alone, before there were others, says nothing of what these acknowledged.
+            // An earlier period as the only member says nothing about writes that other members acknowledged since.
             shared.caught_up_alone.fetch_sub(u64::from(count == 1), Ordering::AcqRel);
             assert!(!shared.has_everything_acknowledged());
             assert_eq!(node.read_index().await, Ok(()));
@@ -201,11 +200,11 @@ mod tests {
         }
     }
 
-    /// The shortest time that a request may take.
+    /// The lower bound of the request timeout.
     const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-    /// On starved processors a confirmation took longer than 500 ms, and so each of fourteen questions
-    /// was dropped shortly before its answer.
+    /// Regression test: under CPU starvation a confirmation took longer than 500 ms, so each of 14 attempts timed
+    /// out just before its response.
     #[tokio::test(start_paused = true)]
     async fn a_leader_that_is_slow_to_confirm_is_waited_for() {
         let began = Instant::now();

@@ -1,26 +1,26 @@
-//! Telling failures apart: damaged data are rebuilt from the cluster, anything else is for a person.
+//! Classifies startup failures. Corrupt data is rebuilt from the cluster; any other failure needs an operator.
 
 use storage::{BackendError, DataDirError, LogError};
 
 use crate::start::StartError;
 
-/// Why a member does not start, by what can be done about it.
+/// Why a member does not start, classified by remedy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StartFault {
-    /// Another process has the directory.
+    /// Another process holds the data directory's lock.
     Locked,
-    /// The disk does not answer, or refuses; the data may be whole.
+    /// An I/O error occurred; the data may be intact.
     Io,
-    /// The data, or the token, are somebody else's or cannot be told to be ours.
+    /// The data or the token belongs to another member or cluster, or its owner cannot be determined.
     Foreign,
-    /// The data are this member's, were read, and are wrong.
+    /// The data belongs to this member and is readable, but is corrupt.
     Corrupt,
-    /// The settings cannot be right.
+    /// The configuration is invalid.
     Settings,
 }
 
 impl StartError {
-    /// What kind it is; `None` for a failure that is no refusal.
+    /// Classifies this error; `None` if it fits no [`StartFault`].
     pub fn fault(&self) -> Option<StartFault> {
         Some(match self {
             Self::DataDir(error) => error.into(),

@@ -1,5 +1,5 @@
-//! What a data directory begins with that is made out of a backup: its cluster, the members, and a place
-//! in the log, the same for every member that is made of the same backup.
+//! The initial state of a data directory restored from a backup: cluster ID, membership and log position. All
+//! members restored from the same backup get the same values.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,12 +14,12 @@ use crate::log::to_position;
 use crate::machine::ClusterMembership;
 use crate::types::{Membership, Peer, StoredMembership};
 
-/// The term of what is there before the first election, as when a cluster is founded.
+/// The term before the first election, as in a newly bootstrapped cluster.
 const TERM: u64 = 0;
-/// One more than the entry that founds a cluster: the two must never be taken for the same.
+/// One more than the index of the bootstrap entry, so that the two are never confused.
 const INDEX: u64 = 1;
 
-/// Where in the log a restored state stands.
+/// The log position of a restored state.
 pub fn restored_position() -> LogPosition {
     to_position(log_id(TERM, INDEX))
 }
@@ -27,19 +27,19 @@ pub fn restored_position() -> LogPosition {
 /// A member of a restored cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestoredMember {
-    /// Its id.
+    /// The member ID.
     pub id: MemberId,
-    /// Where the others reach it.
+    /// The member's peer URLs.
     pub peer_urls: Vec<String>,
-    /// Its data directory, where that is known: in a cluster of one. Members of others do not know one
-    /// another's yet, and all have to begin with the same.
+    /// Set only in a single-member cluster. In a larger one the members do not know each other's incarnations yet,
+    /// and all must start with the same membership.
     pub incarnation: Option<Incarnation>,
 }
 
-/// The membership of a restored cluster as it is stored: everybody votes.
+/// Encodes the membership of a restored cluster. All members are voters.
 ///
 /// # Panics
-/// Without a member.
+/// If `members` is empty.
 pub fn restored_membership(members: &[RestoredMember]) -> Bytes {
     let voters: BTreeSet<u64> = members.iter().map(|member| member.id.0).collect();
     let peer = |member: &RestoredMember| Peer {
@@ -54,8 +54,8 @@ pub fn restored_membership(members: &[RestoredMember]) -> Bytes {
     ClusterMembership { stored, ..ClusterMembership::default() }.to_bytes()
 }
 
-/// The id of a restored cluster. `origin` says what it was made of: founders with empty directories, and
-/// members made of another backup, are in another cluster, so that nobody takes their state for this one.
+/// The ID of a restored cluster. `origin` identifies the backup. Members bootstrapped from empty directories or
+/// restored from another backup get a different cluster ID, so their states are never mixed.
 pub fn restored_cluster_id(members: &[MemberId], origin: &[u8]) -> u64 {
     let mut ids: Vec<u64> = members.iter().map(|member| member.0).collect();
     ids.sort_unstable();

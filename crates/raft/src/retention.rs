@@ -21,13 +21,13 @@ use crate::node::Shared;
 /// Snapshots are at least this far apart: each is a commit of the database.
 const SNAPSHOT_PAUSE: Duration = Duration::from_millis(20);
 
-/// How long a snapshot may take, also on a disk without room.
+/// How long to wait for a snapshot, even on a full disk.
 const SNAPSHOT_LIMIT: Duration = Duration::from_secs(4);
 
-/// What a follower keeps while everybody is there, in case it comes to lead: etcd's number.
+/// Entries that a follower keeps while all members are up, in case it becomes the leader. Same as in etcd.
 const FOLLOWER_ENTRIES: u64 = 5_000;
 
-/// Free space that a log beyond its limits must leave, in addition to as much as it takes itself.
+/// A log that exceeds its limits must leave this much free disk space, plus its own size.
 const FREE_BYTES_MIN: u64 = 256 << 20;
 
 /// The kind of operator wait for a member that cannot catch up, and how often it is checked without writes.
@@ -64,7 +64,7 @@ pub(crate) async fn make_snapshots(shared: Arc<Shared>, limits: LogLimits) {
         if shared.raft.trigger().snapshot().await.is_err() {
             return;
         }
-        // Without a newer one the old one counts.
+        // If no newer snapshot completes in time, the purge is limited by the previous one.
         if applied > before {
             let newer = shared.raft.wait(Some(SNAPSHOT_LIMIT));
             let _ =
@@ -91,7 +91,7 @@ fn for_disk_space(shared: &Shared) -> Option<u64> {
     (shared.log.is_short_of_room() || health != Health::Good).then_some(u64::MAX)
 }
 
-/// The last index that the limits give up and no member that is catching up needs.
+/// The last index that the limits allow to be purged and that no member that is catching up needs.
 fn beyond_limits(shared: &Shared, limits: LogLimits, catch_ups: &mut CatchUps) -> Option<u64> {
     let slowest = catch_ups.slowest(&followers(shared), Instant::now());
     if !catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index)) {
@@ -142,7 +142,7 @@ fn followers(shared: &Shared) -> Vec<Follower> {
     connected.filter_map(follower).collect()
 }
 
-/// What every member has. The leader knows; a follower only knows whether everybody is there.
+/// The last index that every member has. The leader knows it; a follower estimates it if all members are up.
 fn needed_by_nobody(shared: &Shared) -> Option<u64> {
     let metrics = shared.raft.metrics().borrow_watched().clone();
     if let Some(matched) = metrics.replication {

@@ -1,4 +1,4 @@
-//! What openraft runs on: tokio, with tasks that wait for their turn and so find whole batches.
+//! openraft's async runtime: tokio, with tasks that let other ready tasks run first and so process larger batches.
 
 mod timeout;
 

@@ -1,11 +1,11 @@
-//! When the log has grown enough that its beginning should be given up.
+//! Decides when the log has grown enough for a snapshot and a purge.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::Notify;
 
-/// Bytes appended since the last snapshot that make one due, however few the entries were. One costs
-/// a commit of the database, and the shorter the log, the fewer of its files have to be filled with zeros first.
+/// A snapshot is due after this many appended bytes, whatever the number of entries. A snapshot costs one database
+/// commit, and a shorter log needs fewer files to be preallocated with zeros.
 const BYTES_MAX: u64 = 2 << 20;
 
 /// Counts what was applied and appended since the last snapshot.
@@ -27,21 +27,21 @@ impl SnapshotTrigger {
         }
     }
 
-    /// Something was applied.
+    /// Records that the entries up to `index` were applied.
     pub(crate) fn applied(&self, index: u64) {
         if index >= self.due_at_index.load(Ordering::Relaxed) {
             self.due.notify_one();
         }
     }
 
-    /// Something was appended to the log.
+    /// Records that `bytes` were appended to the log.
     pub(crate) fn appended(&self, bytes: u64) {
         if self.bytes.fetch_add(bytes, Ordering::Relaxed) + bytes >= BYTES_MAX {
             self.due.notify_one();
         }
     }
 
-    /// The disk is short of room: the log is not to wait until it has grown.
+    /// Requests a snapshot now, because disk space is low.
     pub(crate) fn hurry(&self) {
         self.due.notify_one();
     }

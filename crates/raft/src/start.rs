@@ -1,4 +1,4 @@
-//! From a configuration and a directory to the parts of a member.
+//! Opens a member's storage and builds its components from the configuration.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -28,7 +28,7 @@ use crate::types::Peer;
 use crate::url::PeerAddress;
 use crate::waiters::Waiters;
 
-/// Why a member does not start; one line for a person each.
+/// Why a member does not start. Each variant displays as one line for the operator.
 #[derive(Debug, Error)]
 pub enum StartError {
     /// The data directory cannot be used.
@@ -55,53 +55,53 @@ pub enum StartError {
         /// What this member advertises.
         urls: String,
     },
-    /// The directory is that of a member with another name, and this is another member's start.
+    /// The data directory belongs to a different member than the one being started.
     #[error(
         "data directory {} belongs to member {owner}, and this is to be member {name}; start {name} with its own --data-dir, or this one with --name {owner}", path.display()
     )]
     OtherMember {
         /// The data directory.
         path: std::path::PathBuf,
-        /// Whose it is.
+        /// The name of the member that owns the directory.
         owner: String,
         /// `--name`.
         name: String,
     },
-    /// This member was removed before it ended.
+    /// This member was removed before its last shutdown.
     #[error("{}", crate::StopReason::Removed)]
     Removed,
-    /// This member left before it ended.
+    /// This member left the cluster before its last shutdown.
     #[error(
         "this member has left the cluster; to join again, start it with --join-seeds, or add it as a new member and start it with a new data directory"
     )]
     Left,
-    /// The membership names another data directory for this member.
+    /// The membership records a different incarnation for this member.
     #[error("{0}")]
     Disowned(String),
-    /// The cluster that answers is not the one this directory is to join.
+    /// The seeds belong to a different cluster than this data directory.
     #[error(
         "the cluster at the seeds is {found:x}, but this directory belonged to a member of {own:x}; correct --join-seeds, or choose an empty data directory"
     )]
     OtherCluster {
-        /// What the seeds say.
+        /// The cluster ID that the seeds report.
         found: u64,
-        /// What the directory says.
+        /// The cluster ID in the data directory.
         own: u64,
     },
-    /// The directory is empty, and the cluster it is to found has known another one of this member.
+    /// The data directory is empty, but the cluster has already seen this member with other data.
     #[error(
         "member {member} has already been bootstrapped: {at} knows the data it had, and this data directory is empty; remove the member (etcdctl member remove {member}), add it again (etcdctl member add) and start it with --initial-cluster-state existing, or start it with --join-seeds={at}"
     )]
     Bootstrapped {
         /// This member.
         member: MemberId,
-        /// Who says so.
+        /// The URL of the peer that reported the conflict.
         at: String,
     },
     /// The directory is empty and [`Config::bootstrap_fault`] is set.
     #[error("{0}")]
     Bootstrap(String),
-    /// The directory is to found a cluster, and belonged to a member of one before.
+    /// The data directory is configured to bootstrap a cluster, but has belonged to a member before.
     #[error(
         "{} holds the archived data of an earlier member and must not found a cluster again; join the existing one (--join-seeds, --initial-cluster-state existing), or choose an empty data directory", path.display()
     )]
@@ -109,7 +109,7 @@ pub enum StartError {
         /// The data directory.
         path: std::path::PathBuf,
     },
-    /// The directory was made for joining, has no data yet, and is to found a cluster now.
+    /// The data directory was initialized for joining and has no data yet, but is now configured to bootstrap.
     #[error(
         "{} was made to join an existing cluster and has no data yet; start it with --initial-cluster-state existing, or choose an empty data directory", path.display()
     )]
@@ -117,37 +117,37 @@ pub enum StartError {
         /// The data directory.
         path: std::path::PathBuf,
     },
-    /// The members that had been lost are back before the recovered one has started.
+    /// A quorum of the original cluster came back before the recovered member started.
     #[error(
         "{running} members of the cluster that this one was recovered from run again, and are a majority there: it may have taken writes since. To go on from this member, stop them and start it; to go on from them, put member.before-recovery-... in its data directory back in the place of member"
     )]
     ParentLives {
-        /// How many.
+        /// How many members of the original cluster are running.
         running: usize,
     },
-    /// The cluster is not lost, and this member was to start as if it were.
+    /// `--force-new-cluster` was given, but the cluster has not lost its quorum.
     #[error("--force-new-cluster would make a second cluster: {0}")]
     NotLost(String),
-    /// A member that operates itself cannot go on without a person.
+    /// A self-managing member cannot continue without an operator.
     #[error("{reason}")]
     Refused {
-        /// What kind of trouble it is.
+        /// The class of the failure.
         fault: StartFault,
         /// What is wrong and what to do.
         reason: String,
     },
-    /// Joining is to begin again with a new configuration.
+    /// Joining must restart with a new configuration.
     #[error("the founders have changed")]
     Outdated,
     /// The settings contradict each other.
     #[error("raft settings: {0}")]
     Settings(String),
-    /// Raft itself.
+    /// openraft failed to start.
     #[error("raft does not start: {0}")]
     Raft(String),
 }
 
-/// Everything that is on disk or comes from it.
+/// A member's opened storage and the state loaded from it.
 pub(crate) struct Opened {
     pub(crate) cluster: u64,
     pub(crate) member: MemberId,
@@ -159,7 +159,7 @@ pub(crate) struct Opened {
     pub(crate) machine: Arc<MachineState>,
     pub(crate) raft_config: Arc<openraft::Config>,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
-    /// The first membership, when this member founds a cluster.
+    /// The initial membership, if this member is bootstrapping a cluster.
     pub(crate) founders: Option<BTreeMap<u64, Peer>>,
 }
 
@@ -220,7 +220,7 @@ impl Opened {
             true => witnessed(&data_dir, &identity)?.or_else(|| founders(config, &identity)),
             false => None,
         };
-        // The others would take it for the member that it was before it lost its disk, or for a new one.
+        // The peers would mistake this member for its former self from before the disk loss, or for a new member.
         if !may_found && founders.as_ref().is_some_and(|founders| founders.len() > 1) {
             return Err(StartError::NotAFounder { path: config.data_dir.clone() });
         }
@@ -256,7 +256,7 @@ impl Opened {
     }
 }
 
-/// Gives a fresh directory its identity, on disk before the first byte of raft.
+/// Creates the identity of a new data directory. It is durable before raft writes anything.
 async fn new_identity(config: &Config, data_dir: &DataDir) -> Result<Identity, StartError> {
     let (cluster, member) = if config.join_existing {
         check_listed(config)?;
@@ -268,7 +268,7 @@ async fn new_identity(config: &Config, data_dir: &DataDir) -> Result<Identity, S
     Ok(data_dir.create_identity(cluster, member)?)
 }
 
-/// Whether an empty directory may begin with this configuration at all.
+/// Checks that the configuration is valid for an empty data directory.
 pub(crate) fn check_listed(config: &Config) -> Result<(), StartError> {
     match &config.bootstrap_fault {
         Some(fault) => Err(StartError::Bootstrap(fault.clone())),
@@ -276,7 +276,7 @@ pub(crate) fn check_listed(config: &Config) -> Result<(), StartError> {
     }
 }
 
-/// Whether this directory, which belongs to no member, may found a cluster if the others agree.
+/// Checks that this data directory, which belongs to no member, may bootstrap a cluster if the peers agree.
 pub(crate) fn check_may_found(config: &Config, data_dir: &DataDir) -> Result<(), StartError> {
     check_listed(config)?;
     if config.bootstrap_policy == BootstrapPolicy::Never {
@@ -290,14 +290,14 @@ pub(crate) fn check_may_found(config: &Config, data_dir: &DataDir) -> Result<(),
     }
 }
 
-/// Finds this member among those the cluster expects, by its peer URLs. One that has started before has
-/// lost its disk: nobody would believe the new one, and it could only stand in the way.
+/// Finds this member in the cluster's member list by its peer URLs. A member that has started before must have lost
+/// its disk, and fails here: the peers would reject its new incarnation anyway.
 fn joiner(
     config: &Config,
     answers: &[(PeerAddress, Discovered)],
 ) -> Result<(u64, MemberId), StartError> {
     let own = sorted(&config.advertise_peer_urls);
-    // Who is behind may list a member that has been removed since.
+    // A lagging peer may list a member that has since been removed.
     let is_gone = |id| answers.iter().any(|(_, found)| found.removed.contains(&id));
     let places = answers.iter().filter_map(|(at, found)| {
         let is_own =
@@ -316,9 +316,9 @@ fn joiner(
     })
 }
 
-/// A member may be renamed, and may move. But who starts under the name of another member, or with a new
-/// name at a new place in a directory that is called after the old one, has taken the wrong directory: two
-/// members would be one.
+/// Detects a start on another member's data directory, which would give two members one identity. Renaming and
+/// moving a member are allowed. Starting under another member's name is not, nor is starting with a new name and a
+/// new address in a directory that is named after the old member.
 pub(crate) fn check_name(
     config: &Config,
     own: MemberId,
@@ -335,7 +335,7 @@ pub(crate) fn check_name(
     }
 }
 
-/// Whose directory it is by `--initial-cluster`, when that has this member under another id.
+/// The directory's owner according to `--initial-cluster`, if that lists this member's name under another ID.
 fn listed_owner(config: &Config, own: MemberId) -> Option<&str> {
     let is_other = founders_of(config).any(|(id, name, _)| name == config.name && id != own);
     let mut founders = founders_of(config);
@@ -343,7 +343,7 @@ fn listed_owner(config: &Config, own: MemberId) -> Option<&str> {
     is_other.then_some(owner)
 }
 
-/// Whose directory it is by what the members have told.
+/// The directory's owner according to the members' published names, if it is another member.
 fn recorded_owner<'a>(
     config: &Config,
     own: MemberId,
@@ -353,7 +353,7 @@ fn recorded_owner<'a>(
     if owner.name == config.name || owner.name.is_empty() || config.name.is_empty() {
         return None;
     }
-    // One that has not started yet has no name, but its place.
+    // A member that has not started yet has no name, so compare its peer URLs too.
     let is_taken = members.iter().any(|member| {
         let is_there = || is_any_of(&member.peer_urls, &config.advertise_peer_urls);
         member.name == config.name || (member.id != own && is_there())
@@ -370,13 +370,14 @@ fn is_any_of(urls: &[String], others: &[String]) -> bool {
     urls.iter().any(|url| others.contains(url))
 }
 
-/// The first membership, when nothing of raft is on disk yet and this member is one of the
-/// founders. One that crashed between its identity and its first entry comes here again.
+/// The initial membership, if this member is an initial member. Used while no raft state is on disk, which includes
+/// a restart after a crash between writing the identity and the first entry.
 fn founders(config: &Config, identity: &Identity) -> Option<BTreeMap<u64, Peer>> {
     if config.join_existing {
         return None;
     }
-    // All founders must write the same, and none knows the others' incarnations. A lone one does.
+    // All initial members must write the same entry, and they do not know each other's incarnations. Only a
+    // single-member cluster can record one.
     let is_alone = config.initial_cluster.len() == 1;
     let founders: BTreeMap<u64, Peer> = founders_of(config)
         .map(|(id, _, urls)| {
@@ -389,7 +390,7 @@ fn founders(config: &Config, identity: &Identity) -> Option<BTreeMap<u64, Peer>>
         .then_some(founders)
 }
 
-/// As [`founders`], when a witness has agreed on them.
+/// Like [`founders`], for initial members that were agreed through a witness.
 fn witnessed(
     data_dir: &DataDir,
     identity: &Identity,
@@ -400,23 +401,23 @@ fn witnessed(
         .filter(|founders| founders.contains_key(&identity.member_id.0)))
 }
 
-/// The ids this member has as a founder.
+/// The cluster ID and member ID that this member has as an initial member.
 pub(crate) fn founder_identity(config: &Config) -> (u64, MemberId) {
     let ids: Vec<MemberId> = founders_of(config).map(|(id, ..)| id).collect();
-    // As it is listed: the advertised URLs may spell the same place in another way.
+    // Prefer the URLs in `--initial-cluster`: the advertised URLs may spell the same address differently.
     let listed = founders_of(config).find(|(_, name, _)| *name == config.name).map(|(id, ..)| id);
     let advertised = || founder_id(&config.advertise_peer_urls, &config.initial_cluster_token);
     (cluster_id(&ids), listed.unwrap_or_else(advertised))
 }
 
-/// The founders: ids, names and peer URLs.
+/// The IDs, names and peer URLs of the initial members.
 pub(crate) fn founders_of(config: &Config) -> impl Iterator<Item = (MemberId, &str, &Vec<String>)> {
     let founders = config.initial_cluster.iter();
     founders
         .map(|(name, urls)| (founder_id(urls, &config.initial_cluster_token), name.as_str(), urls))
 }
 
-/// The peer URLs of everybody else.
+/// The peer URLs in `--initial-cluster`, except this member's.
 pub(crate) fn peers(config: &Config) -> Vec<String> {
     config
         .initial_cluster

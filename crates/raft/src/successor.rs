@@ -1,8 +1,7 @@
-//! Who leads next when a leader gives leadership away.
+//! Chooses the target of a leadership transfer.
 //!
-//! From the moment it is given away the old leader takes nothing more in its term. Given to a member
-//! that is gone, nobody leads until the others have elected somebody; given to one that is corrupt, it
-//! is given away once more.
+//! Once a transfer starts, the old leader accepts no more proposals in its term. If the target is down, the cluster
+//! has no leader until the next election. If the target is corrupt, a second transfer is needed.
 
 use std::time::Duration;
 
@@ -15,11 +14,11 @@ use crate::node::Shared;
 #[cfg(test)]
 mod tests;
 
-/// A voter as its leader knows it; `P` says how much of the log it has.
+/// The leader's view of a voter. `P` is the voter's replication progress.
 #[derive(Clone, Copy, Debug)]
 struct Candidate<P> {
     id: u64,
-    /// Time since it was heard of.
+    /// Time since the last contact.
     silence: Option<Duration>,
     progress: P,
 }
@@ -46,16 +45,16 @@ impl Shared {
         best(candidates, led, limit, || rand::rng().random()).map(MemberId)
     }
 
-    /// The members that are named in alarms CORRUPT.
+    /// The members that have a CORRUPT alarm.
     pub(crate) fn fenced(&self) -> Vec<MemberId> {
         self.local.machine.fenced()
     }
 }
 
-/// Of those heard of within `limit`, one with the longest log; by chance, because two that leave must
-/// not pass leadership to and fro between them while a third could keep it. Whoever has been heard of
-/// since this member leads, which is `led` ago, comes before the others: the leader before it was heard
-/// of not long ago either, and that it is gone may be why this one leads.
+/// Picks the candidate with the longest log among those heard from within `limit`. Ties are broken at random, so
+/// that two leaving members do not pass leadership back and forth while a third could keep it. Candidates heard
+/// from during this leadership (the last `led`) take priority: the previous leader was also heard from recently,
+/// but its failure may be the reason for this leadership.
 fn best<P: Ord>(
     candidates: impl Iterator<Item = Candidate<P>>,
     led: Duration,

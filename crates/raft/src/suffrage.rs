@@ -3,24 +3,24 @@
 use crate::machine::ClusterMembership;
 use crate::types::StoredMembership;
 
-/// What a member's word counts in its cluster.
+/// A member's voting status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Suffrage {
-    /// It has a vote.
+    /// The member votes.
     Voter,
-    /// It has none: it was added as a learner.
+    /// The member was added as a learner and does not vote.
     Learner,
-    /// It has none yet, and gets it once it has caught up; or it has not heard yet what it is.
+    /// The member will be promoted once it has caught up, or has not received its membership yet.
     Joiner,
-    /// It is no member any more, or the removal is in its log and about to be committed.
+    /// The member was removed, or its removal is in its log and about to be committed.
     Removed,
 }
 
 impl Suffrage {
-    /// Compares the newest membership in the log with what has been applied: a member that is only
-    /// in the latter is on its way out, one that is in neither on its way in.
+    /// Compares the newest membership in the log with the applied one. A member that is only in the applied
+    /// membership is being removed; a member that is in neither is joining.
     pub(crate) fn of(own: u64, newest: &StoredMembership, applied: &ClusterMembership) -> Self {
-        // Asked for every request: no set of all voters is made for it.
+        // Called for every request, so avoid building a set of all voters.
         if newest.get_joint_config().iter().any(|voters| voters.contains(&own)) {
             return Self::Voter;
         }
@@ -66,8 +66,8 @@ mod tests {
         assert_eq!(Suffrage::of(OWN, &added, &applied(&[1], &[1])), Suffrage::Learner);
     }
 
-    /// A voter that was taken out told its clients for a moment that a learner does not serve
-    /// them: an error that no client repeats elsewhere, and one that etcd's members never give.
+    /// Regression test: a voter being removed briefly returned the "not supported for learner" error. Clients do
+    /// not retry that error on another endpoint, and etcd never returns it in this case.
     #[test]
     fn a_member_that_is_taken_out_is_no_learner() {
         let without = membership(&[1], &[1]);

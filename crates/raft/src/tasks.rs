@@ -12,12 +12,12 @@ use crate::node::Shared;
 use crate::peer::Kind;
 use crate::stop_reason::StopReason;
 
-/// Ends the waiting of clients whose time is over.
+/// Times out proposals whose deadline has passed.
 pub(crate) async fn expire_proposals(shared: Arc<Shared>) {
     shared.local.machine.waiters.expire().await;
 }
 
-/// Looks after the members for as long as something is due.
+/// Runs the leader's membership tasks whenever any are pending.
 pub(crate) async fn tend_members(shared: Arc<Shared>) {
     loop {
         shared.local.machine.members_to_tend.notified().await;
@@ -45,7 +45,7 @@ pub(crate) async fn follow_membership(shared: Arc<Shared>) {
     }
 }
 
-/// Forgets the disks of members that were removed, and ends this member when it is one of them.
+/// Deletes the pinned incarnations of removed members, and stops this member if it was removed.
 pub(crate) async fn follow_removals(shared: Arc<Shared>) {
     let local = &shared.local;
     let mut has_pruned = false;
@@ -63,17 +63,16 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
             if !local.learn_of_removal() {
                 continue;
             }
-            // With others that were removed as well it might be a majority of what it knows.
+            // Together with other removed members, this member might form a quorum of an outdated membership.
             shared.stand_for_election(false);
-            // The answer to the client goes out first, and the others learn that it is decided.
+            // Allow time to respond to the client, and for the peers to learn that the removal is committed.
             tokio::time::sleep(shared.election_timeout).await;
             return shared.stopped(StopReason::Removed);
         }
     }
 }
 
-/// Lets old archives go once this member has its vote; not before, because until then what it was
-/// may be all there is of it.
+/// Prunes old archives once this member is a voter. Until then an archive may be the only copy of its data.
 fn prune_archives(shared: &Shared) -> bool {
     let local = &shared.local;
     let votes = local.machine.membership.read().stored.voter_ids().any(|id| id == local.member);
@@ -83,9 +82,9 @@ fn prune_archives(shared: &Shared) -> bool {
     votes
 }
 
-/// A member that was removed while it could not hear of it is not told by anybody: a leader keeps
-/// no connection to it, and as a learner it does not stand for election. So it asks the others, of
-/// whom one will refuse it.
+/// Detects a removal that happened while this member was unreachable. The leader keeps no connection to a removed
+/// member, and a learner starts no elections, so nothing else would reveal it. While there is no leader contact,
+/// this task contacts the peers, which reject a removed member.
 pub(crate) async fn ask_when_forgotten(shared: Arc<Shared>) {
     let mut membership = shared.raft.server_metrics();
     loop {
@@ -99,7 +98,7 @@ pub(crate) async fn ask_when_forgotten(shared: Arc<Shared>) {
             continue;
         }
         for other in others(&shared) {
-            // Only a refusal of the connection counts, and the link sees to that.
+            // Only a rejected connection matters, and the link handles that.
             let _ = shared
                 .pool
                 .requests(other)

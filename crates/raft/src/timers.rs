@@ -1,11 +1,11 @@
-//! How long the membership controller waits for what.
+//! The timeouts and intervals of the membership controller.
 
 use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// A newcomer that nothing has been heard of for this long is given up: until then nobody else can
-/// join, move, leave or be removed. It means no contact, not no progress.
+/// A joining member is removed after this long without contact; lack of progress does not count. Until then no
+/// other member can join, move, leave or be removed.
 pub(crate) const LEARNER_SILENCE_MAX: Duration = Duration::from_secs(30);
 
 /// The controller's timers. Heartbeats and elections are not among them: they have etcd's flags.
@@ -22,9 +22,9 @@ impl Default for Timers {
 }
 
 impl Timers {
-    /// `dead_after` is the silence after which a standby may take a member's place. Every timer, that one
-    /// included, is multiplied by `scale`, which is above zero; those that have to outlast real work
-    /// stop at a floor.
+    /// `dead_after` is the time without contact after which a standby may replace a member. Every timer, including
+    /// that one, is multiplied by `scale`, which must be positive. Timers that must outlast real work have a
+    /// minimum.
     pub fn new(dead_after: Duration, scale: f64) -> Self {
         Self { dead_after, scale }
     }
@@ -34,52 +34,52 @@ impl Timers {
         Duration::try_from_secs_f64(duration.as_secs_f64() * self.scale).unwrap_or(duration)
     }
 
-    /// Silence after which a standby may take a member's place.
+    /// Time without contact after which a standby may replace a member.
     pub fn dead_after(&self) -> Duration {
         self.scaled(self.dead_after)
     }
 
-    /// Between two looks of the leader.
+    /// Interval between the leader's checks.
     pub(crate) fn tick(&self) -> Duration {
         self.scaled(SECOND).max(SECOND / 4)
     }
 
-    /// Silence that is enough for a member that the platform does not list.
+    /// Time without contact after which a member that the platform does not list counts as dead.
     pub(crate) fn gone_after(&self) -> Duration {
         self.scaled(30 * SECOND).max(SECOND)
     }
 
-    /// How long nothing must have changed before the leader removes somebody unasked.
+    /// How long the cluster must be stable before the leader removes a member on its own initiative.
     pub(crate) fn steady_after(&self) -> Duration {
         self.scaled(30 * SECOND).max(SECOND)
     }
 
-    /// Between two claims of a standby.
+    /// Interval between a standby's join requests.
     pub(crate) fn standby_pause(&self) -> Duration {
         self.scaled(10 * SECOND).max(SECOND / 2)
     }
 
-    /// Silence after which a newcomer is taken out again.
+    /// Time without contact after which a joining member is removed.
     pub(crate) fn newcomer_silence(&self) -> Duration {
         self.scaled(LEARNER_SILENCE_MAX).max(10 * SECOND)
     }
 
-    /// The same for a learner that answers and gets no further.
+    /// Time after which a learner that responds but makes no progress is removed.
     pub(crate) fn learner_stall(&self) -> Duration {
         self.scaled(300 * SECOND).max(20 * SECOND)
     }
 
-    /// How long a leader's disk is slow before it hands over.
+    /// How long a leader's disk must be slow before it transfers leadership.
     pub(crate) fn slow_after(&self) -> Duration {
         self.scaled(10 * SECOND).max(3 * SECOND)
     }
 
-    /// How long after a slow sync a member does not take over from a slow leader.
+    /// How long after a slow fsync a member declines to take over from a slow leader.
     pub(crate) fn slow_remembered(&self) -> Duration {
         self.scaled(60 * SECOND).max(10 * SECOND)
     }
 
-    /// Between two writes of what is known of the peers.
+    /// Interval between writes of the known peer information to disk.
     pub(crate) fn note_pause(&self) -> Duration {
         self.scaled(10 * SECOND).max(SECOND)
     }

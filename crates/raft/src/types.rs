@@ -45,13 +45,13 @@ pub(crate) type Snapshot = alias::SnapshotOf<TypeConfig, crate::machine::Snapsho
 pub(crate) type Raft = openraft::Raft<TypeConfig, crate::machine::Machine>;
 pub(crate) type Payload = <TypeConfig as RaftTypeConfig>::Payload;
 
-/// What the membership says of a member.
+/// A member's record in the raft membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Peer {
     /// Where the other members reach it.
     pub(crate) peer_urls: Vec<String>,
-    /// It was added as a voter: it is listed as one, although it votes only once it has caught up.
+    /// The member was added as a voter and is listed as one, although it votes only once it has caught up.
     pub(crate) becomes_voter: bool,
-    /// Its data directory: set when it joins by a claim, otherwise by the leader once it is known.
+    /// Identifies the member's data directory. Set by its join request, or else by the leader once known.
     pub(crate) incarnation: Option<[u8; 16]>,
 }

@@ -1,4 +1,4 @@
-//! What the operator and the platform tell the membership controller.
+//! The membership controller's inputs from the operator and the platform.
 
 use std::collections::BTreeSet;
 
@@ -7,29 +7,29 @@ use tokio::sync::watch;
 use crate::timers::Timers;
 use crate::waits::OperatorWaits;
 
-/// What the platform says of the members, by their names. `None` is "not known", also while the platform
-/// does not answer: nobody is removed for it.
+/// The platform's view of the members, by name. `None` means unknown, for example while the platform is
+/// unreachable, and never causes a removal.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Platform {
-    /// Voters that there are to be.
+    /// The desired number of voters.
     pub desired_size: Option<usize>,
-    /// The size of the discovery token. The cluster may have been grown since, so nobody is removed for it.
+    /// The cluster size of the discovery token. The cluster may have grown since, so this never causes a removal.
     pub founding_size: Option<usize>,
-    /// Members that there are to be.
+    /// The names of the desired members.
     pub desired_names: Option<BTreeSet<String>>,
-    /// Those whose pod, unit or container exists.
+    /// The members whose pod, unit or container exists.
     pub existing_names: Option<BTreeSet<String>>,
-    /// Those that run and are ready.
+    /// The members that are running and ready.
     pub ready_names: Option<BTreeSet<String>>,
 }
 
 impl Platform {
-    /// The size up to which newcomers are admitted.
+    /// The cluster size up to which joining members are admitted.
     pub fn admitted_size(&self) -> Option<usize> {
         self.desired_size.or(self.founding_size)
     }
 
-    /// Whether it knows which members are desired, and this is none of them.
+    /// Whether the desired members are known and `name` is not among them.
     pub(crate) fn excludes(&self, name: &str) -> bool {
         self.desired_names.as_ref().is_some_and(|names| !names.contains(name))
     }
@@ -38,11 +38,11 @@ impl Platform {
 /// The settings of the membership controller.
 #[derive(Clone, Debug)]
 pub struct Upkeep {
-    /// How long it waits for what.
+    /// The controller's timeouts and intervals.
     pub timers: Timers,
-    /// The platform's latest word. It stands when the sender is dropped.
+    /// The platform's latest state. The last value stays in effect if the sender is dropped.
     pub platform: watch::Receiver<Platform>,
-    /// It begins nothing by itself; what an operator asks for is done.
+    /// If true, the controller starts no operation on its own but still serves operator requests.
     pub is_paused: bool,
     /// Where every part of the member reports a condition that needs an operator.
     pub waits: OperatorWaits,

@@ -1,4 +1,4 @@
-//! The little that is needed of URLs here: the agent has checked them already.
+//! Minimal parsing of peer URLs. The agent has already validated them.
 
 use std::fmt;
 use std::time::Duration;
@@ -6,18 +6,18 @@ use std::time::Duration;
 /// How long DNS is waited for by [`each_address`].
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Addresses taken of one name.
+/// Maximum number of addresses used per host name.
 const ADDRESSES_MAX: usize = 16;
 
-/// `url`, and where its name has several addresses, as that of a headless Service does, a URL for each: a
-/// connection to the name may lead to the same member every time, or back to the caller.
+/// Returns `url`, plus one URL per address if its host name resolves to several, as a headless Service does.
+/// Connections to the name alone might reach the same member every time, or the caller itself.
 pub async fn each_address(url: &str) -> Vec<String> {
     let mut urls = vec![url.to_owned()];
     let Some(named) = PeerAddress::parse(url).filter(|it| !it.is_file) else { return urls };
     let lookup = tokio::time::timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host(&named.authority));
     let found: Vec<_> = lookup.await.into_iter().flatten().flatten().take(ADDRESSES_MAX).collect();
     let ipv4 = found.iter().filter(|address| address.is_ipv4()).count();
-    // One of each family is one host.
+    // One IPv4 and one IPv6 address count as a single host.
     if ipv4.max(found.len() - ipv4) > 1 {
         let at = |authority| PeerAddress { authority, ..named }.to_string();
         urls.extend(found.iter().map(ToString::to_string).map(at));
@@ -25,19 +25,19 @@ pub async fn each_address(url: &str) -> Vec<String> {
     urls
 }
 
-/// Where a peer is reached, and how it is spoken to there.
+/// A peer's address and transport.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct PeerAddress {
     /// `host:port`, or the path of a unix socket.
     pub(crate) authority: String,
-    /// The URL says https or unixs: with TLS, and never without.
+    /// The scheme is https or unixs: TLS is required, with no plaintext fallback.
     pub(crate) is_tls: bool,
-    /// It is a unix socket.
+    /// The address is a Unix socket.
     pub(crate) is_file: bool,
 }
 
 impl PeerAddress {
-    /// Of `http://host:port[/]`, `https://host:port[/]`, `unix://path` or `unixs://path`.
+    /// Parses `http://host:port[/]`, `https://host:port[/]`, `unix://path` or `unixs://path`.
     pub(crate) fn parse(url: &str) -> Option<Self> {
         let (scheme, rest) = url.split_once("://")?;
         let (is_tls, is_file) = match scheme {
@@ -52,7 +52,7 @@ impl PeerAddress {
         Some(Self { authority, is_tls, is_file })
     }
 
-    /// Name or IP, without brackets and port: what a certificate is compared with.
+    /// The host name or IP address, without brackets and port, that the peer's certificate must match.
     pub(crate) fn host(&self) -> &str {
         if self.is_file {
             return "localhost";

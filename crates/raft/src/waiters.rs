@@ -1,4 +1,4 @@
-//! Who waits on this member for the outcome of which command.
+//! Tracks this member's clients that are waiting for the outcome of a command.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -11,50 +11,50 @@ use store::{CommandId, Delivery, MemberId, Outcome};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
-/// Proposals of this member's clients that may be on their way at once. etcd answers "too many
-/// requests" when the gap between committed and applied passes 5,000; we bound what is in flight.
+/// Maximum number of in-flight proposals from this member's clients. etcd returns "too many requests" when the gap
+/// between the commit and applied indexes exceeds 5,000; this limit applies to in-flight proposals.
 pub(crate) const PROPOSALS_IN_FLIGHT_MAX: usize = 20_000;
 
-/// Bytes of the commands that may be on their way at once: each is in memory until it is applied,
-/// and a thousand of the longest ones must not cost the process its life.
+/// Maximum total size of in-flight commands. Each stays in memory until it is applied, and a thousand maximum-size
+/// commands must not exhaust the process's memory.
 pub(crate) const PROPOSAL_BYTES_IN_FLIGHT_MAX: usize = 256 << 20;
 
 /// Bytes of key-value pairs that are copied into replies while applying, divided among the
 /// proposals in flight. Larger replies are encoded while they are sent.
 const INLINE_REPLY_BYTES: usize = 64 << 20;
 
-/// How often clients are looked through whose time is over, while there are any: how late they hear
-/// of it. Short beside the shortest time allowed, five seconds.
+/// How often waiters are scanned for expired deadlines, and so the maximum delay of a timeout. Small compared with
+/// the minimum request timeout of 5 seconds.
 const EXPIRY_PAUSE: Duration = Duration::from_millis(250);
 
-/// In a sequence number, tells the leader that the client writes back to back. It decides nothing but how long the
-/// command is held, so it does no harm where a member of the first release has it by chance.
+/// A flag in the sequence number that tells the leader that the client writes back to back. It affects only the
+/// group commit delay, so it is harmless if a member of the first release sets it by chance.
 pub(crate) const BACK_TO_BACK: u64 = 1 << 63;
 
 const SHARDS: usize = 16;
 
-/// What a waiting client is told.
+/// The notification that a waiting client receives.
 #[derive(Debug)]
 pub(crate) enum Signal {
     /// The command was applied here.
     Applied(Outcome),
     /// The command did not enter the log, for certain: it may be proposed again.
     NotProposed,
-    /// Nothing was heard of it in time.
+    /// The deadline passed and the outcome is unknown.
     TimedOut,
 }
 
-/// A client's end.
+/// One waiting client.
 struct Waiter {
     sender: oneshot::Sender<Signal>,
     deadline: Instant,
-    /// The only term in whose entries the command may be; `None` when that is not certain.
+    /// The only term in which the command can enter the log; `None` if that is not certain.
     only_in: Option<u64>,
 }
 
 type Shard = Mutex<HashMap<u64, Waiter>>;
 
-/// The clients' ends, by the sequence number of their command.
+/// The waiting clients, keyed by their command's sequence number.
 pub(crate) struct Waiters {
     member: MemberId,
     next: AtomicU64,
@@ -62,7 +62,7 @@ pub(crate) struct Waiters {
     bytes_in_flight: AtomicUsize,
     /// The newest term of which an entry was applied.
     applied_term: AtomicU64,
-    /// Somebody waits: one permit, however many they are.
+    /// Wakes the expiry task when a waiter registers. Holds at most one permit.
     some: Notify,
     shards: [Shard; SHARDS],
 }
@@ -83,7 +83,7 @@ impl Waiters {
         }
     }
 
-    /// A name for the next command.
+    /// Returns a unique ID for the next command.
     pub(crate) fn next_id(&self) -> CommandId {
         let mark = if transport::cadence::is_back_to_back() { BACK_TO_BACK } else { 0 };
         CommandId {
@@ -92,12 +92,12 @@ impl Waiters {
         }
     }
 
-    /// Registers interest in a command of `bytes` before it is proposed, until about `deadline`. When it
-    /// can get into the log in one term only, that is `only_in`.
+    /// Registers a waiter for a command of size `bytes` before it is proposed. The waiter expires at about
+    /// `deadline`. `only_in` is set if the command can enter the log in that term only.
     ///
     /// # Errors
-    /// [`Error::TooManyRequests`] when [`PROPOSALS_IN_FLIGHT_MAX`] wait already, or so many bytes
-    /// that this one would cross [`PROPOSAL_BYTES_IN_FLIGHT_MAX`]; one alone may always.
+    /// [`Error::TooManyRequests`] if [`PROPOSALS_IN_FLIGHT_MAX`] proposals are in flight, or this one would exceed
+    /// [`PROPOSAL_BYTES_IN_FLIGHT_MAX`]. A proposal is always accepted if no other is in flight.
     pub(crate) fn register(
         &self,
         id: CommandId,
@@ -108,7 +108,7 @@ impl Waiters {
         let others = self.in_flight.fetch_add(1, Ordering::Relaxed);
         let others_bytes = self.bytes_in_flight.fetch_add(bytes, Ordering::Relaxed);
         let (sender, receiver) = oneshot::channel();
-        // From here on dropping it takes the counts back.
+        // From here on, dropping `waiting` decrements the counters.
         let waiting = Waiting { waiters: self, sequence: id.sequence, bytes, receiver };
         let is_too_much = others > 0 && others_bytes + bytes > PROPOSAL_BYTES_IN_FLIGHT_MAX;
         if others >= PROPOSALS_IN_FLIGHT_MAX || is_too_much {
@@ -116,7 +116,7 @@ impl Waiters {
         }
         let waiter = Waiter { sender, deadline, only_in };
         self.shard(id.sequence).lock().insert(id.sequence, waiter);
-        // That term may have ended since the caller looked, and whoever ended it has been through here.
+        // The term may have ended since the caller read it, and `applied_in` may have run before the insert.
         if only_in.is_some_and(|term| term < self.applied_term.load(Ordering::SeqCst)) {
             self.not_proposed(id.sequence);
         }
@@ -134,16 +134,15 @@ impl Waiters {
         Delivery::Send { inline_bytes_max: share.min(transport::backlog::whole_bytes()) }
     }
 
-    /// Hands an outcome to whoever waits for it here; most commands are other members'.
+    /// Delivers an outcome to its local waiter, if any. Most commands come from other members.
     pub(crate) fn complete(&self, id: CommandId, outcome: Outcome) {
         if id.member == self.member {
             self.signal(id.sequence, Signal::Applied(outcome));
         }
     }
 
-    /// Entries up to one of `term` have been applied. No log ever gets an entry of an earlier term behind
-    /// it: a command that could only be in one of those, and has not been applied, never will be. Its
-    /// client is told that it may be proposed again.
+    /// Records that an entry of `term` was applied. No entry of an earlier term can follow it, so an unapplied
+    /// command that is restricted to an earlier term will never be applied. Its waiter is told to propose it again.
     pub(crate) fn applied_in(&self, term: u64) {
         if self.applied_term.fetch_max(term, Ordering::SeqCst) >= term {
             return;
@@ -158,14 +157,15 @@ impl Waiters {
         }
     }
 
-    /// The state was replaced by a snapshot: any command on its way may be in it, and nobody is told.
+    /// Called when a snapshot replaces the state. Any in-flight command may be in the snapshot without its waiter
+    /// being notified, so none may be proposed again.
     pub(crate) fn may_be_in_snapshot(&self) {
         for shard in &self.shards {
             shard.lock().values_mut().for_each(|waiter| waiter.only_in = None);
         }
     }
 
-    /// Tells the client that its command was turned away before it entered the log.
+    /// Tells the waiter that its command was rejected before it entered the log.
     pub(crate) fn not_proposed(&self, sequence: u64) {
         self.signal(sequence, Signal::NotProposed);
     }
@@ -177,8 +177,8 @@ impl Waiters {
         }
     }
 
-    /// Ends the waiting of clients whose time is over, within [`EXPIRY_PAUSE`] of it, for ever. One
-    /// timer for all of them: a timer each would wake the runtime's poller with every proposal.
+    /// Times out waiters within [`EXPIRY_PAUSE`] of their deadline. Never returns. All waiters share one timer,
+    /// because a timer per waiter would wake the runtime's poller for every proposal.
     pub(crate) async fn expire(&self) {
         loop {
             self.some.notified().await;
@@ -199,7 +199,7 @@ impl Waiters {
         }
     }
 
-    /// Raft has ended: nothing that waits now will be told any more what became of it.
+    /// Drops all waiters after raft has stopped, because their outcomes will never arrive.
     pub(crate) fn give_up(&self) {
         self.shards.iter().for_each(|shard| shard.lock().clear());
     }
@@ -214,7 +214,7 @@ impl Waiters {
     }
 }
 
-/// A registered interest; dropping it gives the interest up.
+/// A registered waiter. Dropping it unregisters the waiter.
 pub(crate) struct Waiting<'a> {
     waiters: &'a Waiters,
     sequence: u64,
@@ -272,7 +272,7 @@ mod tests {
         assert_eq!(waiters.in_flight(), 0);
     }
 
-    /// Every write that was on its way to a leader that died was waited for in vain for seven seconds.
+    /// Regression test: every write in flight to a leader that died waited for the full 7-second timeout.
     #[tokio::test]
     async fn a_command_of_a_term_that_is_over_may_be_proposed_again() {
         let waiters = Waiters::new(MemberId(1));

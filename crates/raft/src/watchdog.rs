@@ -1,9 +1,9 @@
-//! A leader whose log does not come back from its disk gives leadership away.
+//! Transfers leadership when the leader's raft log disk stalls.
 //!
-//! Heartbeats take no part in writing, so a leader with a disk that hangs would lead on for ever
-//! while nothing it is given becomes durable here and its clients wait (etcd issue 13527). What is
-//! asked here are counters; the handing over goes through the network alone. A follower with such a
-//! disk cannot win: it has to save the vote for itself before it asks anybody for theirs.
+//! Heartbeats do not touch the disk, so a leader with a hung disk would stay the leader forever while nothing
+//! becomes durable on it and its clients wait (etcd issue 13527). The watchdog reads only counters, and the
+//! transfer uses only the network. A follower with a hung disk cannot win an election: it must persist its own vote
+//! before it requests others.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -15,14 +15,13 @@ use store::MemberId;
 use crate::log::Stethoscope;
 use crate::node::Shared;
 
-/// Looks during the time after which a disk counts as hanging.
+/// Number of checks within the stall timeout.
 const LOOKS: u32 = 4;
 
-/// Pause after leadership was given away, or could not be: when the disks of all members hang it
-/// must not go round among them.
+/// Pause after a transfer attempt, so that leadership does not keep rotating when all members' disks hang.
 const PAUSE_AFTER: Duration = Duration::from_secs(10);
 
-/// Watches the disk of the log while this member leads and others could.
+/// Watches the raft log's disk while this member is the leader and other voters exist.
 pub(crate) async fn watch_disk(shared: Arc<Shared>) {
     let mut leadership = shared.leadership.subscribe();
     let mut membership = shared.raft.server_metrics();
@@ -33,7 +32,7 @@ pub(crate) async fn watch_disk(shared: Arc<Shared>) {
         if has_other_voters(&shared) {
             watch_while_leading(&shared).await;
         } else if membership.changed().await.is_err() {
-            // Alone: there is nobody to hand over to until the membership changes.
+            // The only voter has no transfer target until the membership changes.
             return;
         }
     }
@@ -58,8 +57,8 @@ async fn watch_while_leading(shared: &Shared) {
     }
 }
 
-/// Twice as long as a follower waits for a leader that is silent: a hiccup that all disks share, as on
-/// common storage, should not cost a handover on top.
+/// The stall timeout: two election timeouts, so that a brief stall of all disks, as on shared storage, does not
+/// also cause a leadership transfer.
 fn stalled_after(election_timeout: Duration) -> Duration {
     2 * election_timeout
 }
@@ -85,7 +84,7 @@ async fn give_away(shared: &Shared, silence: Duration) {
     transfer_to(shared, successor).await;
 }
 
-/// Hands over, and says in the log how that went.
+/// Transfers leadership and logs the result.
 pub(crate) async fn transfer_to(shared: &Shared, successor: MemberId) {
     match shared.transfer(successor, 2 * shared.election_timeout).await {
         Ok(()) => tracing::info!(%successor, "leadership was given away"),

@@ -1,19 +1,19 @@
-//! A place outside the members' disks that remembers that a cluster was founded: one text, which is only
-//! ever changed by compare-and-swap.
+//! The witness: a store outside the members' disks that records that a cluster was bootstrapped. It holds one text
+//! value, changed only by compare-and-swap, and does not vote.
 
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 
-/// Keeps the marker of one cluster. Errors are one line for a person, and never mean absence.
+/// Stores the marker of one cluster. Errors are one-line messages and never mean that the marker is missing.
 pub trait Witness: Send + Sync {
-    /// Where it is, for a person.
+    /// The witness's location, for messages.
     fn place(&self) -> String;
 
-    /// What it holds now.
+    /// Reads the current content.
     fn read(&self) -> BoxFuture<'_, Result<WitnessReading, String>>;
 
-    /// Stores `text` if it still holds what was `seen`; false when it does not.
+    /// Stores `text` if the content still equals `seen`. Returns false otherwise.
     fn swap<'a>(
         &'a self,
         seen: &'a WitnessReading,
@@ -26,8 +26,8 @@ pub trait Witness: Send + Sync {
 pub struct WitnessReading {
     /// The marker; `None` when it is certain that there is none.
     pub text: Option<String>,
-    /// Why it proves nothing that there is no marker, in one line.
+    /// Why a missing marker is inconclusive, for example a witness that restarted without storage. One line.
     pub doubt: Option<String>,
-    /// How long it has been running, if a restart makes it forget; `None` when it is durable.
+    /// The uptime of a witness that loses its content on restart; `None` if it is durable.
     pub volatile_uptime: Option<Duration>,
 }

@@ -1,4 +1,4 @@
-//! What becomes of a claim: a pure function of the claim and what the leader knows.
+//! Decides on a join request: a pure function of the request and the leader's view of the cluster.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use crate::upkeep::Platform;
 #[cfg(test)]
 pub(super) mod tests;
 
-/// Members that are to vote, at most. A write waits for a majority of them, and etcd's practical
-/// advice ends at seven.
+/// Maximum number of voters, including those that await promotion. Every write waits for a quorum, and etcd
+/// recommends at most seven.
 pub(crate) const VOTERS_MAX: usize = 7;
 
 /// Refuses a copy of a joining member's directory. A joining member recognizes this text and draws a new
@@ -21,14 +21,14 @@ pub(crate) const VOTERS_MAX: usize = 7;
 pub(crate) const INCARNATION_TAKEN: &str =
     "this data directory has already joined from another address; start with an empty one";
 
-/// What the leader knows of a member's life.
+/// A member's liveness as the leader sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Life {
-    /// Heard of within two election timeouts, or the leader itself.
+    /// Heard from within two election timeouts, or the leader itself.
     Alive,
-    /// Not heard of for longer.
+    /// Not heard from for two election timeouts.
     Silent,
-    /// The leader leads too briefly to tell.
+    /// The leader was elected too recently to tell.
     Unknown,
 }
 
@@ -39,25 +39,25 @@ pub(crate) struct Candidate {
     /// Empty until it has started.
     pub(crate) name: String,
     pub(crate) peer_urls: Vec<String>,
-    /// The pin of the membership, else the leader's own.
+    /// The incarnation in the membership, or else the one that the leader has pinned locally.
     pub(crate) incarnation: Option<[u8; 16]>,
     pub(crate) life: Life,
-    /// Time since this leader has heard of it, or could have.
+    /// Time since this leader last heard from the member, or since the election if it never has.
     pub(crate) silence: Duration,
-    /// An alarm CORRUPT names it.
+    /// The member has a CORRUPT alarm.
     pub(crate) is_corrupt: bool,
     pub(crate) votes: bool,
     pub(crate) is_to_vote: bool,
 }
 
-/// What claims and removals are decided on.
+/// The leader's view of the cluster: the input to decisions on join requests and removals.
 pub(crate) struct Circumstances {
     pub(crate) members: Vec<Candidate>,
     pub(crate) leader: u64,
     pub(crate) operation: Option<OpenOperation>,
-    /// Leads with a majority, and an entry of its own term is committed.
+    /// The leader has a quorum and has committed an entry of its own term.
     pub(crate) leads_for_certain: bool,
-    /// A change of membership is half done.
+    /// A membership change is in progress.
     pub(crate) is_changing: bool,
     pub(crate) platform: Platform,
     pub(crate) timers: Timers,
@@ -65,7 +65,8 @@ pub(crate) struct Circumstances {
 }
 
 impl Circumstances {
-    /// The platform says that it does not exist. A list that lacks the leader is one of something else.
+    /// Whether the platform reports that `member` does not exist. A list without the leader is ignored, because it
+    /// must describe a different cluster.
     pub(super) fn is_absent(&self, member: &Candidate) -> bool {
         let Some(names) = &self.platform.existing_names else { return false };
         let is_ours =
@@ -73,12 +74,12 @@ impl Circumstances {
         is_ours && !member.name.is_empty() && !names.contains(&member.name)
     }
 
-    /// Dead as far as the leader and the platform can tell; the other voters have yet to try it.
+    /// Whether the leader and the platform consider `member` dead. The other voters must still probe it.
     pub(super) fn seems_dead(&self, member: &Candidate) -> bool {
         let Platform { desired_names, ready_names, .. } = &self.platform;
         let [is_desired, is_ready] = [desired_names, ready_names]
             .map(|names| names.as_ref().is_some_and(|names| names.contains(&member.name)));
-        // One that is desired will be made again, perhaps with its disk.
+        // The platform will recreate a desired member, possibly with its disk.
         let limit = match self.is_absent(member) && !is_desired {
             true => self.timers.gone_after(),
             false => self.timers.dead_after(),
@@ -87,37 +88,37 @@ impl Circumstances {
     }
 }
 
-/// What the voters have found of members since the claim came, by id.
+/// Results of the voters' probes since the join request arrived, by member ID.
 pub(crate) type Probed = BTreeMap<u64, Reach>;
 
-/// There is no decision before this member has been probed.
+/// The decision requires a probe of this member first.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Unprobed(pub(crate) u64);
 
-/// What to do with a claim.
+/// The leader's decision on a join request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Decision {
-    /// It is a member already.
+    /// The requester is already a member, with this ID.
     Granted(u64),
-    /// The open operation is this claim's; go on with it.
+    /// The open operation belongs to this request: continue it.
     GoOn,
-    /// It is the member that was added and never started.
+    /// The requester becomes this member, which was added but never started.
     Adopt(u64),
-    /// A new member comes in.
+    /// Add a new member.
     Join,
-    /// A new member comes in for one that is silent.
+    /// Add a new member to replace this unresponsive one.
     Replace(u64),
-    /// The newcomer of the open operation has died, and this is its successor.
+    /// The joining member of the open operation has died and the requester is its successor: remove it.
     Evict(u64),
-    /// There is no place for it, until one becomes free.
+    /// The cluster has no vacancy; the requester waits as a standby.
     Standby(String),
-    /// Not now.
+    /// The requester should retry later.
     Wait(String),
-    /// Not as things are.
+    /// The request is rejected.
     Refuse(String),
 }
 
-/// Decides.
+/// Returns the decision on a join request, or the member that must be probed first.
 pub(crate) fn decide(
     claim: &Claim,
     now: &Circumstances,
@@ -179,7 +180,7 @@ fn succeed_namesake(
     )))
 }
 
-/// The newcomer of the open operation, if it is silent and has the claimant's name or address.
+/// The joining member of the open operation, if it is unresponsive and has the requester's name or address.
 fn silent_predecessor<'a>(claim: &Claim, now: &'a Circumstances) -> Option<&'a Candidate> {
     let open = now.operation.as_ref().filter(|open| open.incarnation.is_some())?;
     let newcomer = now.members.iter().find(|member| member.id == open.member)?;
@@ -188,7 +189,7 @@ fn silent_predecessor<'a>(claim: &Claim, now: &'a Circumstances) -> Option<&'a C
     (is_same && may_act && newcomer.life == Life::Silent).then_some(newcomer)
 }
 
-/// One newcomer at a time, one change at a time.
+/// Allows only one joining member and one membership change at a time. Returns `None` if neither is in progress.
 fn busy(claim: &Claim, now: &Circumstances) -> Option<Decision> {
     match &now.operation {
         Some(open) if open.incarnation == Some(claim.incarnation.0) => {
@@ -212,7 +213,7 @@ fn busy(claim: &Claim, now: &Circumstances) -> Option<Decision> {
     if now.is_changing {
         return Some(Decision::Wait("the members are being changed".to_owned()));
     }
-    // One that was added by hand and is not there may never come: it holds up nobody.
+    // A manually added member that is unresponsive may never start, so it does not block other joins.
     let learner = |member: &&Candidate| {
         let is_learning = member.is_to_vote && !member.votes && member.life != Life::Silent;
         is_learning && !is_meant(claim, member)
@@ -231,9 +232,9 @@ fn voters(now: &Circumstances) -> usize {
     now.members.iter().filter(|member| member.is_to_vote).count()
 }
 
-/// Nobody has its name or address: it gets a free place, or that of a member that is dead.
+/// Decides on a requester whose name and addresses match no member: it fills a vacancy or replaces a dead member.
 fn place(now: &Circumstances, probed: &Probed) -> Result<Decision, Unprobed> {
-    // Beyond its founding size, an even number of voters is taken for a vacancy, as it is for removals.
+    // Above the initial cluster size, an even number of voters counts as one vacancy, as it does for removals.
     let grown = |size| if voters(now) > size { voters(now) | 1 } else { size };
     let desired = now.platform.desired_size.or(now.platform.founding_size.map(grown));
     let desired = desired.filter(|size| *size <= VOTERS_MAX);
@@ -256,11 +257,12 @@ fn place(now: &Circumstances, probed: &Probed) -> Result<Decision, Unprobed> {
     )))
 }
 
-/// The name or an address belongs to a member: is it this one, or one whose disk is gone?
+/// Decides on a requester whose name or address matches `member`, which may never have started, may have lost its
+/// disk, or may be alive.
 fn succeed(claim: &Claim, member: &Candidate, probed: &Probed) -> Result<Decision, Unprobed> {
     let id = member.id;
     let has_started = member.incarnation.is_some() || !member.name.is_empty();
-    // One that votes may have done so from a disk that this leader never met.
+    // A voter may already have voted from a data directory that this leader has never seen.
     if !has_started && !member.votes && member.life != Life::Alive {
         return Ok(Decision::Adopt(id));
     }
@@ -270,7 +272,7 @@ fn succeed(claim: &Claim, member: &Candidate, probed: &Probed) -> Result<Decisio
              that member",
             claim.name
         )),
-        // The claimant is the proof: no majority has to confirm it.
+        // The join request itself is evidence that the old disk is gone, so no quorum has to confirm it.
         (_, Life::Silent) => Decision::Replace(id),
         _ => Decision::Wait(format!("member {id:x} has not been silent for long enough yet")),
     })

@@ -1,4 +1,4 @@
-//! A claim: a directory without a member asks to become one.
+//! The join request ([`Claim`]), with which a data directory that has no member asks to join a cluster.
 
 use bytes::{Bytes, BytesMut};
 use storage::Incarnation;
@@ -6,7 +6,7 @@ use storage::Incarnation;
 use crate::codec::{DecodeError, Wire};
 use crate::types::StoredMembership;
 
-/// Texts and lists of a claim are bounded, because anybody who reaches the peer port may send one.
+/// The strings and lists in a join request are bounded, because anyone who can reach the peer port may send one.
 const NAME_BYTES_MAX: usize = 256;
 pub(super) const URLS_MAX: usize = 32;
 pub(super) const URL_BYTES_MAX: usize = 1024;
@@ -14,16 +14,16 @@ pub(super) const URL_BYTES_MAX: usize = 1024;
 /// Starts the reason of a [`ClaimAnswer::Wait`] to a member for which the cluster has no vacancy.
 pub(crate) const STANDBY: &str = "standby: ";
 
-/// What the claimant believes it asks for. The leader decides by what it knows; this is for its log.
+/// The requester's own view of its request. Informational only: the leader decides from its own state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClaimKind {
-    /// Nobody has its name or addresses.
+    /// No member has the requester's name or addresses.
     Join,
-    /// It was this member, and its disk is gone.
+    /// The requester was a member and has lost its disk.
     ReplaceSelf,
 }
 
-/// Who wants to become a member.
+/// A join request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Claim {
     pub(crate) name: String,
@@ -34,12 +34,12 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
-    /// Whether it names any of these peer URLs.
+    /// Whether the request contains any of these peer URLs.
     pub(crate) fn is_at(&self, peer_urls: &[String]) -> bool {
         peer_urls.iter().any(|url| self.peer_urls.contains(url))
     }
 
-    /// What is wrong with it, apart from who else is there.
+    /// Validates the request by itself, without regard to the membership. Returns the reason if it is invalid.
     pub(super) fn fault(&self) -> Option<&'static str> {
         let urls = || self.peer_urls.iter().chain(&self.client_urls);
         if self.name.is_empty() || self.name.len() > NAME_BYTES_MAX {
@@ -53,18 +53,18 @@ impl Claim {
     }
 }
 
-/// What a claimant is told.
+/// The response to a join request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ClaimAnswer {
-    /// It is a member now; it may start as a learner.
+    /// The requester is now a member, possibly a learner at first.
     Granted { cluster: u64, member: u64, members: Vec<KnownMember> },
-    /// Not now.
+    /// The requester should retry after `after_ms`.
     Wait { reason: String, after_ms: u64 },
-    /// Not as things are.
+    /// The request is rejected.
     Refuse { reason: String },
 }
 
-/// A member as others are told of it.
+/// A member as listed in the response to a join request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KnownMember {
     pub(crate) id: u64,
@@ -72,7 +72,7 @@ pub(crate) struct KnownMember {
     pub(crate) incarnation: Option<[u8; 16]>,
 }
 
-/// The members of a membership as others are told of them.
+/// Lists the members for the response to a join request.
 pub(crate) fn known_members(membership: &StoredMembership) -> Vec<KnownMember> {
     membership
         .nodes()

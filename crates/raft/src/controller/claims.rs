@@ -1,4 +1,4 @@
-//! Answering claims: the facts that [`super::admission`] decides on, and what follows from its decision.
+//! Handles join requests: gathers the inputs for [`super::admission`] and carries out its decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,11 +14,11 @@ use super::step::Step;
 use crate::node::Shared;
 use crate::types::{Peer, StoredMembership};
 
-/// When a claimant that has to wait should ask again.
+/// The retry delay sent to a requester that has to wait.
 const CLAIM_AGAIN_MS: u64 = 500;
 
 impl Shared {
-    /// Answers a claim. The caller holds `changing`.
+    /// Handles a join request. The caller holds `changing`.
     pub(crate) async fn answer_claim(&self, claim: &Claim) -> ClaimAnswer {
         let decision = self.decide_claim(claim).await;
         let granted = match decision {
@@ -41,12 +41,12 @@ impl Shared {
                 member,
                 members: known_members(&self.membership()),
             },
-            // Whatever went wrong: asked again, the claim goes on from there.
+            // After any error, a repeated request resumes the operation.
             Err(error) => wait(format!("it is not a member yet: {error}")),
         }
     }
 
-    /// Probes whom the decision asks for; it asks for nobody twice.
+    /// Runs the decision, probing each member that it asks for. It never asks for the same member twice.
     async fn decide_claim(&self, claim: &Claim) -> Decision {
         let mut probed = BTreeMap::new();
         loop {
@@ -72,7 +72,7 @@ impl Shared {
         }
     }
 
-    /// As [`Self::life_of`], but one that has only just been added has had no time to speak.
+    /// Like [`Self::life_of`], but a member that was only just added is `Unknown` rather than `Silent`.
     fn life_since_added(&self, member: u64) -> Life {
         match self.life_of(member) {
             Life::Silent if self.silence_of(member) < 2 * self.election_timeout => Life::Unknown,
@@ -80,7 +80,7 @@ impl Shared {
         }
     }
 
-    /// Rolls the open operation back; its place is free when the claim is made again.
+    /// Rolls back the open operation, so that a repeated join request finds a vacancy.
     async fn evict(&self, newcomer: u64) -> ClaimAnswer {
         let evicting = async {
             let open = self.open_operation().ok_or(Error::MemberNotFound)?;
@@ -116,7 +116,7 @@ impl Shared {
             .collect()
     }
 
-    /// A member that was added by hand and never started is the claimant from now on.
+    /// Assigns the requester to a member that was added manually and never started.
     async fn adopt(&self, member: u64, claim: &Claim) -> Result<u64, Error> {
         let membership = self.membership();
         let known = membership.get_node(&member).ok_or(Error::MemberNotFound)?;
@@ -130,7 +130,7 @@ impl Shared {
         Ok(member)
     }
 
-    /// Begins the operation of a newcomer and goes on until it is a learner.
+    /// Starts a join or replace operation and drives it until the new member has been added.
     async fn admit(&self, replaces: Option<u64>, claim: &Claim) -> Result<u64, Error> {
         let kind = if replaces.is_some() { OperationKind::Replace } else { OperationKind::Join };
         let operation = OpenOperation {
@@ -157,8 +157,8 @@ impl Shared {
         self.admitted(member)
     }
 
-    /// By the applied membership: the newest in the log may be taken back, and who has been told
-    /// that it is a member would wait for ever to hear of it.
+    /// Checks the applied membership. A newer one in the log may be rolled back, and a requester that was told it
+    /// is a member would then wait forever for the leader.
     fn admitted(&self, member: u64) -> Result<u64, Error> {
         let membership = self.local.machine.membership.read();
         membership.stored.get_node(&member).map(|_| member).ok_or(Error::MemberNotFound)

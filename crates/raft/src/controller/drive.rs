@@ -1,4 +1,4 @@
-//! Carrying out operations: the steps from the record until it is closed.
+//! Executes membership operations, step by step, from recording one to closing it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -22,23 +22,23 @@ use crate::node::Shared;
 use crate::peer::Kind;
 use crate::types::Peer;
 
-/// An operation that is not done by then is rolled back.
+/// An operation that takes longer than this is rolled back.
 const OPERATION_LASTS_MAX: Duration = Duration::from_secs(30 * 60);
 
-/// Steps taken in one go: more than any operation has between two that wait.
+/// Maximum steps per call of `drive`: more than any operation takes between two waits.
 const STEPS_MAX: usize = 8;
 
-/// How long a newcomer that is silent may take to answer.
+/// Timeout for probing an unresponsive joining member.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Change = ChangeMembers<u64, Peer>;
 
-/// What became of an operation.
+/// The state of an operation after `drive`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Driven {
-    /// It is closed.
+    /// The operation is closed.
     Closed,
-    /// Its newcomer has yet to catch up, or the leader has to find out who is alive.
+    /// The joining member is still catching up, or the leader does not know yet which members are alive.
     Waits,
 }
 
@@ -48,10 +48,10 @@ impl Shared {
         self.local.machine.membership.read().operation.clone()
     }
 
-    /// The same for people.
+    /// The open operation in the form shown to operators.
     pub(crate) fn operation(&self) -> Option<Operation> {
         let open = self.open_operation()?;
-        // Only the leader knows who is alive; what it waits for is not seen elsewhere.
+        // Only the leader knows which members are alive, so other members cannot show that it is waiting for that.
         let clearance = match self.leadership.borrow().is_self {
             true => self.clearance(&open),
             false => Clearance::Clear,
@@ -67,8 +67,8 @@ impl Shared {
         })
     }
 
-    /// Whether this member leads with a majority behind it and everything before its term applied:
-    /// then what it knows of the members is all there is to know.
+    /// Whether this member is the leader, has a quorum and has applied all entries of earlier terms. Its view of
+    /// the membership is then complete.
     pub(crate) fn leads_for_certain(&self) -> bool {
         let leadership = *self.leadership.borrow();
         let leads = leadership.is_self && leadership.leader.is_some();
@@ -76,7 +76,7 @@ impl Shared {
         leads && applied.is_some_and(|applied| applied.leader_id.term == leadership.term)
     }
 
-    /// What the leader can tell of a member's life.
+    /// A member's liveness as the leader sees it.
     pub(crate) fn life_of(&self, member: u64) -> Life {
         let limit = 2 * self.election_timeout;
         if member == self.local.member {
@@ -86,15 +86,15 @@ impl Shared {
             return Life::Unknown;
         };
         match self.local.last_heard(member) {
-            // What was heard before counts for nothing: that the leader of then is gone is why this
-            // one leads.
+            // Contact from before this leadership does not count: the previous leader's failure caused the
+            // election.
             Some(silence) if silence < limit && silence <= led => Life::Alive,
             _ if led >= limit => Life::Silent,
             _ => Life::Unknown,
         }
     }
 
-    /// Records an operation; nothing of it may be done before. The caller holds `changing`.
+    /// Records an operation. No step may run before it is recorded. The caller holds `changing`.
     pub(crate) async fn begin(&self, operation: OpenOperation) -> Result<(), Error> {
         tracing::info!(
             kind = operation.kind.as_str(),
@@ -105,7 +105,7 @@ impl Shared {
         self.record(None, Some(operation)).await
     }
 
-    /// Puts another operation in the place of the one that is open.
+    /// Replaces the open operation with `next`, if its ID is `expected`.
     pub(crate) async fn record(
         &self,
         expected: Option<u64>,
@@ -153,26 +153,26 @@ impl Shared {
         (leadership.is_self && stands_for >= timers.learner_stall()).then_some(Trouble::Stalled)
     }
 
-    /// How long a member has not been heard of, since it was added and since this one leads.
+    /// Time without contact from a member, counted at most from its addition or the start of this leadership.
     pub(super) fn silence_of(&self, member: u64) -> Duration {
         let led = self.leads_since().map(|since| since.elapsed()).unwrap_or_default();
         self.local.silence_of(member).min(led)
     }
 
-    /// Has a newcomer that is silent give a sign of life, if it can. While a member installs a snapshot it
-    /// acknowledges nothing, and answers questions all the same.
+    /// Probes a silent joining member. A member that is installing a snapshot acknowledges no entries but still
+    /// responds to requests.
     async fn ask_if_silent(&self, operation: &OpenOperation) {
         let newcomer = operation.member;
         let brings_one = matches!(operation.kind, OperationKind::Join | OperationKind::Replace);
         let is_in = brings_one && self.membership().get_node(&newcomer).is_some();
         if is_in && self.silence_of(newcomer) >= self.upkeep.timers.newcomer_silence() / 3 {
-            // Whatever it answers: that it does is noted where its frames come in.
+            // The response does not matter: any incoming frame is recorded as contact.
             let link = self.pool.requests(newcomer);
             let _ = link.request(Kind::ReadIndex, Bytes::new(), QUESTION_TIMEOUT).await;
         }
     }
 
-    /// Whether whoever the operation takes out may go now.
+    /// Whether the member that the operation removes can be removed safely now.
     fn clearance(&self, operation: &OpenOperation) -> Clearance {
         match (operation.kind, operation.replaces) {
             (OperationKind::Replace, Some(old)) => clear_replacement(self.life_of(old)),
@@ -183,8 +183,8 @@ impl Shared {
         }
     }
 
-    /// All voters, one of which is to go. Of the others a voter that is there and does not take part yet
-    /// counts for nothing that can be told: it would hold up every write.
+    /// The liveness of all voters, for a removal of `target`. Another voter that is alive but has not caught up
+    /// counts as `Unknown`, because every write would have to wait for it.
     pub(super) fn lives_of_voters(&self, target: u64) -> Vec<(u64, Life)> {
         let membership = self.membership();
         let life = |id| match self.life_of(id) {
@@ -194,7 +194,7 @@ impl Shared {
         membership.voter_ids().map(|id| (id, life(id))).collect()
     }
 
-    /// Takes the open operation as far as it goes now. The caller holds `changing`.
+    /// Advances the open operation until it is closed or has to wait. The caller holds `changing`.
     pub(crate) async fn drive(&self) -> Result<Driven, Error> {
         for _ in 0..STEPS_MAX {
             let Some(operation) = self.open_operation() else { return Ok(Driven::Closed) };
@@ -207,7 +207,7 @@ impl Shared {
         Ok(Driven::Waits)
     }
 
-    /// Takes a step. Behind each is a fail-point, named by the operation's kind and the step's phase.
+    /// Performs one step, followed by a fail point named after the operation's kind and the step's phase.
     pub(super) async fn take(&self, operation: &OpenOperation, step: Step) -> Result<(), Error> {
         let phase = step.phase();
         self.perform(operation, step).await?;
@@ -244,7 +244,7 @@ impl Shared {
         }
     }
 
-    /// Brings a change that an earlier leader left half done to its end.
+    /// Completes a joint configuration left by an earlier leader.
     pub(crate) async fn settle(&self) -> Result<(), Error> {
         let membership = self.membership();
         let Some(voters) = membership.get_joint_config().last() else { return Ok(()) };
@@ -252,14 +252,14 @@ impl Shared {
         self.change_membership(change).await.map(|_| ())
     }
 
-    /// Removes a member when those that stay can decide it. Begun without them, the removal of a voter
-    /// that comes back would wait for one that does not.
+    /// Removes a member only if the remaining voters have a quorum. Otherwise the removal would stay pending on a
+    /// failed voter, even after the member being removed comes back.
     async fn take_out_safely(&self, member: u64) -> Result<(), Error> {
         self.check_majority_without(member).await?;
         self.take_out(member).await
     }
 
-    /// Removes a member, whether it votes or not, and tells it.
+    /// Removes a voter or learner and sends it the removal notice.
     pub(crate) async fn take_out(&self, member: u64) -> Result<(), Error> {
         let farewell = self.prepare_farewell(member).await;
         let ids = BTreeSet::from([member]);
@@ -271,7 +271,7 @@ impl Shared {
         Ok(())
     }
 
-    /// The fail-point between the two entries that take a voter out.
+    /// The fail point between the two log entries that remove a voter.
     async fn fail_half_way(&self) {
         const NAME: &str = "removal:joint";
         if is_armed(NAME) {
@@ -288,7 +288,7 @@ impl Shared {
         self.raft.change_membership(change, false).await.map(|_| Bytes::new()).map_err(change_error)
     }
 
-    /// How much of the log a member has, beside the last index.
+    /// Returns the member's match index and the leader's last log index.
     pub(crate) fn progress_of(&self, id: u64) -> (u64, u64) {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -301,7 +301,7 @@ impl Shared {
     }
 }
 
-/// An operation that begins now.
+/// Creates an operation that starts now.
 pub(super) fn new_operation(kind: OperationKind, member: u64, name: &str) -> OpenOperation {
     let started_s = now_s();
     OpenOperation {

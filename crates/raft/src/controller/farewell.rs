@@ -1,8 +1,8 @@
-//! Telling a member that it has been taken out.
+//! The removal notice: tells a member that it has been removed.
 //!
-//! The removed member hears nothing more through the log, and when it asks why, whoever removed it may
-//! be gone: of two members that leave, the second is the last voter and ends at once. So the leader says
-//! it before the removal is done.
+//! A removed member receives no more log entries, and by the time it asks, the leader that removed it may be gone:
+//! when two members leave, the second is the last voter and exits immediately. The leader therefore sends the
+//! notice before it completes the removal.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,19 +14,19 @@ use super::admission::Life;
 use crate::node::Shared;
 use crate::peer::{Kind, Link};
 
-/// How long a member that is alive may take to be connected, and then to hear it. One that does not asks
-/// the others later.
+/// Timeout for connecting to a live member, and again for delivering the notice. A member that misses the notice
+/// asks its peers later.
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The way to a member that is about to be taken out; afterwards nobody knows its addresses.
+/// The link to a member that is about to be removed. After the removal its addresses are no longer known.
 pub(super) struct Farewell(Option<Arc<Link>>);
 
 impl Farewell {
-    /// Says it, as well as that can be done.
+    /// Sends the removal notice, on a best-effort basis.
     pub(super) async fn say(self) {
         let Some(link) = self.0 else { return };
         let saying = link.request(Kind::Removed, Bytes::new(), FAREWELL_TIMEOUT);
-        // Connecting again, if that is necessary, has limits of its own.
+        // The outer timeout also bounds a reconnect, which has its own limits.
         if !matches!(timeout(FAREWELL_TIMEOUT, saying).await, Ok(Ok(_))) {
             tracing::info!("a member that was removed may not know it yet");
         }
@@ -34,7 +34,7 @@ impl Farewell {
 }
 
 impl Shared {
-    /// Opens the way to `member`, unless that is this one or one that is silent.
+    /// Connects to `member`, unless it is this member or is unresponsive.
     pub(super) async fn prepare_farewell(&self, member: u64) -> Farewell {
         let is_there = member != self.local.member && self.life_of(member) != Life::Silent;
         let link = is_there.then(|| self.pool.requests(member));

@@ -11,14 +11,14 @@ use crate::node::Shared;
 use crate::peer::discover_at;
 use crate::stop_reason::StopReason;
 
-/// The kind of the wait for an operator.
+/// The kind of the operator wait that this module reports.
 const WAIT: &str = "first_snapshot";
 
 /// Failed snapshot transfers after which further attempts no longer count as progress.
 pub(super) const SNAPSHOT_FAILURES_MAX: u64 = 3;
 
-/// Reports snapshots that keep failing. Gives the membership up when the cluster is gone before it has sent
-/// anything and the archived predecessor may be the last copy: the next start restores that archive.
+/// Reports snapshot transfers that keep failing. Abandons the membership if the cluster disappears before it has
+/// sent any data and the previous member's archive may be the last copy. The next start restores that archive.
 pub(crate) async fn watch_first_sync(shared: Arc<Shared>, seeds: SeedSource) {
     let (local, upkeep) = (&shared.local, &shared.upkeep);
     while shared.membership().nodes().next().is_none() {
@@ -33,7 +33,7 @@ pub(crate) async fn watch_first_sync(shared: Arc<Shared>, seeds: SeedSource) {
                 ),
             );
         }
-        // A leader that heard nothing for as long has removed this member anyway.
+        // A leader without contact for this long would have removed this member anyway.
         let is_abandoned = local.silence() >= upkeep.timers.newcomer_silence();
         if is_abandoned && shared.keeps_predecessor() && !cluster_answers(&shared, &seeds).await {
             tracing::warn!(
@@ -54,7 +54,7 @@ async fn cluster_answers(shared: &Shared, seeds: &SeedSource) -> bool {
 }
 
 impl Shared {
-    /// Whether this member has no data yet, and an archive with those of the cluster before a recovery.
+    /// Whether this member has no data yet but has an archive of the cluster's data from before a recovery.
     pub(crate) fn keeps_predecessor(&self) -> bool {
         self.membership().nodes().next().is_none()
             && matches!(blocking(|| self.local.data_dir.unreplaced_archive()), Ok(Some(_)))

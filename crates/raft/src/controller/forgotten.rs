@@ -1,5 +1,5 @@
-//! Finding out from the seeds that this member is no more, or its whole cluster, when no member it knows of can say so:
-//! it was admitted and taken out again before it first ran, or everybody else has moved.
+//! Learns from the seeds that this member was removed or its cluster superseded, when no known peer can report it:
+//! the member was admitted and removed before it first ran, or all other members have moved.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,13 +13,13 @@ use crate::stop_reason::StopReason;
 use crate::url::PeerAddress;
 use storage::KnownCluster;
 
-/// Pause between two rounds of questions.
+/// Pause between two rounds of queries to the seeds.
 const ASK_PAUSE: Duration = Duration::from_secs(2);
 
 /// Seeds asked in one round.
 const SEEDS_MAX: usize = 64;
 
-/// Asks the seeds for as long as nothing is heard of a leader.
+/// Queries the seeds while this member has no contact with a leader.
 pub(crate) async fn ask_seeds_when_forgotten(shared: Arc<Shared>, seeds: SeedSource) {
     loop {
         tokio::time::sleep(ASK_PAUSE).await;

@@ -1,4 +1,4 @@
-//! Holds a member that starts at a new address out of raft, until [`super::relocation`] releases it.
+//! Keeps a member that starts at a new address out of raft, until [`super::relocation`] releases it.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -25,7 +25,7 @@ use crate::url::PeerAddress;
 /// Election timeouts after which an unconfirmed move is reported.
 const REPORTED_AFTER: u32 = 10;
 
-/// A running member of this cluster, as it answered in one round.
+/// A running member of this cluster and its response in one round.
 struct Sighting {
     address: PeerAddress,
     member: u64,
@@ -110,7 +110,8 @@ impl Shared {
         self.upkeep.waits.clear(WAIT);
     }
 
-    /// Whether this data directory has found its original running. An unreadable record counts as one.
+    /// Whether this data directory was marked as a copy because its original was found running. An unreadable
+    /// record counts as a mark.
     pub(crate) fn is_known_copy(&self) -> bool {
         !matches!(blocking(|| self.local.data_dir.boot_record(BootRecord::Copy)), Ok(None))
     }
@@ -209,8 +210,8 @@ impl Shared {
         self.membership().get_node(&member).map(|peer| peer.peer_urls.join(",")).unwrap_or_default()
     }
 
-    /// Asks who runs at the URLs that the membership lists for `member`. `mover` is the process that claims to
-    /// be that member now; released versions do not name theirs.
+    /// Finds out which process runs at the URLs that the membership lists for `member`. `mover` is the process that
+    /// now claims to be that member; released versions do not send a process ID.
     pub(super) async fn probe_old_address(&self, member: u64, mover: Option<u64>) -> OldAddress {
         let membership = self.membership();
         let urls = membership.get_node(&member).into_iter().flat_map(|peer| &peer.peer_urls);
@@ -226,7 +227,7 @@ impl Shared {
         asking.await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    /// Announces the move to the members that run, each of which looks for the original as well.
+    /// Announces the move to the running members, each of which also probes for the original.
     async fn ask_peers(&self, facts: &mut MoveFacts, advertised: &[String], seeds: &SeedSource) {
         let seeds = seed_addresses(seeds).await;
         self.local.held_hints.lock().insert(facts.member, advertised.to_vec());
@@ -253,7 +254,7 @@ impl Shared {
         }
     }
 
-    /// The other members that run at the seeds, at known addresses, or where those say that somebody has moved.
+    /// Finds the other running members at the seeds, at known addresses, and at the new addresses that those relay.
     async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Vec<Sighting> {
         let known = self.with_members(seeds);
         let mut sightings = join_all(known.iter().map(|at| self.sight(at.clone()))).await;
@@ -271,7 +272,7 @@ impl Shared {
             Some(_) => return None,
             None => Running::default(),
         };
-        // The first release does not say who answers.
+        // The first release does not identify the responding member.
         let is_there = |url: &String| PeerAddress::parse(url).as_ref() == Some(&address);
         let listed = found.members.iter().find(|it| it.peer_urls.iter().any(is_there));
         let member = found.speaker.map(|it| it.member).or(listed.map(|it| it.id))?;
@@ -284,7 +285,7 @@ impl Shared {
     }
 }
 
-/// What an answer from the old address of `member` shows.
+/// Classifies the response from the old address of `member`.
 fn classify(
     answer: io::Result<(Discovered, Option<Presence>)>,
     address: &PeerAddress,
@@ -295,7 +296,7 @@ fn classify(
     let (found, presence) = match answer {
         Ok(answer) => answer,
         Err(error) => {
-            // A failed TLS handshake has the same kind, and no error number.
+            // A failed TLS handshake has the same error kind, but no OS error number.
             let is_closed =
                 matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::NotFound);
             let is_vacated = is_closed && error.raw_os_error().is_some();

@@ -1,5 +1,5 @@
-//! What a leader that operates itself looks at once a second: it gathers facts, and does at most one thing.
-//! Claims and open operations do not wait for it ([`super::drive`]).
+//! The periodic check of a self-managing leader. Once a second it gathers facts and takes at most one action. Join
+//! requests and open operations do not wait for it ([`super::drive`]).
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use super::removals::{Removal, due, is_confirmed};
 use super::unchanged::Unchanged;
 use crate::node::Shared;
 
-/// Looks after the cluster whenever this member leads others, until the node stops.
+/// Runs the periodic check while this member leads a cluster of more than one member, until the node stops.
 pub(crate) async fn run_leader_loop(shared: Arc<Shared>) {
     if shared.upkeep.is_paused {
         return tracing::warn!(
@@ -51,7 +51,7 @@ pub(crate) async fn run_leader_loop(shared: Arc<Shared>) {
     }
 }
 
-/// The kind of the wait for an operator.
+/// The kind of the operator wait that this module reports.
 const WAIT: &str = "removal_blocked";
 
 const HELD_BACK: &str = "is due to be removed, but the other voters do not confirm it: one is paused, has \
@@ -69,7 +69,7 @@ impl Shared {
         None
     }
 
-    /// Does it, unless something has changed since `then`, while the others were asked.
+    /// Performs an automatic removal, unless the situation has changed from `then` while the voters were queried.
     async fn remove_unasked(&self, removal: Removal, then: &Circumstances, steady_for: Duration) {
         let _one_at_a_time = self.changing.lock().await;
         let now = self.circumstances();

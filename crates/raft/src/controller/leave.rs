@@ -1,4 +1,4 @@
-//! Members that go in order: by themselves, or because somebody asks for it.
+//! Graceful removal of a member, at its own request (leave) or another's (remove).
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -17,10 +17,10 @@ use crate::node::Shared;
 use crate::peer::Method;
 use crate::timers::LEARNER_SILENCE_MAX;
 
-/// How long leaving may take, with every change of leader in between.
+/// Timeout for leaving, including any leader changes.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(60);
 
-// A newcomer whose machine died holds up who leaves; it must be out before they give up.
+// A failed joining member blocks a leave, so it must be removed before the leave times out.
 const _: () = assert!(LEARNER_SILENCE_MAX.as_secs() + 10 < LEAVE_TIMEOUT.as_secs());
 
 /// How long a removal waits for other operations.
@@ -29,13 +29,13 @@ const REMOVE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause before the leader is asked again.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 
-/// Why a member did not leave. It still is one.
+/// Why a member did not leave. It is still a member.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum LeaveError {
-    /// Nobody would be left to vote.
+    /// No voter would remain.
     #[error("this is the last voting member; it cannot leave, stop it instead")]
     LastVoter,
-    /// Nobody leads, or the leader did not answer in time.
+    /// There is no leader, or the leader did not respond in time.
     #[error(
         "no majority of the members agreed in time: {0}; start members that are down and try again"
     )]
@@ -51,39 +51,39 @@ pub enum RemoveError {
     /// There is no such member.
     #[error("there is no such member; see the list of members")]
     NotFound,
-    /// Nobody would be left to vote.
+    /// No voter would remain.
     #[error("this is the last voting member; it cannot be removed")]
     LastVoter,
-    /// The cluster would not stay able to write.
+    /// The removal could cause quorum loss, or another operation blocks it.
     #[error("{0}")]
     Unsafe(String),
-    /// Nobody leads, or the leader did not answer in time.
+    /// There is no leader, or the leader did not respond in time.
     #[error("no majority of the members agreed in time: {0}")]
     NoQuorum(String),
 }
 
-/// What the leader is asked.
+/// A removal request to the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Retirement {
     pub(crate) member: u64,
     pub(crate) reason: RemovalReason,
-    /// The member itself asks.
+    /// The member is requesting its own removal.
     pub(crate) is_own_wish: bool,
 }
 
-/// What the leader answers.
+/// The leader's decision on a removal request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Verdict {
-    /// It is no member any more.
+    /// The member has been removed.
     Removed,
     NotFound,
     LastVoter,
     Unsafe(String),
-    /// Something else is under way.
+    /// The removal cannot start yet; the requester should retry.
     Busy(String),
 }
 
-/// What the leader answers, and whether the member may be taken out before it asks again.
+/// The leader's decision, and whether the member may be removed before the requester retries.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Reply {
     verdict: Verdict,
@@ -95,7 +95,7 @@ impl Wire for Reply {
         self.verdict.put(buffer);
         self.is_under_way.put(buffer);
     }
-    /// Members of the first release end with the verdict, and read no further.
+    /// The first release sends and reads only the verdict.
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
         let verdict = Verdict::parse(bytes)?;
         let is_under_way = if bytes.is_empty() { false } else { bool::parse(bytes)? };
@@ -144,10 +144,10 @@ impl Wire for Verdict {
 }
 
 impl Shared {
-    /// Answers, on the leader, who wants a member out. The caller holds `changing`.
+    /// Handles a removal request on the leader. The caller holds `changing`.
     pub(crate) async fn answer_retirement(&self, asked: Retirement) -> Result<Bytes, Error> {
         let verdict = self.retire(asked).await?;
-        // One that has only just been elected may find that its predecessor has begun it.
+        // A newly elected leader may yet find that its predecessor started the removal.
         let is_under_way = !self.leads_for_certain()
             || self.open_operation().is_some_and(|open| is_about(&open, asked.member))
             || self.membership().get_node(&asked.member).is_none();
@@ -163,7 +163,7 @@ impl Shared {
         }
         let membership = self.membership();
         if membership.get_node(&asked.member).is_none() {
-            // A removal that is in the log and not committed may be taken back.
+            // A removal that is in the log but not committed may be rolled back.
             let applied = self.local.machine.membership.read();
             return Ok(match applied.stored.get_node(&asked.member) {
                 Some(_) => Verdict::Busy("its removal is not committed yet".to_owned()),
@@ -196,7 +196,7 @@ impl Shared {
         self.carry_out(asked).await
     }
 
-    /// Takes the place of an open operation about the same member, such as its join.
+    /// Records and runs the removal. It replaces any open operation on the same member, such as its join.
     async fn carry_out(&self, asked: Retirement) -> Result<Verdict, Error> {
         let expected = self.open_operation().map(|open| open.id);
         let kind = if asked.is_own_wish { OperationKind::Leave } else { OperationKind::Remove };
@@ -208,7 +208,7 @@ impl Shared {
         tracing::info!(kind = kind.as_str(), %name, reason = %asked.reason, "a member goes");
         self.record(expected, Some(operation)).await?;
         if asked.member == self.local.member {
-            // It leads no longer once it is out, so the next leader closes the operation.
+            // This member stops being the leader once it is removed, so the next leader closes the operation.
             self.take_out(asked.member).await?;
         } else {
             self.drive().await?;
@@ -228,11 +228,10 @@ impl Shared {
             .unwrap_or_default()
     }
 
-    /// Asks the leader until the member is out.
+    /// Sends the removal request to the leader, and retries until the member is removed.
     ///
     /// # Errors
-    /// The last thing that was in the way when the time is over; a refusal that waiting cannot
-    /// change at once.
+    /// On timeout, the last obstacle. A rejection that retrying cannot change is returned immediately.
     pub(crate) async fn remove_in_order(&self, asked: Retirement) -> Result<(), RemoveError> {
         let deadline = Instant::now() + REMOVE_TIMEOUT;
         loop {
@@ -259,8 +258,8 @@ impl Shared {
         Reply::parse(&mut answer).map_err(|error| Error::Internal(error.to_string()))
     }
 
-    /// Gets this member out of the cluster, by its own wish. While it lasts, hearing of the removal
-    /// is no reason to end the process.
+    /// Removes this member from the cluster at its own request. Meanwhile, learning of the removal does not
+    /// terminate the process.
     pub(crate) async fn leave(&self) -> Result<(), LeaveError> {
         self.local.leaving.store(true, Ordering::Release);
         let left = self.ask_to_leave().await;
@@ -270,7 +269,7 @@ impl Shared {
                 let marking =
                     tokio::task::block_in_place(|| self.local.data_dir.retire(Standing::Left));
                 marking.map_err(|error| {
-                    // It is out all the same, and nobody else will end it.
+                    // The member is removed regardless, and nothing else will stop it.
                     let reason = format!("this member has left, and cannot write it down: {error}");
                     self.local.leaving.store(false, Ordering::Release);
                     self.stopped(crate::StopReason::Failed(reason.clone()));
@@ -290,14 +289,14 @@ impl Shared {
         let reason = RemovalReason::ScaleIn;
         let asked = Retirement { member: self.local.member, reason, is_own_wish: true };
         let mut may_hand_over = true;
-        // Held from the first question on, while this member may be taken out at any moment.
+        // Held from the first request on, for as long as this member may be removed at any moment.
         let mut departure = None;
         loop {
             if self.is_last_voter() {
                 return Err(LeaveError::LastVoter);
             }
-            // Once. Two that leave would pass leadership to and fro, and neither would lead long
-            // enough to let the other go; one that leads again takes itself out.
+            // Transfer only once. Otherwise two leaving members would pass leadership back and forth, and neither
+            // would lead long enough to remove the other. A member that becomes the leader again removes itself.
             if may_hand_over && self.leadership.borrow().is_self {
                 may_hand_over = false;
                 self.hand_over().await;
@@ -310,7 +309,7 @@ impl Shared {
                 prepared.complete();
                 return Ok(());
             };
-            // Who does not answer may have taken it out.
+            // A leader that did not respond may have removed this member.
             let is_under_way = reply.as_ref().map_or(true, |reply| reply.is_under_way);
             let refusal = match reply.map(|reply| reply.verdict) {
                 Ok(Verdict::Removed | Verdict::NotFound) => {
@@ -329,8 +328,8 @@ impl Shared {
         }
     }
 
-    /// The leader's answer, or `None` when this member has learnt otherwise that it is out: a
-    /// leader talks no more to a member it has removed, so its answer may be lost.
+    /// Returns the leader's response, or `None` if this member learns of its removal another way. The leader stops
+    /// talking to a member that it has removed, so the response may be lost.
     async fn ask_unless_removed(
         &self,
         asked: Retirement,
@@ -358,7 +357,7 @@ fn is_about(open: &OpenOperation, member: u64) -> bool {
 }
 
 impl Shared {
-    /// The members that are no more, by id.
+    /// The removed members, ordered by ID.
     pub(crate) fn tombstones(&self) -> Vec<super::Tombstone> {
         self.local.machine.membership.read().tombstones.values().cloned().collect()
     }

@@ -1,15 +1,15 @@
-//! The membership controller: what the leader does with the members, one operation at a time, each
-//! recorded before it acts (self-healing by claims; docs/decisions/0008).
+//! The membership controller. It runs on the leader and performs one membership operation at a time, recording each
+//! in the log before it acts (self-healing by join requests; docs/decisions/0008).
 //!
 //! - [`step`]: what an open operation needs next, a pure function.
-//! - [`admission`], [`quorum`]: whether a claim is granted and a removal allowed, pure functions.
-//! - [`removals`]: who goes unasked, pure; [`probe`], [`report`]: what the other voters say to that.
+//! - [`admission`], [`quorum`]: whether a join request is granted and a removal is safe, pure functions.
+//! - [`removals`]: which members to remove automatically, pure; [`probe`], [`report`]: the other voters' input.
 //! - [`claims`], [`leader_loop`], [`slow_leader`]: gathering the facts for these, and acting.
 //! - [`relocation`]: whether a member at a new address is a copy, pure; [`hold`]: gathering the facts for it.
 //! - [`first_sync`]: a joining member that has no data yet.
-//! - [`voting`]: when a new voter gets its vote.
-//! - [`drive`]: carrying out the steps, [`farewell`]: telling who was taken out; [`leave`], [`moves`],
-//!   [`pinning`]: the occasions.
+//! - [`voting`]: when a new member is promoted.
+//! - [`drive`]: executes the steps; [`farewell`]: notifies a removed member; [`leave`], [`moves`], [`pinning`]: the
+//!   events that start a change.
 
 mod admission;
 mod claim;

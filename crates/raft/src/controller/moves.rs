@@ -1,5 +1,5 @@
-//! Address changes. A member announces its new peer URLs to seeds and peers; each looks for the member at its old
-//! address and otherwise tries the new one, and the leader commits it.
+//! Address changes. A member announces its new peer URLs to seeds and peers. Each receiver probes the old address
+//! and, unless the member still runs there, starts trying the new one. The leader commits the change.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,34 +21,34 @@ use crate::node::Shared;
 use crate::peer::{Kind, ask};
 use crate::url::{PeerAddress, each_address};
 
-/// The kind of the wait for an operator.
+/// The kind of the operator wait that this module reports.
 pub(super) const WAIT: &str = "address_change";
 
 /// Pause between two rounds of announcements.
 const ANNOUNCE_PAUSE: Duration = Duration::from_secs(1);
 
-/// Rounds without a quorum after which an operator is asked for.
+/// Rounds without a quorum after which an operator wait is reported.
 const ROUNDS_UNREPORTED: u32 = 15;
 
-/// How long a process may take to say who it is.
+/// Timeout for a process to identify itself.
 pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// How long one receiver may take, its own look at the old address included.
+/// Timeout for one receiver of an announcement, including its probe of the old address.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Seed addresses used in one round: more than a cluster has.
 pub(super) const ADDRESSES_MAX: usize = 64;
 
-/// A member says where it is reached now.
+/// A member's announcement of its current peer URLs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Announcement {
     pub(crate) cluster: u64,
     pub(crate) member: u64,
     pub(crate) incarnation: Incarnation,
     pub(crate) peer_urls: Vec<String>,
-    /// The sending process; released versions end before it.
+    /// The ID of the sending process. Released versions omit this field and the next.
     pub(crate) process: Option<u64>,
-    /// The sender takes no part in raft yet, so whoever does in its name is another process.
+    /// The sender does not take part in raft yet, so any process that does under its member ID is a different one.
     pub(crate) is_held: bool,
 }
 
@@ -74,7 +74,7 @@ impl Wire for AnnounceReply {
 }
 
 impl Announcement {
-    /// What it says becomes part of the membership, so it has the bounds of a claim.
+    /// Applies the size limits of a join request, because the URLs become part of the membership.
     fn is_sound(&self) -> bool {
         let is_short = |url: &String| url.len() <= URL_BYTES_MAX;
         let count = self.peer_urls.len();
@@ -125,7 +125,7 @@ pub(crate) async fn announce_addresses(shared: Arc<Shared>) {
         }
         let addresses = shared.with_members(&seed_addresses(seeds).await);
         let told = join_all(addresses.iter().map(|at| shared.announce_at(at, &announcement)));
-        // When this member leads, it is the one that has to act.
+        // Also handle the announcement locally: if this member is the leader, it has to commit the move.
         let (own, replies) = tokio::join!(shared.hear_announcement(&announcement), told);
         let is_duplicate =
             replies.into_iter().flatten().chain([own]).any(|it| it == AnnounceReply::OriginalRuns);
@@ -154,7 +154,7 @@ pub(super) async fn seed_addresses(seeds: &SeedSource) -> BTreeSet<PeerAddress> 
 }
 
 impl Shared {
-    /// The `seeds`, and wherever another member is listed or has announced itself.
+    /// The `seeds`, plus the listed and announced addresses of all other members.
     pub(super) fn with_members(&self, seeds: &BTreeSet<PeerAddress>) -> BTreeSet<PeerAddress> {
         let membership = self.membership();
         let others = membership.nodes().filter(|(id, _)| **id != self.local.member);
@@ -189,8 +189,8 @@ impl Shared {
         AnnounceReply::parse(&mut reply).ok()
     }
 
-    /// Takes note of an announcement with the incarnation that is pinned for its member, unless that member
-    /// still runs elsewhere. The leader commits it.
+    /// Accepts an announcement if its incarnation matches the one pinned for the member, unless that member still
+    /// runs elsewhere. The leader also commits the new URLs.
     pub(crate) async fn hear_announcement(&self, announced: &Announcement) -> AnnounceReply {
         let membership = self.membership();
         let Some(peer) = membership.get_node(&announced.member) else {
@@ -216,7 +216,8 @@ impl Shared {
         AnnounceReply::Noted
     }
 
-    /// The ping also finds an original whose port is closed to this member, over a connection that it opened.
+    /// Whether the member still runs elsewhere. The ping also finds an original whose port is unreachable from
+    /// here, over a connection that the original opened.
     async fn finds_original(&self, announced: &Announcement) -> bool {
         let pinged = async { announced.is_held && self.ping(announced.member).await };
         let probed = self.probe_old_address(announced.member, announced.process);
@@ -227,7 +228,7 @@ impl Shared {
         if !self.leads_for_certain() || self.upkeep.is_paused {
             return;
         }
-        // Busy or refused: it is announced again in a second.
+        // If the lock is busy or the change fails, the announcement is repeated in a second.
         let Ok(_one_at_a_time) = self.changing.try_lock() else { return };
         // Another announcement may have been committed while the old address was probed.
         if self.listed_urls(announced.member) == announced.peer_urls.join(",") {

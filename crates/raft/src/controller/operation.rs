@@ -1,8 +1,8 @@
-//! What the leader is doing with the members, as it stands in the replicated state.
+//! Membership operations as stored in the replicated state.
 //!
-//! An operation is recorded before it acts and closed after. Where it stands is not stored: it
-//! follows from the record and the membership (see [`super::step`]), so the two cannot contradict
-//! each other, and a new leader goes on from whatever its predecessor left.
+//! An operation is recorded before it acts and closed afterwards. Its phase is not stored but derived from the
+//! record and the membership (see [`super::step`]). The two therefore cannot contradict each other, and a new
+//! leader can resume from any state that its predecessor left.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,17 +15,17 @@ use crate::codec::{DecodeError, Wire};
 /// What an operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OperationKind {
-    /// A new member comes in.
+    /// A new member is added.
     Join,
-    /// A new member takes the place of one whose disk is gone.
+    /// A new member replaces one that has lost its disk.
     Replace,
     /// A member is removed.
     Remove,
-    /// A member leaves by itself.
+    /// A member leaves at its own request.
     Leave,
     /// A member announced other peer URLs.
     Move,
-    /// A learner gets its vote.
+    /// A learner is promoted to a voter.
     Promote,
 }
 
@@ -33,7 +33,7 @@ impl OperationKind {
     const ALL: [Self; 6] =
         [Self::Join, Self::Replace, Self::Remove, Self::Leave, Self::Move, Self::Promote];
 
-    /// The name for people, in lower case.
+    /// The display name, in lower case.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Join => "join",
@@ -57,12 +57,12 @@ impl OperationKind {
     }
 }
 
-/// Why a member is no more.
+/// Why a member was removed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RemovalReason {
-    /// There are to be fewer members.
+    /// The cluster was scaled down.
     ScaleIn,
-    /// Another member took its place.
+    /// Another member replaced it.
     Replaced,
     /// An operator removed it, or it never became a voter.
     #[default]
@@ -72,7 +72,7 @@ pub enum RemovalReason {
 impl RemovalReason {
     const ALL: [Self; 3] = [Self::ScaleIn, Self::Replaced, Self::Operator];
 
-    /// The name for people and for the admin socket.
+    /// The name used in messages and on the admin socket.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::ScaleIn => "scale-in",
@@ -106,56 +106,56 @@ impl FromStr for RemovalReason {
     }
 }
 
-/// A member that is no more. Its id is never used again.
+/// The record of a removed member. Its ID is never reused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tombstone {
-    /// The id it had.
+    /// The removed member's ID.
     pub id: MemberId,
-    /// The name it had; empty when it never started.
+    /// The removed member's name; empty if it never started.
     pub name: String,
     /// Why it was removed.
     pub reason: RemovalReason,
 }
 
-/// The open operation, for people.
+/// The open membership operation, as shown to operators.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation {
-    /// What is done.
+    /// The kind of operation.
     pub kind: OperationKind,
-    /// With whom; of a replacement the new member.
+    /// The affected member; for a replacement, the new member.
     pub member: MemberId,
-    /// Its name, as far as known.
+    /// The member's name, if known.
     pub name: String,
-    /// What is due next.
+    /// The name of the next step.
     pub phase: &'static str,
-    /// When it was recorded, seconds since 1970 by the clock of the leader of then.
+    /// When the operation was recorded, in Unix seconds by the clock of the leader at that time.
     pub started_s: u64,
-    /// When it is rolled back unless it is done.
+    /// When the operation is rolled back if it has not finished, in Unix seconds.
     pub deadline_s: u64,
 }
 
-/// The open operation as it stands in the replicated state.
+/// The open operation as stored in the replicated state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OpenOperation {
-    /// Tells operations apart; random.
+    /// A random ID that identifies the operation.
     pub(crate) id: u64,
     pub(crate) kind: OperationKind,
     pub(crate) member: u64,
     pub(crate) name: String,
-    /// The member whose place is taken.
+    /// The member that is being replaced.
     pub(crate) replaces: Option<u64>,
-    /// The disk that claimed, of a join or a replacement.
+    /// For a join or replacement, the incarnation in the join request.
     pub(crate) incarnation: Option<[u8; 16]>,
-    /// Where the member is reached, of a join, a replacement or a move.
+    /// For a join, replacement or move, the member's peer URLs.
     pub(crate) peer_urls: Vec<String>,
-    /// Why a member goes, of a removal or a leave.
+    /// For a removal or leave, the reason.
     pub(crate) reason: RemovalReason,
     pub(crate) started_s: u64,
     pub(crate) deadline_s: u64,
 }
 
 impl OpenOperation {
-    /// Why `member` goes if it goes while this operation is open.
+    /// The reason to record if `member` is removed while this operation is open.
     pub(crate) fn reason_for(&self, member: u64) -> RemovalReason {
         match self.kind {
             OperationKind::Replace if self.replaces == Some(member) => RemovalReason::Replaced,
@@ -165,8 +165,8 @@ impl OpenOperation {
     }
 }
 
-/// A change of the open operation: takes effect only if `expected` is the one that is open, so that
-/// of two leaders' records the later in the log is void.
+/// A compare-and-swap of the open operation. It takes effect only if `expected` is the open operation's ID, so if
+/// two leaders write conflicting records, the later one in the log has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record {
     pub(crate) expected: Option<u64>,
@@ -297,7 +297,7 @@ pub(crate) mod tests {
         assert_eq!(operation(OperationKind::Leave).reason_for(9), RemovalReason::ScaleIn);
         assert_eq!(operation(OperationKind::Leave).reason_for(3), RemovalReason::Operator);
         assert_eq!(operation(OperationKind::Replace).reason_for(3), RemovalReason::Replaced);
-        // The newcomer of a replacement that is rolled back.
+        // The new member of a replacement that is rolled back.
         assert_eq!(operation(OperationKind::Replace).reason_for(9), RemovalReason::Operator);
     }
 }

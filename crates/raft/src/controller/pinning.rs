@@ -1,5 +1,5 @@
-//! Incarnations of members that did not come by a claim: met and pinned by the leader, then made
-//! part of the membership, so that they hold for members that never met each other.
+//! Records the incarnations of members that did not send a join request. The leader pins each one on first contact
+//! and then adds it to the membership, so that members that have never connected to each other enforce it too.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use openraft::ChangeMembers;
 use crate::node::Shared;
 use crate::types::{Peer, StoredMembership};
 
-/// The members whose incarnation this one knows and the membership does not.
+/// The members whose incarnation is missing from the membership.
 pub(crate) struct Unrecorded {
     pub(crate) known: BTreeMap<u64, Peer>,
-    /// Members of whom nobody's incarnation is known here yet.
+    /// How many of them have an incarnation that this member does not know either.
     pub(crate) unknown: usize,
 }
 
@@ -30,14 +30,14 @@ impl Shared {
         unrecorded
     }
 
-    /// Whether it is time to record what is known: all of it, or the rest keeps away. So a new
-    /// cluster needs one change and not one for each member.
+    /// Whether to record the known incarnations now: all are known, or the remaining members have not connected
+    /// within an election timeout. A new cluster then needs one membership change instead of one per member.
     pub(crate) fn is_time_to_record(&self, unrecorded: &Unrecorded) -> bool {
         let settled = self.leads_since().is_some_and(|at| at.elapsed() >= self.election_timeout);
         !unrecorded.known.is_empty() && (unrecorded.unknown == 0 || settled)
     }
 
-    /// Makes them part of the membership. The caller holds `changing`.
+    /// Adds the incarnations to the membership. The caller holds `changing`.
     pub(crate) async fn record_incarnations(
         &self,
         unrecorded: Unrecorded,

@@ -1,4 +1,4 @@
-//! Indirect probes: a member that the leader does not hear may be alive to everybody else.
+//! Indirect probes: a member that the leader cannot reach may still be reachable from the other voters.
 
 use std::time::Duration;
 
@@ -11,25 +11,25 @@ use crate::codec::Wire;
 use crate::node::Shared;
 use crate::peer::{KNOWS_COMMAND, LinkError, REACHES};
 
-/// How long a member may take to give a sign of life.
+/// Timeout of a ping.
 const PING_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long one that is asked may take, a ping of its own included.
+/// Timeout of a request to another voter, including that voter's own ping.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What the voters find when they all try a member.
+/// The combined result of all voters pinging a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reach {
-    /// It has answered one of them.
+    /// At least one voter got a response.
     Reached,
-    /// A majority has tried in vain.
+    /// A majority of the voters tried and none got a response.
     Unreached,
-    /// Too few have said anything.
+    /// Too few voters reported a result.
     Unconfirmed,
 }
 
 impl Reach {
-    /// `findings` has one for each voter; `None` for one that did not say.
+    /// `findings` has one entry per voter; `None` if that voter reported no result.
     fn of(findings: &[Option<bool>]) -> Self {
         if findings.contains(&Some(true)) {
             Self::Reached
@@ -42,7 +42,7 @@ impl Reach {
 }
 
 impl Shared {
-    /// Has all voters try `target`, now.
+    /// Asks all voters to ping `target` now.
     pub(super) async fn probe(&self, target: u64) -> Reach {
         let voters: Vec<u64> = self.membership().voter_ids().collect();
         let findings = voters.into_iter().map(|voter| async move {
@@ -55,7 +55,7 @@ impl Shared {
         Reach::of(&join_all(findings).await)
     }
 
-    /// Whether a member answers this one. A failure is an answer: that of the first release.
+    /// Whether `target` responds to this member. An error response counts, because the first release sends one.
     pub(crate) async fn ping(&self, target: u64) -> bool {
         if target == self.local.member {
             return true;
@@ -64,7 +64,7 @@ impl Shared {
         matches!(timeout(PING_TIMEOUT, asking).await, Ok(Ok(_) | Err(LinkError::Failed(_))))
     }
 
-    /// The leader asks another member; `None` when that is silent or does not know the question.
+    /// Sends a request from the leader to another member. `None` if it is unresponsive or does not know the method.
     pub(super) async fn ask<W: Wire>(&self, member: u64, method: u8, payload: Bytes) -> Option<W> {
         if self.life_of(member) == Life::Silent {
             return None;

@@ -1,23 +1,23 @@
-//! Whether a member may be taken out: a pure function of who votes and who is alive.
+//! Whether a member can be removed safely: pure functions of the voters and their liveness.
 
 use super::admission::Life;
 
 /// Why a removal would harm the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Harm {
-    /// Nobody would be left to vote.
+    /// No voter would remain.
     LastVoter,
-    /// Those left alive would be no majority of those left.
+    /// The remaining live voters would not form a quorum.
     NoMajority {
-        /// Alive afterwards.
+        /// Live voters after the removal.
         alive: usize,
-        /// Voters afterwards.
+        /// Voters after the removal.
         voters: usize,
     },
 }
 
-/// `voters` are all of them, `target` among them or a learner. Removing one that is silent never
-/// harms while there is a majority now: the majority afterwards is not larger.
+/// `voters` lists all voters; `target` is one of them or a learner. Removing an unresponsive voter is always safe
+/// while there is a quorum, because the required quorum does not grow.
 pub(crate) fn check_removal(voters: &[(u64, Life)], target: u64) -> Result<(), Harm> {
     let Some((_, life)) = voters.iter().find(|(id, _)| *id == target) else { return Ok(()) };
     let left: Vec<_> = voters.iter().filter(|(id, _)| *id != target).collect();
@@ -30,25 +30,24 @@ pub(crate) fn check_removal(voters: &[(u64, Life)], target: u64) -> Result<(), H
     }
 }
 
-/// Whether those that are alive can decide something.
+/// Whether the live voters form a quorum.
 pub(crate) fn is_majority_alive(voters: &[(u64, Life)]) -> bool {
     let alive = voters.iter().filter(|(_, life)| *life == Life::Alive).count();
     alive > voters.len() / 2
 }
 
-/// Whether a member may go at this very moment.
+/// Whether a member can be removed safely right now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Clearance {
-    /// Nothing speaks against it.
+    /// The removal is safe.
     Clear,
-    /// The leader leads too briefly to tell.
+    /// The leader was elected too recently to tell.
     Unclear,
-    /// It would harm.
+    /// The removal is unsafe.
     Harmful,
 }
 
-/// For a member that somebody wants out. Those that nothing is known of matter only where those that are
-/// alive are too few.
+/// The clearance for a requested removal. Voters of unknown liveness matter only if the live ones are too few.
 pub(crate) fn clear_removal(voters: &[(u64, Life)], target: u64) -> Clearance {
     match check_removal(voters, target) {
         Ok(()) => Clearance::Clear,
@@ -57,12 +56,12 @@ pub(crate) fn clear_removal(voters: &[(u64, Life)], target: u64) -> Clearance {
     }
 }
 
-/// Whether there is a voter that nothing is known of.
+/// Whether any voter's liveness is unknown.
 pub(crate) fn is_unclear(voters: &[(u64, Life)]) -> bool {
     voters.iter().any(|(_, life)| *life == Life::Unknown)
 }
 
-/// For a member whose place another takes, because it was silent: it may be back by now.
+/// The clearance for replacing a member that was unresponsive. It may have come back since.
 pub(crate) fn clear_replacement(old: Life) -> Clearance {
     match old {
         Life::Silent => Clearance::Clear,

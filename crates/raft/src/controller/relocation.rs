@@ -10,9 +10,9 @@ use std::collections::BTreeSet;
 /// one when the member has several URLs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum OldAddress {
-    /// The connection is refused, or another member answers.
+    /// The connection is refused, or a different member responds.
     Vacated,
-    /// No answer: the host may be gone, or behind a partition.
+    /// No response: the host may be down or partitioned.
     Silent,
     /// A process with data of this cluster is starting there, and does not say yet which member it is.
     Starting,
@@ -22,7 +22,7 @@ pub(super) enum OldAddress {
     Occupied,
 }
 
-/// What one round of questions has found.
+/// The results of one round of probes.
 #[derive(Clone, Debug)]
 pub(super) struct MoveFacts {
     pub(super) member: u64,
@@ -42,14 +42,15 @@ pub(super) struct MoveFacts {
     pub(super) is_operator_confirmed: bool,
 }
 
-/// What a member at a new address does.
+/// Whether a member at a new address may take part in raft.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum MoveDecision {
-    /// It takes part in raft.
+    /// The member takes part in raft.
     Release,
-    /// It never takes part from this address: the original may only be restarting when it is absent later.
+    /// The member is a copy and never takes part from this address. If the original is absent later, it may only be
+    /// restarting.
     Copy,
-    /// It stays out while its seeds are copies.
+    /// The member stays out of raft while its seeds are copies.
     AmongCopies,
     /// It stays out until more of these voters answer, or the operator confirms the move.
     Unconfirmed(BTreeSet<u64>),

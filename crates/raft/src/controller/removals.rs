@@ -1,7 +1,7 @@
-//! Whom the leader takes out without having been asked: pure functions of what it knows.
+//! Chooses members for automatic removal: pure functions of the leader's view.
 //!
-//! Nobody goes merely for being dead. It takes an alarm, the platform's word, or more voters than are
-//! desired; and then the other voters are heard, because the leader's own view may be the wrong one.
+//! A member is never removed just for being down. It takes an alarm, the platform reporting the member as gone, or
+//! more voters than desired. The other voters must then confirm, because the leader's own view may be wrong.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use super::report::Report;
 #[cfg(test)]
 mod tests;
 
-/// Why a member is to go.
+/// Why a member is due for automatic removal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// Its data differ from the majority's; it comes back with a copy of theirs.
+    /// Its data differs from the majority's. It rejoins and receives a fresh copy.
     Corrupt,
     /// It is silent, and the platform says that it does not exist.
     Gone,
@@ -34,12 +34,12 @@ pub(super) struct Removal {
     pub(super) reason: RemovalReason,
 }
 
-/// The removals that are due, the most urgent first; only one of them is to be done. `steady_for` is the
-/// time since leader, members, alarms or the desired state have changed.
+/// The removals that are due, most urgent first. The caller performs at most one. `steady_for` is the time since
+/// the leader, the members, the alarms or the desired state last changed.
 pub(super) fn due(now: &Circumstances, steady_for: Duration) -> Vec<Removal> {
     let is_busy = now.operation.is_some() || now.is_changing;
     let is_steady = now.leads_for_certain && steady_for >= now.timers.steady_after();
-    // Scaled to nothing, a cluster sleeps: all its members are to come back with their disks.
+    // A cluster scaled to zero is suspended: all its members are expected to come back with their disks.
     if now.is_paused || is_busy || !is_steady || now.platform.desired_size == Some(0) {
         return Vec::new();
     }
@@ -58,8 +58,8 @@ pub(super) fn due(now: &Circumstances, steady_for: Duration) -> Vec<Removal> {
     all.filter(|removal| check_removal(&lives, removal.member).is_ok()).collect()
 }
 
-/// Whether the others bear a removal out: `reach` is what they find of the member, `reports` what they say
-/// of themselves.
+/// Whether the other voters confirm a removal. `reach` is the result of their probes of the member, and `reports`
+/// has their own settings and state.
 pub(super) fn is_confirmed(
     removal: Removal,
     now: &Circumstances,
@@ -88,8 +88,8 @@ fn has_surplus(now: &Circumstances) -> bool {
     now.platform.desired_size.is_some_and(|size| voters(now).count() > size)
 }
 
-/// One vacancy at most, so that an outage cannot shrink the cluster step by step. Where no size is known, an
-/// even number of voters is taken for one.
+/// Allows at most one vacancy, so that an outage cannot shrink the cluster step by step. If the desired size is
+/// unknown, an even number of voters counts as a vacancy.
 fn may_vacate(now: &Circumstances) -> bool {
     let count = voters(now).count();
     now.platform.desired_size.map_or(count % 2 == 1, |size| count >= size)
@@ -103,7 +103,7 @@ fn reason(now: &Circumstances, member: &Candidate, cause: Cause) -> RemovalReaso
     }
 }
 
-/// Only from a majority of sound copies.
+/// A corrupt member is rebuilt only if a majority of the voters is alive and not corrupt.
 fn is_to_rebuild(now: &Circumstances, member: &Candidate) -> bool {
     let sound = voters(now).filter(|other| !other.is_corrupt && other.life == Life::Alive).count();
     member.is_corrupt && may_vacate(now) && sound > voters(now).count() / 2
@@ -113,8 +113,9 @@ fn is_gone(now: &Circumstances, member: &Candidate) -> bool {
     now.is_absent(member) && now.seems_dead(member) && may_vacate(now)
 }
 
-/// One that is not desired, where names are known; the dead first, the leader last, else the highest
-/// ordinal. Where they are not known and somebody is silent, nobody goes until that one is back or dead.
+/// Picks a surplus voter. If the desired names are known, only voters outside them are eligible. Unresponsive
+/// voters go first and the leader last; ties go to the highest ordinal. If the names are unknown and a voter is
+/// unresponsive, none is picked until that voter is back or counts as dead.
 fn surplus(now: &Circumstances) -> Option<&Candidate> {
     let knows_names = now.platform.desired_names.is_some();
     let eligible = voters(now).filter(|member| !knows_names || now.platform.excludes(&member.name));

@@ -1,4 +1,4 @@
-//! What a member tells the leader of itself, before that acts without having been asked.
+//! The state that the leader collects from each voter before it takes an automatic action.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -10,13 +10,13 @@ use crate::codec::{DecodeError, Wire};
 use crate::node::Shared;
 use crate::peer::REPORT;
 
-/// A member's own view.
+/// A member's own settings and state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Report {
-    /// Once removed, it claims a new place by itself.
+    /// After a removal, the member rejoins automatically.
     pub(super) rejoins: bool,
     pub(super) is_paused: bool,
-    /// Its log had a slow sync not long ago.
+    /// The member's log had a slow fsync recently.
     pub(super) was_slow: bool,
     pub(super) desired_size: Option<u64>,
 }
@@ -50,7 +50,7 @@ impl Shared {
         }
     }
 
-    /// The reports of the voters that give one, by id.
+    /// Collects the reports of the voters that respond, by member ID.
     pub(super) async fn reports(&self) -> BTreeMap<u64, Report> {
         let own = self.local.member;
         let others: Vec<u64> = self.membership().voter_ids().filter(|id| *id != own).collect();

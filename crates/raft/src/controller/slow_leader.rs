@@ -1,4 +1,4 @@
-//! A leader whose disk answers, but slowly, gives leadership to a member whose disk is quick.
+//! Transfers leadership from a leader with a slow disk to a member with a fast one.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,18 +9,18 @@ use store::MemberId;
 use crate::node::Shared;
 use crate::observers::Observers;
 
-/// A sync of the log that takes longer is slow.
+/// An fsync of the log that takes longer than this is slow.
 const SLOW_SYNC: Duration = Duration::from_millis(250);
 
-/// Slow syncs that are further apart are hiccups, each on its own.
+/// Slow fsyncs that are further apart than this do not belong to the same run.
 const GAP_MAX: Duration = Duration::from_secs(2);
 
-/// When the first and the last of the latest run of slow syncs ended. Quick ones take no lock.
+/// When the first and the last fsync of the latest run of slow fsyncs ended. Fast fsyncs take no lock.
 #[derive(Debug, Default)]
 pub(crate) struct SlowSyncs(Mutex<Option<(Instant, Instant)>>);
 
 impl SlowSyncs {
-    /// Listens to the syncs of the log, beside whoever does already.
+    /// Observes the log's fsyncs, and keeps calling any existing observer.
     pub(crate) fn observe(observers: &mut Observers) -> Arc<Self> {
         let syncs = Arc::<Self>::default();
         let (own, other) = (syncs.clone(), observers.log_synced.take());
@@ -51,7 +51,7 @@ impl SlowSyncs {
 }
 
 impl Shared {
-    /// Nobody who was slow a short while ago is chosen, so leadership does not go round among slow disks.
+    /// Skips members that were slow recently, so that leadership does not rotate among slow disks.
     pub(super) async fn hand_over_if_slow(&self) {
         if !self.slow_syncs.have_lasted(self.upkeep.timers.slow_after(), Instant::now()) {
             return;

@@ -1,65 +1,65 @@
-//! What an open operation needs next: a pure function of the record, the membership and what the
-//! leader knows of the newcomer.
+//! The next step of an open operation: a pure function of its record, the membership and the leader's view of the
+//! joining member.
 
 use super::operation::{OpenOperation, OperationKind};
 use super::quorum::Clearance;
 use super::voting::raises_majority;
 use crate::types::{Peer, StoredMembership};
 
-/// Why a newcomer is not waited for any longer.
+/// Why the leader stops waiting for a joining member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trouble {
-    /// Nothing has been heard of it for too long.
+    /// There has been no contact for too long.
     Silent,
-    /// It answers, and has got no further for too long.
+    /// The member responds but has made no progress for too long.
     Stalled,
 }
 
-/// What a step is decided on.
+/// The inputs of [`next_step`].
 pub(crate) struct Facts<'a> {
     pub(crate) operation: &'a OpenOperation,
     /// The newest membership in the log.
     pub(crate) membership: &'a StoredMembership,
     /// The operation's member was removed for good.
     pub(crate) is_buried: bool,
-    /// Whether whoever the operation takes out may go now. It was decided when the operation began,
-    /// but perhaps by another leader, and who lives may have changed since.
+    /// Whether the member that the operation removes can be removed now. This was checked when the operation began,
+    /// but possibly by another leader, and liveness may have changed since.
     pub(crate) clearance: Clearance,
-    /// The newcomer has nearly all of the log.
+    /// The joining member has nearly all of the log.
     pub(crate) has_caught_up: bool,
-    /// What is wrong with the newcomer, since there is a leader that could tell.
+    /// Any problem with the joining member that the current leader has observed.
     pub(crate) trouble: Option<Trouble>,
     /// The leader's clock, seconds since 1970.
     pub(crate) now_s: u64,
 }
 
-/// What to do next. Every step may be repeated: it is decided again from what it has changed.
+/// The next step of an operation. Every step is safe to repeat, because it is derived from the state it changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Bring a half-done change to its end.
+    /// Complete a joint configuration.
     Settle,
-    /// Wait until it is known who of the members is alive.
+    /// Wait until the members' liveness is known.
     Wait,
-    /// Take a member out.
+    /// Remove a member.
     Remove(u64),
-    /// Take the newcomer in; with its vote if that raises no majority.
+    /// Add the joining member, as a voter if that does not increase the quorum size.
     Add(u64, Peer),
-    /// Wait until the newcomer has caught up.
+    /// Wait until the joining member has caught up.
     CatchUp,
-    /// Give it its vote.
+    /// Promote the member to a voter.
     Promote(u64),
-    /// Change where a member is reached.
+    /// Change a member's peer URLs.
     Move(u64, Peer),
-    /// Give up: take the newcomer out again.
+    /// Roll back: remove the joining member again.
     RollBack(u64),
-    /// It must not be done any more, and nothing of it has been: close it.
+    /// The operation is no longer safe and has changed nothing yet: abort it.
     GiveUp,
     /// Nothing is left to do.
     Close,
 }
 
 impl Step {
-    /// The phase as people read it.
+    /// The phase name shown to operators.
     pub(crate) fn phase(&self) -> &'static str {
         match self {
             Self::Settle => "settling",
@@ -76,7 +76,7 @@ impl Step {
     }
 }
 
-/// Decides.
+/// Returns the next step of the open membership operation. Pure, so a new leader resumes from the same facts.
 pub(crate) fn next_step(facts: &Facts<'_>) -> Step {
     let (operation, membership) = (facts.operation, facts.membership);
     if membership.get_joint_config().len() > 1 {
@@ -102,8 +102,8 @@ pub(crate) fn next_step(facts: &Facts<'_>) -> Step {
     }
 }
 
-/// Remove whom it replaces, add it, let it catch up, give it its vote if it has none yet. Also one that
-/// votes from its addition is taken out again when it never comes.
+/// The steps of a join or replacement: remove the replaced member, add the new one, wait for it to catch up, and
+/// promote it if it is a learner. A member that was added as a voter is also removed again if it never connects.
 fn newcomer(facts: &Facts<'_>) -> Step {
     let (operation, membership) = (facts.operation, facts.membership);
     let member = operation.member;
@@ -117,7 +117,7 @@ fn newcomer(facts: &Facts<'_>) -> Step {
             true if facts.has_caught_up => Step::Close,
             false if facts.has_caught_up => Step::Promote(member),
             _ if facts.trouble == Some(Trouble::Silent) => Step::RollBack(member),
-            // It is there, only slow, and the others may need its vote.
+            // The member is alive but slow, and the quorum may need its vote.
             true if is_late => Step::Close,
             false if is_late => Step::RollBack(member),
             false if !raises_majority(membership) => Step::Promote(member),
@@ -140,7 +140,7 @@ fn newcomer(facts: &Facts<'_>) -> Step {
     }
 }
 
-/// An operation that would do harm by now is given up before it has done anything.
+/// Removes `member` if that is still safe; otherwise aborts the operation before it has changed anything.
 fn take_out(facts: &Facts<'_>, member: u64) -> Step {
     match facts.clearance {
         Clearance::Clear => Step::Remove(member),
@@ -204,7 +204,7 @@ mod tests {
         let vacant = membership(&[&[1, 2]], &[1, 2]);
         let Step::Add(9, peer) = step(Replace, &vacant, EARLY) else { panic!("the newcomer") };
         assert_eq!((peer.becomes_voter, peer.incarnation), (true, Some([4; 16])));
-        // By a leader that adds everybody as a learner.
+        // Added by a leader that always adds members as learners.
         let learning = membership(&[&[1, 2]], &[1, 2, 9]);
         assert_eq!(step(Replace, &learning, EARLY), Step::Promote(9));
         let joint = membership(&[&[1, 2], &[1, 2, 9]], &[1, 2, 9]);
@@ -222,8 +222,7 @@ mod tests {
         assert_eq!(step_with(Join, &learning, EARLY, true, None), Step::Promote(9));
     }
 
-    /// It holds up whoever else wants to join or leave; but the others may need the vote of one that is
-    /// there and only slow.
+    /// A silent joining voter blocks other joins and leaves. A live but slow one may be needed for the quorum.
     #[test]
     fn a_newcomer_that_votes_already_is_taken_out_when_it_is_silent_and_not_when_it_is_late() {
         use OperationKind::Join;
@@ -241,7 +240,7 @@ mod tests {
         let silent = step_with(Join, &learning, EARLY, false, Some(Trouble::Silent));
         assert_eq!(silent, Step::RollBack(9));
         assert_eq!(step_with(Join, &learning, LATE, true, None), Step::Promote(9));
-        // Taken out, or recorded and never added: nothing is begun after the deadline.
+        // Removed, or recorded and never added: no step starts after the deadline.
         assert_eq!(step(Join, &membership(&[&[1]], &[1]), LATE), Step::Close);
     }
 

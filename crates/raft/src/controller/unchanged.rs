@@ -1,13 +1,13 @@
-//! For how long something has been as it is.
+//! Measures how long a value has stayed the same.
 
 use std::time::{Duration, Instant};
 
-/// A value that is looked at again and again.
+/// A polled value and the time at which it was first seen.
 #[derive(Debug, Default)]
 pub(crate) struct Unchanged<T>(Option<(T, Instant)>);
 
 impl<T: PartialEq> Unchanged<T> {
-    /// Time since the first of the looks in a row that found `value`.
+    /// Records an observation and returns how long `value` has been observed without a change.
     pub(super) fn look(&mut self, value: T, now: Instant) -> Duration {
         self.0.take_if(|(known, _)| *known != value);
         now.saturating_duration_since(self.0.get_or_insert((value, now)).1)

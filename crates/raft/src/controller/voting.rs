@@ -1,10 +1,10 @@
-//! When a member that is to vote gets its vote.
+//! Decides when a member that was added as a voter starts to vote.
 //!
-//! With an even number of voters one more does not raise the number that has to agree. So a newcomer
-//! votes from its addition, and when another one dies for good before the newcomer has caught up, or
-//! has even started, those that are left go on with it. With an odd number one more would have to agree:
-//! the newcomer is a learner until it has caught up. Nobody is worse off for that, since whoever could
-//! decide something together with its vote can decide it without.
+//! With an even number of voters, one more does not increase the quorum size. The new member then votes from the
+//! moment it is added, so if another voter fails permanently before the new one has caught up or even started, the
+//! rest can still form a quorum with it. With an odd number the quorum size would increase, so the new member stays
+//! a learner until it has caught up. That costs no availability: any voters that form a quorum with its vote also
+//! form one without it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,8 +16,8 @@ use crate::members::change_error;
 use crate::node::Shared;
 use crate::types::{Membership, Peer, StoredMembership};
 
-/// Whether one voter more raises the number of them that has to agree. While a change is half done
-/// there are two such numbers, and it is brought to its end first.
+/// Whether one more voter increases the quorum size. True in a joint configuration, which has two quorums and must
+/// be completed first.
 pub(crate) fn raises_majority(membership: &StoredMembership) -> bool {
     match membership.get_joint_config().as_slice() {
         [voters] => voters.len() % 2 == 1,
@@ -25,10 +25,10 @@ pub(crate) fn raises_majority(membership: &StoredMembership) -> bool {
     }
 }
 
-/// The same members with a vote for `member`, which is one of them or comes in with `newcomer`.
+/// The same membership with `member` as a voter. It is an existing member, or is added with `newcomer`.
 ///
 /// # Errors
-/// [`Error::MemberNotFound`] when it is neither.
+/// [`Error::MemberNotFound`] if `member` does not exist and `newcomer` is `None`.
 fn with_vote(
     known: &StoredMembership,
     member: u64,
@@ -42,7 +42,7 @@ fn with_vote(
 }
 
 impl Shared {
-    /// Adds a member: with its vote if it is to have one and that raises no majority, else as a
+    /// Adds a member: as a voter if it is meant to vote and the quorum size does not increase, otherwise as a
     /// learner.
     pub(crate) async fn take_in(&self, member: u64, peer: Peer) -> Result<(), Error> {
         if peer.becomes_voter && !raises_majority(&self.effective_membership().await?) {
@@ -51,16 +51,16 @@ impl Shared {
         self.raft.add_learner(member, peer, false).await.map(|_| ()).map_err(change_error)
     }
 
-    /// Gives a learner its vote.
+    /// Promotes a learner to a voter.
     pub(crate) async fn give_vote(&self, member: u64) -> Result<(), Error> {
         self.append_vote(member, None).await
     }
 
-    /// In one entry. In two, with both majorities needed in between, a voter that dies then could leave
-    /// neither of them.
+    /// Adds a voter with a single log entry. A joint configuration needs both quorums, so a voter that fails
+    /// between its two entries could cause quorum loss.
     async fn append_vote(&self, member: u64, newcomer: Option<Peer>) -> Result<(), Error> {
         if !self.leads_for_certain() {
-            // One entry is safe only behind one of this leader's own term that is committed.
+            // A single-entry change is safe only after this leader has committed an entry of its own term.
             let index = self.leader_read_index().await?;
             self.local.machine.wait_applied(index).await;
         }
@@ -72,14 +72,14 @@ impl Shared {
         appending.await.map(|_| ()).map_err(change_error)
     }
 
-    /// The newest membership in the log, from raft itself: its reports may be a change behind.
+    /// The newest membership in the log, read from raft's state because the metrics may lag by one change.
     async fn effective_membership(&self) -> Result<StoredMembership, Error> {
         let asked = self.raft.with_raft_state(|state| state.membership_state.effective().clone());
         asked.await.map(|known| known.as_ref().clone()).map_err(|_| Error::Stopped)
     }
 
-    /// Which of the members that are to vote gets its vote now: the first that has caught up; while one
-    /// more raises no majority, another one too, and rather one that is there.
+    /// Picks the learner to promote: the first that has caught up. If one more voter does not increase the quorum
+    /// size, any of them qualifies, preferably a live one.
     pub(crate) fn next_voter(&self, joiners: &[u64]) -> Option<u64> {
         let ready = joiners.iter().copied().find(|id| self.has_caught_up(*id));
         let any = || {
@@ -89,8 +89,8 @@ impl Shared {
         ready.or_else(|| if raises_majority(&self.membership()) { None } else { any() })
     }
 
-    /// Whether a member has the log up to the newest change of the members. One that voted from its
-    /// addition and is still at the beginning of a long log agrees to nothing yet.
+    /// Whether a member has the log up to the newest membership change. A member that was added as a voter and is
+    /// still far behind cannot acknowledge new entries yet.
     pub(crate) fn takes_part(&self, member: u64, membership: &StoredMembership) -> bool {
         let changed = membership.log_id().map_or(0, |log_id| log_id.index);
         member == self.local.member || self.progress_of(member).0 >= changed

@@ -1,13 +1,12 @@
-//! Founding a cluster: an empty directory does it only when every other founder has answered that it
-//! has nothing either. A disk that was lost looks like a first day, and two of them would make a
-//! second cluster beside the member that still has the data.
+//! Cluster bootstrap. An empty data directory bootstraps only after every other initial member has responded that
+//! it is empty too. A lost disk looks the same as a first start, and two lost disks would otherwise form a second
+//! cluster next to the member that still has the data.
 //!
-//! - [`mod@testimony`]: what the answers say, and what follows.
-//! - here: asking, saying who is missing, and making the directory a founder's.
+//! - [`mod@testimony`]: interpreting the responses and deciding.
+//! - here: querying the peers, reporting missing ones, and initializing the data directory.
 //!
-//! Each founder has drawn its incarnation, durably, before it answers. Whoever begins pins those of the
-//! others first: so the cluster knows a founder that is late, and tells it from one whose disk was
-//! wiped in between.
+//! Each initial member generates and persists its incarnation before it responds. A member that bootstraps first
+//! pins the others' incarnations, so the cluster can tell a late initial member from one whose disk was wiped.
 
 mod testimony;
 #[cfg(test)]
@@ -27,53 +26,53 @@ use crate::peer::{Dialer, Founder, Reception, discover_as};
 use crate::start::{StartError, founder_identity, founders_of};
 use crate::url::PeerAddress;
 
-/// The shortest pause between two rounds of questions; it doubles up to [`PAUSE_MAX`]. A founder that
-/// comes ends it early, by asking this one.
+/// The shortest pause between two rounds of queries; it doubles up to [`PAUSE_MAX`]. A query from a newly started
+/// initial member ends the pause early.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// Founders that start together are not complained about.
+/// Delay before the first warning, so that members that start together cause none.
 const SILENT_FOR: Duration = Duration::from_secs(2);
 
-/// The time between two lines about founders that are missing.
+/// Interval between warnings about missing initial members.
 const TELL_EVERY: Duration = Duration::from_secs(10);
 
-/// Who has to be heard before an empty directory founds a cluster.
+/// Which peers must respond before an empty data directory bootstraps a cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum BootstrapPolicy {
-    /// Every founder.
+    /// Every initial member.
     #[default]
     Unanimous,
-    /// Whoever answers at the first question, as in etcd; a majority elects a leader then. When a
-    /// majority of the disks is lost at once it makes a second, empty cluster.
+    /// No peer has to respond, as in etcd; a quorum then elects a leader. If a majority of the disks is lost at
+    /// once, this creates a second, empty cluster.
     Majority,
-    /// A majority of the founders, and a witness that knows of no cluster.
+    /// A majority of the initial members, and a witness that has no record of a cluster.
     Witness,
-    /// As [`Self::Witness`]; and once, when all are empty, in the place of the cluster that it knows.
+    /// Like [`Self::Witness`]. In addition, if all members are empty, replaces the witness's recorded cluster once.
     Force,
-    /// It founds none.
+    /// Never bootstrap a cluster.
     Never,
 }
 
-/// What asking came to.
+/// The outcome of querying the other initial members.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Agreement {
-    /// The directory is a founder's now.
+    /// The data directory now has the identity of an initial member.
     Reached,
-    /// Not everybody has been heard; who is missing, in one line.
+    /// Some members have not responded. Holds a one-line message that names them.
     Missing(String),
-    /// This member has been in the cluster before: the one at this address knows it.
+    /// This member has been in the cluster before, according to the peer at this address.
     Bootstrapped(PeerAddress),
-    /// The cluster was recovered without this member, and the one at this address has a place for it.
+    /// The cluster was recovered without this member, which can rejoin through the peer at this address.
     Recovered { cluster: u64, at: PeerAddress },
 }
 
-/// A founder and the others, for as long as this process is without a cluster.
+/// An initial member's bootstrap state, kept until this process has a cluster.
 pub(crate) struct Founding<'a> {
     config: &'a Config,
     dialer: Dialer,
     others: Vec<Other>,
-    /// When founders that are missing are told about next.
+    /// When to log the next warning about missing members.
     told_next: Instant,
 }
 
@@ -82,14 +81,14 @@ struct Other {
     name: String,
     addresses: Vec<PeerAddress>,
     heard: Heard,
-    /// Its directory, as it said last.
+    /// The incarnation in the peer's latest response.
     incarnation: Option<Incarnation>,
     /// Where the last answer came from.
     at: Option<PeerAddress>,
 }
 
 impl<'a> Founding<'a> {
-    /// Nobody has been asked yet.
+    /// Creates the state without querying any peer yet.
     pub(crate) fn new(config: &'a Config) -> Self {
         let (_, own) = founder_identity(config);
         let others = founders_of(config).filter(|(member, ..)| *member != own);
@@ -105,8 +104,9 @@ impl<'a> Founding<'a> {
         Self { config, dialer, others, told_next: Instant::now() + SILENT_FOR }
     }
 
-    /// Asks until everybody has been heard, somebody knows better, or `limit` is over; the others are
-    /// answered at `reception` from then on. `tell` learns who is missing whenever the log does.
+    /// Queries the other initial members until all have responded, one reports an existing cluster, or `limit` has
+    /// passed. `reception` responds to their queries from then on. `tell` receives the missing members whenever
+    /// they are logged.
     ///
     /// # Errors
     /// When the directory cannot be written.
@@ -178,7 +178,7 @@ impl<'a> Founding<'a> {
         }
     }
 
-    /// Who has not spoken for founding, by name and address, and why.
+    /// Lists the members that have not confirmed the bootstrap, with name, address and reason.
     fn missing(&self) -> String {
         let missing = self.others.iter().filter_map(|other| {
             let Testimony::Silent(reason) = &other.heard.now else { return None };
@@ -188,12 +188,12 @@ impl<'a> Founding<'a> {
         missing.collect::<Vec<_>>().join("; ")
     }
 
-    /// The others' directories first: the identity says that the cluster has begun.
+    /// Pins the peers' incarnations before writing the identity, because the identity marks the cluster as started.
     fn begin(&self, directory: &DataDir, cluster: u64, member: MemberId) -> Result<(), StartError> {
         for other in &self.others {
             let Some(incarnation) = other.incarnation else { continue };
             if directory.pinned(other.member).is_some_and(|pinned| pinned != incarnation) {
-                // By an attempt that ended before the identity was written: nobody has heard of it.
+                // Pinned by an attempt that stopped before it wrote the identity, so no peer depends on this pin.
                 directory.unpin(other.member)?;
             }
             directory.pin(other.member, incarnation).map_err(std::io::Error::other)?;
@@ -204,7 +204,7 @@ impl<'a> Founding<'a> {
 }
 
 impl Other {
-    /// Asks at its addresses in turn, until an answer counts.
+    /// Queries the peer at each of its addresses in turn, until one gives a usable response.
     async fn ask(&mut self, dialer: &Dialer, own: &Founder, own_urls: &[String]) {
         let mut silence = "has no address that can be reached".to_owned();
         for at in &self.addresses {

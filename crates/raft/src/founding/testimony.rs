@@ -1,64 +1,64 @@
-//! Whether a cluster may be founded, by what the other founders say: pure functions.
+//! Decides from the other initial members' responses whether a cluster may be bootstrapped: pure functions.
 //!
-//! An empty directory cannot tell a first day from a lost disk; the others can. Silence is no
-//! testimony. Three things end the waiting:
+//! An empty data directory cannot tell a first start from a lost disk, but its peers can. A missing response proves
+//! nothing. The wait ends in one of three cases:
 //!
-//! - everybody has nothing, or began without this founder and expects it: it begins too;
-//! - a majority of a running cluster has agreed on this very directory: it has its place, whoever else
-//!   is silent;
-//! - somebody knows another directory under its name: it has lost that one, and founds nothing.
+//! - every peer is empty, or has started without this member and expects it: this member starts too;
+//! - a quorum of a running cluster has recorded this directory's incarnation: this member starts, even if other
+//!   peers do not respond;
+//! - a peer knows a different incarnation of this member: the disk was lost, and this member must not bootstrap.
 //!
-//! What was said stays true for as long as this process runs, because it is about the time before: so
-//! once the cluster has begun without this founder, one that has spoken earlier need not say it again.
+//! A response describes the past, so it stays valid while this process runs. Once the cluster has started without
+//! this member, a peer that responded earlier need not respond again.
 
 use storage::Incarnation;
 use store::MemberId;
 
 use crate::peer::{Discovered, Founder, Word};
 
-/// What one founder says.
+/// One initial member's response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Testimony {
-    /// It has nothing either; its directory.
+    /// The peer is empty too. Holds its incarnation.
     Nothing(Incarnation),
-    /// The cluster has begun and this founder is expected.
+    /// The cluster has started and expects this member.
     Expected,
-    /// The same, and a majority has agreed on its directory.
+    /// The cluster has started, and a quorum has recorded this member's incarnation.
     Recorded,
-    /// This founder has been in the cluster before.
+    /// This member has been in the cluster before.
     Bootstrapped,
-    /// The same, and the cluster was recovered without it: that one has a place for it.
+    /// The cluster was recovered without this member, which can join the cluster with this ID.
     Recovered(u64),
-    /// Nothing that counts; why, for a person.
+    /// No usable response. Holds the reason, for the operator.
     Silent(String),
 }
 
-/// What was heard from one founder.
+/// The responses so far from one initial member.
 #[derive(Clone, Debug)]
 pub(super) struct Heard {
     pub(super) now: Testimony,
-    /// It has spoken for founding since this process began.
+    /// The peer has confirmed the bootstrap at least once since this process started.
     pub(super) has_spoken: bool,
 }
 
-/// What follows from all that was heard.
+/// The decision based on all responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Judgement {
     Begin,
-    /// The founder of this number says that there is a cluster already.
+    /// The peer at this index reports that the cluster already exists.
     Bootstrapped(usize),
-    /// The founder of the first number says that the cluster goes on as the second.
+    /// The peer at this index reports that the cluster was recovered under this new cluster ID.
     Recovered(usize, u64),
     Wait,
 }
 
-/// Judges; `is_majority_enough` is etcd's rule, by which silence speaks for founding.
+/// Decides whether to bootstrap. `is_majority_enough` selects etcd's rule: a missing response does not prevent it.
 pub(super) fn judge(heard: &[Heard], is_majority_enough: bool) -> Judgement {
     let says = |word: Testimony| heard.iter().position(|founder| founder.now == word);
     if says(Testimony::Recorded).is_some() {
         return Judgement::Begin;
     }
-    // Whoever still knows the old cluster has not heard of it yet.
+    // A recovery takes priority: a peer that still reports the old cluster has not heard of the recovery yet.
     for (founder, heard) in heard.iter().enumerate() {
         if let Testimony::Recovered(cluster) = heard.now {
             return Judgement::Recovered(founder, cluster);
@@ -75,7 +75,7 @@ pub(super) fn judge(heard: &[Heard], is_majority_enough: bool) -> Judgement {
     if is_majority_enough || heard.iter().all(speaks) { Judgement::Begin } else { Judgement::Wait }
 }
 
-/// What an answer says to `own`, which is reached at `peer_urls`, asked at an address of `asked`.
+/// Interprets the response from an address of member `asked`, for the member `own` with `peer_urls`.
 pub(super) fn weigh(
     own: &Founder,
     peer_urls: &[String],
@@ -84,7 +84,7 @@ pub(super) fn weigh(
 ) -> Testimony {
     let testimony = read(own, peer_urls, found);
     let speaks_for_itself = matches!(testimony, Testimony::Nothing(_) | Testimony::Expected);
-    // An address may lead to somebody else, even back to this member.
+    // An address may lead to a different member, or even back to this one.
     match found.speaker.map(|speaker| MemberId(speaker.member)) {
         Some(other) if speaks_for_itself && other != asked => {
             Testimony::Silent(format!("is not there: member {other} answers in its place"))
@@ -113,7 +113,7 @@ fn read(own: &Founder, peer_urls: &[String], found: &Discovered) -> Testimony {
     match found.speaker.map(|speaker| speaker.word) {
         Some(Word::Nothing(incarnation)) => Testimony::Nothing(incarnation),
         Some(Word::Recorded) => Testimony::Recorded,
-        // It has an identity and no log yet.
+        // The peer has an identity but no log yet.
         _ if found.members.is_empty() => Testimony::Silent("is starting".to_owned()),
         _ if found.expects(MemberId(own.member)) => Testimony::Expected,
         _ => Testimony::Bootstrapped,

@@ -1,24 +1,25 @@
 //! When a group of proposals is complete.
 //!
-//! Whoever has just been answered is expected to write again. So a fixed set of clients waits for each other and
-//! never for the clock, and writes that come at a rate of their own leave once in [`HOLD_MAX`].
+//! A client that has just received a response is expected to write again. A fixed set of clients therefore waits
+//! for its own members and never for the timer, while writes that arrive independently are released once per
+//! [`HOLD_MAX`].
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Nothing is held for longer than this after the last group has left, but for the steps of the timer.
+/// The longest delay after the previous group was released, apart from timer granularity.
 const HOLD_MAX: Duration = Duration::from_millis(2);
 
-/// Fewer writers than these wait for nobody.
+/// With fewer writers than this, proposals are never delayed.
 const WRITERS_MIN: usize = 3;
 
-/// So many writers go in two halves: one is answered while the other is on the disk.
+/// With this many writers, groups are half their number: one half gets its responses while the other is written.
 const CROWD_MIN: usize = 32;
 
 pub(super) struct Pace {
     deadline: Instant,
-    /// The most proposals that were under way at once since the last group left.
+    /// The peak number of in-flight proposals since the last group was released.
     writers: usize,
 }
 
@@ -27,13 +28,13 @@ impl Pace {
         Self { deadline: now, writers: 0 }
     }
 
-    /// From then on nothing is held.
+    /// The time at which held proposals are released in any case.
     pub fn deadline(&self) -> Instant {
         self.deadline
     }
 
-    /// Whether the proposals that are held leave now; if so, the next group begins. Outside of a crowd, an
-    /// urgent group waits for the round before it only.
+    /// Whether to release the held proposals now; if so, the next group begins. With fewer than [`CROWD_MIN`]
+    /// writers, an urgent group waits only for the previous round.
     pub fn releases(&mut self, held: usize, in_raft: usize, is_urgent: bool, now: Instant) -> bool {
         self.writers = self.writers.max(held + in_raft);
         let expected = match self.writers {
@@ -54,7 +55,7 @@ impl Pace {
 mod tests {
     use super::*;
 
-    /// After a group of that many.
+    /// The state after releasing a group of `writers` proposals.
     fn after(writers: usize) -> (Pace, Instant) {
         let now = Instant::now();
         let mut pace = Pace::new(now);
@@ -62,7 +63,7 @@ mod tests {
         (pace, now)
     }
 
-    /// How many have to come while the clock stands still.
+    /// How many proposals must arrive to release the next group before its deadline.
     fn next_group(writers: usize, in_raft: usize, is_urgent: bool) -> Option<usize> {
         let (mut pace, now) = after(writers);
         (1..1000).find(|held| pace.releases(*held, in_raft, is_urgent, now))

@@ -1,4 +1,4 @@
-//! What `quorate boot` gives a member beyond seeds.
+//! The additional join settings of `quorate boot`.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,23 +9,23 @@ use tokio::task::spawn_blocking;
 
 use crate::witness::Witness;
 
-/// What a member decides by when nobody is there to tell it.
+/// The settings that let a member bootstrap and recover without an operator.
 #[derive(Clone)]
 pub struct BootSettings {
     /// The cluster's token, when one was given.
     pub token: Option<String>,
-    /// Who remembers that the cluster exists.
+    /// The witness, which records that the cluster exists.
     pub witness: Option<Arc<dyn Witness>>,
-    /// Where its backups are.
+    /// The cluster's backup store.
     pub backups: Option<Arc<dyn Backups>>,
-    /// After how long, unscaled, a lost majority is recovered from; `None` leaves that to a person.
+    /// Delay, before scaling, until automatic recovery from quorum loss. `None` leaves recovery to an operator.
     pub recovers_after: Option<Duration>,
-    /// Set when the founders are no longer those of the configuration: joining then ends between two
-    /// rounds, with [`crate::StartError::Outdated`].
+    /// Set when the initial members no longer match the configuration. Joining then stops between two rounds with
+    /// [`crate::StartError::Outdated`].
     pub is_outdated: Arc<AtomicBool>,
 }
 
-/// The store may be slow, and peers are to be answered meanwhile: it is asked on another thread.
+/// The backup store may be slow and peers must get responses meanwhile, so it is called on another thread.
 impl BootSettings {
     pub(super) async fn newest_backup(&self) -> Result<Option<Backup>, String> {
         let Some(backups) = self.backups.clone() else { return Ok(None) };
@@ -38,10 +38,10 @@ impl BootSettings {
     }
 }
 
-/// What ended the member's last attempt to run.
+/// Why the member's previous run stopped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Finding {
-    /// Its log or database is wrong in this way.
+    /// The log or the database is corrupt. Holds the description.
     Corrupt(String),
     /// A majority has lost its data, and this member has the best copy.
     QuorumLost,
@@ -49,24 +49,24 @@ pub enum Finding {
 
 /// A store of backups. Both calls block.
 pub trait Backups: Send + Sync {
-    /// The newest one.
+    /// Returns the newest backup, if any.
     ///
     /// # Errors
-    /// One line; it never means that there is none.
+    /// A one-line message. An error never means that there is no backup.
     fn newest(&self) -> Result<Option<Backup>, String>;
 
-    /// Makes a data directory of the newest one that is whole, and says which that was.
+    /// Restores the newest intact backup into `data_dir` and returns which one that was.
     ///
     /// # Errors
-    /// One line.
+    /// A one-line message.
     fn restore(&self, data_dir: &Path) -> Result<Backup, String>;
 }
 
-/// What a backup is of.
+/// Identifies a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backup {
-    /// The cluster.
+    /// The cluster ID.
     pub cluster: u64,
-    /// Its last revision.
+    /// The last revision in the backup.
     pub revision: i64,
 }

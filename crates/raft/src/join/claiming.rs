@@ -1,4 +1,4 @@
-//! Asking the leader for a place.
+//! Sends the join request and handles the leader's response.
 
 use std::time::Duration;
 
@@ -15,19 +15,19 @@ use crate::marker::Agent;
 use crate::refusal::StartFault;
 use crate::start::StartError;
 
-/// Election timeouts after which `boot` takes a refusal as final: a member that has just died counts as
-/// alive for two.
+/// Election timeouts after which `boot` treats a rejection as final. A member that has just died counts as alive
+/// for two.
 const REFUSED_FOR: u32 = 5;
 
 impl Joiner<'_> {
-    /// Asks those that answered, one after the other, until the leader has been heard.
+    /// Sends the join request to each responding member in turn, until the leader's response arrives.
     pub(super) async fn claim(
         &mut self,
         directory: DataDir,
         cluster: u64,
         answers: &[Answer],
     ) -> Result<Round, StartError> {
-        // Whoever claims founds nothing any more.
+        // A member that sends a join request no longer offers to bootstrap.
         self.reception.present(None);
         let disk = blocking(|| directory.disk_space(cluster))?;
         let own = Agent {
@@ -92,7 +92,7 @@ impl Joiner<'_> {
         Ok(Round::after(last))
     }
 
-    /// What it is to the members that answered.
+    /// A replacement if a responding member lists one of this member's peer URLs, otherwise a plain join.
     fn kind(&self, answers: &[Answer]) -> ClaimKind {
         let is_known = answers
             .iter()
@@ -102,8 +102,8 @@ impl Joiner<'_> {
         if is_known { ClaimKind::ReplaceSelf } else { ClaimKind::Join }
     }
 
-    /// Damaged data stay where they are until the claim is granted, so that claim's incarnation is not on
-    /// disk: after a crash it is a newcomer that never started.
+    /// The incarnation for the join request. Damaged data stays in place until the request is granted, so in that
+    /// case the incarnation is not on disk. After a crash the cluster sees a joining member that never started.
     fn incarnation(&mut self, directory: &DataDir) -> Result<Incarnation, StartError> {
         if directory.identity().is_none() {
             return Ok(blocking(|| directory.claimant())?);
@@ -153,8 +153,9 @@ impl Joiner<'_> {
         Ok(())
     }
 
-    /// Another directory, of which this one is a copy, has joined with this incarnation; or this one has, from an
-    /// earlier address. Nothing has run here, so it can join as a stranger.
+    /// Generates a new incarnation, because the current one has already joined: from the directory that this one
+    /// was copied from, or from this one at an earlier address. No member has run here, so it can join as a new
+    /// one.
     fn redraw(&mut self, directory: &DataDir) -> Result<Round, StartError> {
         self.successor = None;
         if directory.identity().is_none() {
@@ -165,8 +166,8 @@ impl Joiner<'_> {
         Ok(Round::after(reason.to_owned()))
     }
 
-    /// A refusal may end: the namesake stops, or a member is removed. Under `boot` one that lasts ends the process,
-    /// but only once, so that a supervisor does not restart it in a loop.
+    /// Handles a rejection. It may be temporary: the member with the same name may stop, or a member may be
+    /// removed. Under `boot` a lasting rejection terminates the process, but only once, to avoid a restart loop.
     fn refused(&mut self, reason: &str) -> Result<Round, StartError> {
         let reason = format!("the claim is refused: {reason}");
         let is_final =

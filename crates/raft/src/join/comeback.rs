@@ -1,5 +1,5 @@
-//! Coming back to a cluster that was recovered without this member: it asks there for a new place, with the
-//! settings it always had and without being added by hand.
+//! Rejoining a cluster that was recovered without this member. The member sends a join request with its existing
+//! settings; no operator has to add it.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::peer::{discover, discover_at};
 use crate::start::{StartError, founder_identity, peers};
 use crate::url::PeerAddress;
 
-/// What a member without seeds joins with: the other founders may know the cluster as well.
+/// Join settings for a member without seeds. The other initial members serve as seeds.
 pub(super) fn settings(config: &Config) -> JoinSettings {
     let seeds = peers(config);
     JoinSettings {
@@ -25,8 +25,8 @@ pub(super) fn settings(config: &Config) -> JoinSettings {
     }
 }
 
-/// The id by which the member at `at` lists this one: who has come back to a recovered cluster has another one
-/// than as a founder.
+/// This member's ID as listed by the peer at `at`. After rejoining a recovered cluster, it differs from the ID that
+/// it had as an initial member.
 pub(super) async fn own_id(config: &Config, at: &PeerAddress) -> MemberId {
     let own = &config.advertise_peer_urls;
     let found = discover_at(&config.dialer(), at).await.ok();
@@ -35,16 +35,15 @@ pub(super) async fn own_id(config: &Config, at: &PeerAddress) -> MemberId {
     listed.map_or_else(|| founder_identity(config).1, |member| MemberId(member.id))
 }
 
-/// Whether the members of the existing cluster have a place for who was reached at this one's addresses
-/// before they were recovered; noted in its directory, which is empty. When nobody answers, the start says
-/// so.
+/// Whether the existing cluster was recovered and lost a member with this member's peer URLs. If so, records that
+/// in the empty data directory. Returns false if no peer responds; the start then reports the error.
 ///
 /// # Errors
 /// When the directory cannot be written.
 pub(super) async fn is_missed(config: &Config, directory: &DataDir) -> Result<bool, StartError> {
     let own = &config.advertise_peer_urls;
     let Ok(answers) = discover(&config.dialer(), &peers(config)).await else { return Ok(false) };
-    // Nobody has the id 0.
+    // No member has ID 0, so this matches by URL only.
     let heir = answers.into_iter().find(|(_, found)| found.lineage.misses(0, own));
     let Some((at, found)) = heir else { return Ok(false) };
     let heir = KnownCluster { cluster: found.cluster, peer_urls: vec![at.to_string()] };

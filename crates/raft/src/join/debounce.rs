@@ -1,10 +1,10 @@
-//! Steps that are taken only when the same has been found in every round for a while.
+//! Delays an action until the same condition has been seen in every round for some time.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// What has been found without a break, and since when.
+/// The condition seen in consecutive rounds, and when it was first seen.
 #[derive(Default)]
 pub(super) struct Debounce {
     before: Option<(String, Instant)>,
@@ -12,12 +12,12 @@ pub(super) struct Debounce {
 }
 
 impl Debounce {
-    /// Begins a round; what the last one did not find is forgotten.
+    /// Starts a round. A condition that the previous round did not see is forgotten.
     pub(super) fn next_round(&mut self) {
         self.before = self.now.take();
     }
 
-    /// Notes what this round has found.
+    /// Records this round's condition and returns whether it has lasted for `limit`.
     pub(super) fn has_lasted(&mut self, found: &str, limit: Duration) -> bool {
         let same = self.before.take().filter(|(before, _)| before == found);
         let (_, since) =

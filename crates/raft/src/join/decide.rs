@@ -1,7 +1,7 @@
-//! What a directory is to do next: a pure function of its state and of what peers, witness and platform say.
+//! The next action for a data directory: a pure function of its state and of the peers, witness and platform.
 //!
-//! The first rule that fits counts; their numbers are those of docs/self-healing.md. Nobody's answer is never
-//! taken for nobody's existence.
+//! The first matching rule applies; the numbers are those in docs/self-healing.md. A missing response never counts
+//! as proof that a member does not exist.
 //!
 //! - [`mod@used`]: a directory that has or had a member, rules 2 to 11.
 //! - here: an empty one and a cluster that answers, rules 12 to 15.
@@ -26,17 +26,17 @@ use crate::marker::{Agent, Marker};
 use crate::owner::Owner;
 use crate::upkeep::Platform;
 
-/// What is decided on.
+/// The inputs of the decision.
 pub(super) struct Situation<'a> {
     pub(super) state: DirectoryState,
     /// `--initial-cluster-state new`.
     pub(super) may_found: bool,
-    /// The cluster and the member this would be as a founder.
+    /// The cluster ID and member ID that this member would have as an initial member.
     pub(super) founder: (u64, MemberId),
-    /// It is to be the only founder.
+    /// This member is configured as the only initial member.
     pub(super) is_lone: bool,
     pub(super) has_seeds: bool,
-    /// What the directory was before, or wanted to become.
+    /// The directory's earlier membership or join attempt.
     pub(super) past: Option<Past>,
     /// The cluster and the member that the directory belongs to.
     pub(super) own: Option<(u64, MemberId)>,
@@ -44,17 +44,17 @@ pub(super) struct Situation<'a> {
     pub(super) boot: Option<&'a Surroundings>,
 }
 
-/// What `quorate boot` knows besides.
+/// The additional inputs under `quorate boot`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Surroundings {
     pub(super) agent: Agent,
     pub(super) token: Option<String>,
-    /// Who the directory last ran as.
+    /// The name and token that the directory last ran with.
     pub(super) owner: Owner,
-    /// Its incarnation, when it may be a founder.
+    /// The directory's incarnation, if it may be an initial member.
     pub(super) offer: Option<[u8; 16]>,
     pub(super) founders: Vec<Agent>,
-    /// Why it is none of them, or they are not known.
+    /// Why this member cannot bootstrap: it is not an initial member, or the initial members are unknown.
     pub(super) fault: Option<String>,
     pub(super) policy: BootstrapPolicy,
     pub(super) memory: Memory,
@@ -62,23 +62,24 @@ pub(super) struct Surroundings {
     /// `--quorum-loss-policy auto`.
     pub(super) recovers: bool,
     pub(super) has_backup: bool,
-    /// Only a backup tells of the cluster, and not of its members: the marker has the founders instead.
+    /// Only a backup shows that the cluster exists. A backup does not list the members, so the marker contains the
+    /// configured initial members instead.
     pub(super) is_backup_only: bool,
-    /// Clusters that call for a member at this address.
+    /// The clusters that are trying to reach a member at this address.
     pub(super) callers: Vec<u64>,
 }
 
-/// What witness and backups remember.
+/// What the witness and the backups record about the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum Memory {
     /// There is no witness, and no backup.
     #[default]
     None,
-    /// They cannot tell now; why.
+    /// The witness or the backup store is inconclusive now. Holds the reason.
     Unknown(String),
     /// The witness knows of no cluster.
     Absent { is_durable: bool },
-    /// There is a cluster, or was.
+    /// A cluster exists or has existed.
     Formed(Marker),
 }
 
@@ -96,13 +97,13 @@ impl Situation<'_> {
         self.boot?.memory.marker()
     }
 
-    /// Whether another cluster goes on for that one.
+    /// Whether `cluster` has been superseded by another cluster.
     fn is_over(&self, cluster: u64) -> bool {
         self.answers.iter().any(|it| it.found.lineage.goes_on_for(cluster))
             || self.marker().is_some_and(|marker| marker.supersedes(cluster))
     }
 
-    /// Why no cluster may be begun here, though nobody with data answers.
+    /// Why no cluster may be bootstrapped here, even though no member with data responds.
     fn veto(&self) -> Option<String> {
         let boot = self.boot?;
         if let Some(cluster) = boot.callers.iter().filter(|it| !self.is_over(**it)).min() {
@@ -119,36 +120,37 @@ impl Situation<'_> {
     }
 }
 
-/// What to do.
+/// The next action for the data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Action {
-    /// Start as the member it is.
+    /// Start as the existing member.
     Resume,
-    /// Found a cluster once the other founders agree.
+    /// Bootstrap a cluster once the other initial members agree.
     Found,
-    /// Ask the witness for a cluster of these, with their incarnations.
+    /// Propose these initial members and their incarnations to the witness.
     Propose(Vec<(Agent, [u8; 16])>),
-    /// Start as this founder of the witness's cluster.
+    /// Start as this initial member of the cluster that the witness records.
     Begin(MemberId),
-    /// Go on alone for a cluster that has lost all of its disks.
+    /// Recreate, as its only member, a cluster that has lost all its disks.
     Reseed,
-    /// Note that the member was removed, then look again.
+    /// Record that the member was removed, then decide again.
     Retire,
-    /// Note that this cluster goes on for the member's, then look again.
+    /// Record that this cluster supersedes the member's own, then decide again.
     Supersede(KnownCluster),
-    /// No member of that cluster answers: keep the data. With `recovers`, all its disks are known to be lost.
+    /// No member of the superseding cluster responds: keep the data. With `recovers`, all its disks are known to be
+    /// lost.
     OutliveHeir { recovers: bool },
-    /// The directory is somebody else's; how that shows.
+    /// The directory belongs to another member or cluster. Holds the evidence.
     Foreign(String),
-    /// The token is that of a cluster which never had this member, and does not answer.
+    /// The token belongs to a cluster that never had this member and does not respond.
     UsedToken(String),
     /// The data are corrupt and there is no other copy.
     GiveUp,
-    /// Claim membership of this cluster.
+    /// Send a join request to this cluster.
     Claim { cluster: u64 },
-    /// Put aside what is there, then look again.
+    /// Archive the existing data, then decide again.
     Archive,
-    /// It has left and is not asked back.
+    /// The member has left or was removed, and is not wanted back.
     StayAway,
     /// Try again later.
     Wait(String),
@@ -156,7 +158,7 @@ pub(super) enum Action {
     Refuse { found: u64, own: u64 },
 }
 
-/// Decides.
+/// Returns the next action for the data directory.
 pub(super) fn decide(now: &Situation<'_>) -> Action {
     match now.state {
         DirectoryState::Valid | DirectoryState::Corrupt | DirectoryState::RolledBack { .. } => {
@@ -168,12 +170,12 @@ pub(super) fn decide(now: &Situation<'_>) -> Action {
     }
 }
 
-/// A directory that belongs to no member.
+/// Decides for a directory that belongs to no member.
 fn begin(now: &Situation<'_>) -> Action {
     if let Some(member) = genesis::agreed_place(now) {
         return Action::Begin(member);
     }
-    // A member that knows no members yet has not founded its cluster and can admit nobody.
+    // A peer with an empty member list has not bootstrapped its cluster and cannot admit members.
     let mut clusters: Vec<u64> = now
         .answers
         .iter()
@@ -182,9 +184,9 @@ fn begin(now: &Situation<'_>) -> Action {
         .collect();
     clusters.sort_unstable();
     clusters.dedup();
-    // Members of a cluster that was recovered without them have not heard of it yet.
+    // Ignore members that have not yet learned that their cluster was recovered without them.
     clusters.retain(|cluster| !now.is_over(*cluster));
-    // A member that is left over beside a restored cluster could admit nobody.
+    // A leftover member next to a restored cluster has no quorum and cannot admit members.
     if now.boot.is_some() && clusters.iter().any(|cluster| now.quorate(*cluster).is_some()) {
         clusters.retain(|cluster| now.quorate(*cluster).is_some());
     }
@@ -222,8 +224,8 @@ fn no_quorum(now: &Situation<'_>, cluster: u64) -> Action {
     ))
 }
 
-/// The others have founded the cluster already and wait for this founder's first start. One that
-/// is behind may say so of a founder that others have met, or have removed: they count more.
+/// Whether the peers have already bootstrapped the cluster and await this member's first start. A lagging peer may
+/// report that although others have seen or removed this member, so their responses take priority.
 fn is_awaited_founder(now: &Situation<'_>, found: u64) -> bool {
     let (cluster, member) = now.founder;
     let is_awaited = |answer: &Answer| answer.found.expects(member);

@@ -1,29 +1,29 @@
-//! What state a data directory is in. Whatever cannot be opened or is somebody else's has been
-//! refused before (`storage::DataDirError`): an I/O error is never an empty directory.
+//! Classifies a data directory. One that cannot be opened or is foreign was rejected earlier
+//! (`storage::DataDirError`), so an I/O error never counts as an empty directory.
 
 use storage::{Identity, Standing};
 
 /// The state of a directory that could be opened and is ours or new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DirectoryState {
-    /// It belongs to no member yet; it may have begun to claim.
+    /// No member yet. A join request may already have been sent.
     New,
-    /// It belongs to a member: one that runs, or that was admitted and never ran.
+    /// Belongs to a member, which has run or was admitted and has not run yet.
     Valid,
-    /// It belongs to a member whose log or database was found to be wrong.
+    /// Belongs to a member whose log or database was found to be corrupt.
     Corrupt,
-    /// It is an older copy of a member's, whose log ends at this term and index.
+    /// An older copy of a member's directory. Its log ends at this term and index.
     RolledBack { last: (u64, u64) },
-    /// Its cluster was recovered without it, and goes on as `heir`.
+    /// The cluster was recovered without this member and continues as cluster `heir`.
     Superseded { heir: u64 },
     /// Its member has learnt that it was removed.
     Removed,
-    /// Its member left by itself.
+    /// The member left at its own request.
     Left,
 }
 
 impl DirectoryState {
-    /// Whether its next step is a claim, once there is a cluster to grant it.
+    /// Whether the next step is a join request, once there is a cluster to grant it.
     pub(super) fn needs_place(self) -> bool {
         matches!(
             self,
@@ -32,7 +32,8 @@ impl DirectoryState {
     }
 }
 
-/// Tells from the identity, the records of a rollback and of an heir, and from what the last attempt to run has found.
+/// Derives the state from the identity, the rollback and superseding-cluster records, and the previous run's
+/// result.
 pub(super) fn state_of(
     identity: Option<&Identity>,
     rollback: Option<&str>,

@@ -1,4 +1,4 @@
-//! Gathering what is decided on: the directory, the peers, the witness and the backups.
+//! Gathers the inputs of the join decision from the directory, the peers, the witness and the backups.
 
 use std::time::Duration;
 
@@ -18,17 +18,18 @@ use crate::start::{StartError, founder_identity, founders_of, peers};
 use crate::url::PeerAddress;
 use crate::witness::WitnessReading;
 
-/// How long a valid directory waits for the witness, and then for its peers. What it misses, it hears when
-/// it runs.
+/// How long a valid directory waits for the witness, and then for its peers. The running member learns anything
+/// that this misses.
 const RESUME_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A witness that forgets must have run this long, unscaled: a living leader publishes three times in it.
+/// Minimum uptime, before scaling, of a volatile witness. A live leader publishes the marker three times in it.
 const VOLATILE_UPTIME_MIN: Duration = Duration::from_secs(90);
 
-/// Election timeouts for which a call shows that its cluster runs; a member calls several times in each.
+/// For this many election timeouts, an incoming connection attempt proves that its cluster is running. A member
+/// retries several times per timeout.
 const CALL_COUNTS_FOR: u32 = 5;
 
-/// What one round has found.
+/// The facts gathered in one round.
 pub(super) struct Facts {
     pub(super) state: DirectoryState,
     identity: Option<Identity>,
@@ -37,7 +38,7 @@ pub(super) struct Facts {
     past: Option<Past>,
     pub(super) answers: Vec<Answer>,
     pub(super) boot: Option<Surroundings>,
-    /// What a swap at the witness is compared with.
+    /// The expected value for a compare-and-swap at the witness.
     pub(super) reading: WitnessReading,
 }
 
@@ -56,7 +57,7 @@ impl Facts {
         }
     }
 
-    /// A former peer's address may have gone to a stranger: unless it is a seed, only our cluster counts there.
+    /// A former peer's address may have been reassigned. Unless it is a seed, keep only responses from our cluster.
     fn drop_reused_addresses(&mut self, seeds: &[String]) {
         let own = self.identity.map(|it| it.cluster_id).or(self.past.and_then(|it| it.cluster));
         let seeds: Vec<_> = seeds.iter().filter_map(|url| PeerAddress::parse(url)).collect();
@@ -106,7 +107,7 @@ impl Joiner<'_> {
         seeds.extend(heir.into_iter().flat_map(|heir| heir.peer_urls));
         seeds.extend(facts.marker().into_iter().flat_map(Marker::peer_urls));
         facts.has_seeds = seeds.iter().any(|url| !config.advertise_peer_urls.contains(url));
-        // One of the founders may know of a cluster that no seed leads to.
+        // An initial member may know of a cluster that no seed points to.
         if facts.may_found || facts.boot.is_some() || is_corrupt || rollback.is_some() {
             seeds.extend(peers(config));
         }
@@ -132,7 +133,7 @@ impl Joiner<'_> {
         !self.config.join_existing && self.config.bootstrap_policy != BootstrapPolicy::Never
     }
 
-    /// What it says of itself to others that may have founded its cluster without it.
+    /// This member's identity as an initial member, for peers that may have bootstrapped the cluster without it.
     fn as_founder(
         &self,
         directory: &DataDir,
@@ -177,7 +178,7 @@ impl Joiner<'_> {
                 Holding::Empty { offer: boot.offer.filter(|_| boot.fault.is_none()) }
             }
             DirectoryState::Valid => Holding::Starting,
-            // Data that cannot run: nobody may begin an empty cluster beside them, and no recovery waits for them.
+            // Unusable data: no peer may bootstrap an empty cluster next to it, and no recovery waits for it.
             DirectoryState::Corrupt | DirectoryState::Superseded { .. } => Holding::Corrupt,
             DirectoryState::RolledBack { last } => Holding::RolledBack { last },
             DirectoryState::Removed | DirectoryState::Left => Holding::Retired,
@@ -212,7 +213,7 @@ impl Joiner<'_> {
     }
 }
 
-/// Where the other members were when this directory last ran. A valid one has them in its log.
+/// The peer URLs from this directory's last run. Empty for a valid directory, which has them in its log.
 fn former_peers(directory: &DataDir, state: DirectoryState) -> Vec<String> {
     if state == DirectoryState::Valid {
         return Vec::new();
@@ -221,7 +222,8 @@ fn former_peers(directory: &DataDir, state: DirectoryState) -> Vec<String> {
     note.lines().map(str::to_owned).collect()
 }
 
-/// Whoever has another token is not joined; and as it may be a typo, nothing is founded beside it.
+/// Drops responses from peers with a different token. The difference may be a typo, so it also prevents a
+/// bootstrap.
 fn drop_strangers(answers: &mut Vec<Answer>, boot: &mut Surroundings) {
     answers.retain(|answer| {
         let token = answer.presence.as_ref().and_then(|it| it.token.as_ref());
@@ -233,7 +235,7 @@ fn drop_strangers(answers: &mut Vec<Answer>, boot: &mut Surroundings) {
     });
 }
 
-/// A backup shows as well as a marker that there was a cluster.
+/// Like a marker, a backup proves that a cluster has existed.
 async fn ask_backups(settings: &BootSettings, boot: &mut Surroundings) {
     match settings.newest_backup().await {
         Ok(None) => {}
@@ -242,7 +244,7 @@ async fn ask_backups(settings: &BootSettings, boot: &mut Surroundings) {
             if matches!(boot.memory, Memory::None | Memory::Absent { .. }) {
                 boot.is_backup_only = true;
                 boot.memory = match &boot.fault {
-                    // Who may still have data is not known then.
+                    // Without the initial members, it is unknown which members may still have data.
                     Some(fault) => Memory::Unknown(fault.clone()),
                     None => Memory::Formed(Marker {
                         cluster: Id(backup.cluster),

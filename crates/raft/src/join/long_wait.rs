@@ -14,7 +14,7 @@ pub(super) const STUCK_AFTER: Duration = Duration::from_secs(30);
 /// Unscaled: how long a leader may defer a join request, while other members catch up.
 pub(super) const DEFERRED_FOR: Duration = Duration::from_secs(30 * 60);
 
-/// Elections take their time at any time scale.
+/// Minimum delay before a report. Elections do not get faster with the time scale.
 const REPORTED_AFTER_MIN: Duration = Duration::from_secs(3);
 
 /// Time without progress. Dropping it clears the report.
@@ -35,7 +35,7 @@ impl<'a> LongWait<'a> {
         self.upkeep.waits.set(KIND, is_long.then(|| reason.to_owned()));
     }
 
-    /// Notes a round that did not.
+    /// Records a round that did not end in a wait, and clears the report.
     pub(super) fn end(&mut self) {
         self.since = None;
         self.upkeep.waits.clear(KIND);

@@ -1,4 +1,5 @@
-//! Whether a majority is lost for good: pure functions. Silence never shows it; an answer without data does.
+//! Decides whether quorum loss is permanent: pure functions. Only a response without data proves a lost disk; a
+//! missing response never does.
 
 use std::collections::BTreeSet;
 
@@ -54,7 +55,7 @@ fn distinct<'a>(agents: impl Iterator<Item = &'a Agent>) -> Vec<&'a Agent> {
     distinct
 }
 
-/// A running member that hears of no leader.
+/// A running member that has no contact with a leader.
 pub(super) struct Leaderless {
     pub(super) cluster: u64,
     pub(super) member: u64,
@@ -63,7 +64,7 @@ pub(super) struct Leaderless {
     pub(super) last: (u64, u64),
     /// The voters; two sets while they are being changed.
     pub(super) voters: Vec<BTreeSet<u64>>,
-    /// All members, learners too: one may have got its vote without this member hearing of it.
+    /// All members, including learners: one may have been promoted without this member knowing.
     pub(super) members: Vec<Agent>,
     /// The members according to the witness, which may be ahead of this member or behind it.
     pub(super) witnessed: Vec<Agent>,
@@ -74,7 +75,8 @@ pub(super) struct Leaderless {
 pub(super) enum LossVerdict {
     /// A quorum has its data, or another member has to act.
     Stay,
-    /// This member has the newest log among too few, but the named member may still have data.
+    /// Too few members have data for a quorum and this one has the newest log, but the named member may still have
+    /// data.
     Await(String),
     /// Every member answers, too few have data for a quorum, and this member has the newest log.
     Recover,

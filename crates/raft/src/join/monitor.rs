@@ -1,4 +1,4 @@
-//! What a member under `quorate boot` looks out for while it runs: its witness, and the loss of a majority.
+//! Background checks of a running member under `quorate boot`: updating the witness and detecting quorum loss.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,12 +21,12 @@ use crate::stop_reason::StopReason;
 use crate::upkeep::Upkeep;
 use crate::witness::Witness;
 
-/// Pauses, unscaled: between two visits to the witness, and between two looks at the cluster.
+/// Intervals, before scaling, between witness updates and between checks of the cluster.
 const PUBLISH_EVERY: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
-/// The marker's revision is rounded down to this, so that a witness is seldom written to. A recovery skips a
-/// thousand times as many.
+/// The marker's revision is rounded down to a multiple of this, so that the witness is rarely written. A recovery
+/// skips a thousand times as many revisions.
 const REVISION_STEP: i64 = 1_000_000;
 
 pub(crate) struct Monitor {
@@ -63,7 +63,7 @@ impl Monitor {
         members.map(|it| Agent { name: it.name, peer_urls: it.peer_urls }).collect()
     }
 
-    /// Visits it at intervals, and whenever the members or this one's leadership have changed.
+    /// Checks the witness periodically, and whenever the members or this member's leadership change.
     async fn attend_witness(&self) {
         let Some(witness) = self.boot.witness.as_deref() else { return };
         let (mut shown, mut complaint) = (None, None);
@@ -83,7 +83,7 @@ impl Monitor {
         }
     }
 
-    /// The leader has `members` to publish.
+    /// Reads the witness and, on the leader, updates it. `members` is `Some` only on the leader.
     async fn visit(
         &self,
         witness: &dyn Witness,
@@ -144,7 +144,7 @@ impl Monitor {
         let (shared, members, mut witnessed) = (&self.shared, self.members(), Vec::new());
         let cluster = shared.local.cluster;
         if let Some(witness) = self.boot.witness.as_deref() {
-            // It has to fence the old cluster, and may know members that this one has not heard of.
+            // The witness must be reachable to fence the old cluster, and it may list members unknown to this one.
             let (_, known) = marker::read(witness, WITNESS_TIMEOUT).await.ok()?;
             witnessed.extend(
                 known.into_iter().filter(|it| it.cluster.0 == cluster).flat_map(|it| it.members),
@@ -174,8 +174,8 @@ impl Monitor {
     }
 }
 
-/// What the leader of `own` puts in the place of what the witness has. A stranger's marker stays; one with
-/// our addresses is that of a cluster which a person has replaced by a backup.
+/// The marker that the leader of `own` writes over `known`. An unrelated cluster's marker is never replaced. A
+/// marker with our addresses belongs to a cluster that an operator has replaced with a backup.
 fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
     let Some(known) = known else { return Ok(own) };
     let urls: Vec<String> = known.peer_urls().collect();
@@ -187,7 +187,7 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
             known.cluster.0
         ));
     }
-    // A founder that has not started has not told its name.
+    // An initial member that has not started has not published its name.
     for member in own.members.iter_mut().filter(|member| member.name.is_empty()) {
         let named = known.members.iter().find(|it| it.is_at(&member.peer_urls));
         member.name = named.map(|it| it.name.clone()).unwrap_or_default();
@@ -196,7 +196,7 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
         own.supersede(parent.0);
     }
     own.revision = own.revision.max(known.revision);
-    // Another member than the leader may still have the flag.
+    // A member other than the leader may still have the flag.
     own.is_forced |= known.is_forced;
     Ok(own)
 }

@@ -1,4 +1,4 @@
-//! Asking the seeds who they are, and one of them for a membership.
+//! Queries the seeds and sends the join request.
 
 use std::io;
 use std::time::Duration;
@@ -14,19 +14,19 @@ use crate::url::PeerAddress;
 /// Seeds asked in one round.
 const SEEDS_MAX: usize = 64;
 
-/// One round, however slow some are. Each connection and each answer has a limit of its own.
+/// Timeout of one round of queries. Each connection and each response also has its own timeout.
 pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a claim may take: it goes to the leader and through the log a few times.
+/// Timeout of a join request, which is forwarded to the leader and needs several log entries.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// What a seed said.
+/// A seed's response.
 #[derive(Clone, Debug)]
 pub(super) struct Answer {
-    /// Where it was asked.
+    /// The address that was queried.
     pub(super) address: PeerAddress,
     pub(super) found: Discovered,
-    /// Earlier releases do not tell, nor do founders that were started without `boot`.
+    /// Not sent by earlier releases, or by initial members that were started without `boot`.
     pub(super) presence: Option<Presence>,
 }
 
@@ -58,19 +58,20 @@ impl Answer {
             || self.is_damaged()
     }
 
-    /// Whether it has data that it cannot run with, and keeps until there is a quorum.
+    /// Whether the peer has unusable data, which it keeps until there is a quorum.
     pub(super) fn is_damaged(&self) -> bool {
         matches!(self.holding(), Some(Holding::Corrupt | Holding::RolledBack { .. }))
     }
 
-    /// Whether a claim is worth making there. A member that does not say is taken to have one.
+    /// Whether the peer's cluster has a quorum and can grant a join request. Assumed if the peer does not report
+    /// it.
     pub(super) fn has_quorum(&self) -> bool {
         !self.found.members.is_empty() && self.running().is_none_or(|it| it.has_quorum)
     }
 }
 
-/// Asks all seeds at once, as `founder` if this is one; those that answered in time, in the order of the
-/// seeds.
+/// Queries all seeds concurrently, as `founder` if this is an initial member. Returns the responses that arrived in
+/// time, in seed order.
 pub(super) async fn probe(
     dialer: &Dialer,
     seeds: &[String],
@@ -96,13 +97,13 @@ pub(super) async fn probe(
             }
         }
     });
-    // Another spelling of its own address leads back to the asker.
+    // A different spelling of this member's own address leads back to this process.
     let is_other =
         |it: &Answer| it.running().is_some() || it.agent().is_none_or(|it| it.peer_urls != own);
     join_all(asked).await.into_iter().flatten().filter(is_other).collect()
 }
 
-/// Makes the claim at one member, which passes it to the leader.
+/// Sends the join request to one member, which forwards it to the leader.
 pub(super) async fn claim_at(
     dialer: &Dialer,
     address: &PeerAddress,

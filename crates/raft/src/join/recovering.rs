@@ -1,4 +1,4 @@
-//! `--quorum-loss-policy auto`: what `quorate recover` does, done by the member itself.
+//! `--quorum-loss-policy auto`: the member performs the equivalent of `quorate recover` by itself.
 
 use std::time::Duration;
 
@@ -15,15 +15,15 @@ use crate::recovery::{self, Findings, REVISIONS_SKIPPED, Situation, Survivor};
 use crate::start::StartError;
 
 impl Joiner<'_> {
-    /// Goes on from this member's data, when it has ended for that and the others are still lost.
+    /// Recovers the cluster from this member's data, if the member stopped for that and the quorum is still lost.
     pub(super) async fn recover_if_due(&self) -> Result<(), StartError> {
         if self.settings.finding != Some(Finding::QuorumLost) {
             return Ok(());
         }
-        // What else is wrong with the directory, the start finds out.
+        // Any other problem with the directory is reported when the node starts.
         let open = || blocking(|| Survivor::open(self.config));
         let Ok(found) = open().map(|survivor| survivor.findings()) else { return Ok(()) };
-        // This may take long, so the others are asked after it.
+        // Checking the backup may take long, so query the peers afterwards.
         let prefers_backup = self.prefers_backup(&found).await;
         let Ok(survivor) = open() else { return Ok(()) };
         let others = survivor.ask_others(self.config).await;
@@ -31,7 +31,7 @@ impl Joiner<'_> {
             return Ok(());
         }
         if prefers_backup {
-            // Once nobody has data, that is restored.
+            // Once no member has data, the backup is restored.
             drop(survivor);
             return self.archive(self.open().await?).map(drop);
         }
@@ -48,7 +48,8 @@ impl Joiner<'_> {
         })
     }
 
-    /// Shown by restoring it: the newest in the list may be damaged, and an older one be taken for it.
+    /// Checks by restoring the backup: the newest one listed may be damaged, in which case an older one is
+    /// restored.
     async fn has_newer_backup(
         &self,
         boot: &BootSettings,
@@ -68,7 +69,7 @@ impl Joiner<'_> {
         restored.map(is_newer)
     }
 
-    /// What would keep the backup from being restored once this member's data are archived.
+    /// Fails if the backup could not be restored after this member's data has been archived.
     async fn check_may_reseed(&self, boot: &BootSettings, found: &Findings) -> Result<(), String> {
         let config = self.config;
         let has_size = config.upkeep.platform.borrow().desired_size.is_some();
@@ -87,7 +88,7 @@ impl Joiner<'_> {
         }
     }
 
-    /// Goes on from the newest backup, or from nothing, when all disks have been empty for long enough.
+    /// Recreates the cluster from the newest backup, or empty, once all disks have been empty for long enough.
     pub(super) async fn reseed(
         &mut self,
         directory: DataDir,
@@ -111,13 +112,14 @@ impl Joiner<'_> {
             if let Err(error) = settings.restore_backup(scratch).await {
                 return Ok(Round::after(format!("cannot restore a backup: {error}")));
             }
-            // That took its time, in which a disk may have turned up.
+            // The restore took time, during which a member with data may have appeared.
             if decide(&self.gather(&directory).await?.situation(self.config)) != Action::Reseed {
                 blocking(|| directory.clear_scratch())?;
                 return Ok(Round::AtOnce);
             }
         }
-        // The fence: the old cluster never runs again, and nobody else reseeds while this one is silent.
+        // Fence the old cluster: it never runs again, and no other member recreates it while this one is
+        // unresponsive.
         marker.supersede(parent);
         let present = facts.answers.iter().filter_map(Answer::agent).chain([&boot.agent]);
         marker.members = present.cloned().collect();
@@ -134,7 +136,8 @@ impl Joiner<'_> {
         Ok(Round::Done)
     }
 
-    /// `reached` is a revision that the old cluster of `size` members is known to have had.
+    /// Recovers the cluster from `survivor`. The old cluster had `size` members and is known to have reached
+    /// revision `reached`.
     pub(super) async fn go_on_from(
         &self,
         mut survivor: Survivor,

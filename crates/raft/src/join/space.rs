@@ -1,4 +1,4 @@
-//! Whether the cluster's data fit on this disk beside what earlier members left there: pure functions.
+//! Whether the cluster's data fits on this disk next to the archives of earlier members: pure functions.
 
 use super::probe::Answer;
 use crate::marker::Agent;
@@ -6,7 +6,7 @@ use crate::marker::Agent;
 /// The raft log and the database's write-ahead file need about this much beside a large database.
 const WORKING_BYTES: u64 = 64 << 20;
 
-/// What a new member of a cluster needs.
+/// The disk space that a new member needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SpaceNeeded {
     /// Below this the data certainly do not fit.

@@ -10,8 +10,8 @@ use crate::recovery::Survivor;
 use crate::start::StartError;
 
 impl Joiner<'_> {
-    /// Waits with the data. After a while `quorate recover` is allowed to go on from them, and this member does
-    /// so by itself if it `recovers`.
+    /// Keeps the data and waits. After a delay, `quorate recover` is allowed to use this data. With `recovers`,
+    /// this member then recovers automatically.
     pub(super) async fn outlive_heir(
         &mut self,
         directory: DataDir,

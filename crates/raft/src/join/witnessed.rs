@@ -1,5 +1,6 @@
-//! Founding by a witness: any founder may propose a first membership, the witness takes one, and those who find
-//! their own directory in it start. A founder that crashes at any point reads the same marker again.
+//! Bootstrap through a witness. Any initial member may propose the initial membership, the witness stores one
+//! proposal, and the members that find their incarnation in it start. After a crash at any point, a member reads
+//! the same marker again.
 
 use std::time::Duration;
 
@@ -17,10 +18,11 @@ use crate::marker::{self, Agent, FirstMember, Id, Marker};
 use crate::refusal::StartFault;
 use crate::start::StartError;
 
-/// How long a majority of the founders waits for the rest.
+/// How long a majority of the initial members waits for the rest.
 const STRAGGLERS_FOR: Duration = Duration::from_secs(3);
 
-/// How long, unscaled, a stranger waits for the cluster of its token; and at least, whatever the scale.
+/// How long, before scaling, a non-member waits for the cluster that has used its token. `USED_TOKEN_MIN` is the
+/// minimum after scaling.
 const USED_TOKEN_FOR: Duration = Duration::from_secs(60);
 const USED_TOKEN_MIN: Duration = Duration::from_secs(3);
 
@@ -49,7 +51,7 @@ impl Joiner<'_> {
         swapped.map_or_else(Round::after, |()| Round::AtOnce)
     }
 
-    /// Replaces what the witness held in this round, if there is one; or says why not.
+    /// Swaps in `marker` for the value read in this round, if there is a witness. Returns the reason on failure.
     pub(super) async fn swap(&self, facts: &Facts, marker: &Marker) -> Result<(), String> {
         let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
         let Some(witness) = witness else { return Ok(()) };

@@ -1,5 +1,4 @@
-//! What the log has been given to write and what it has reported done: whether its disk answers,
-//! and how far what is decided runs ahead.
+//! Counts submitted and completed log writes, to detect a stalled disk, and tracks the commit index.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -8,8 +7,8 @@ use std::time::{Duration, Instant};
 use storage::Done;
 use tokio::sync::watch;
 
-/// Counters that the log's adapter keeps with relaxed additions; reading them takes no lock and
-/// never waits for the disk.
+/// Counters that the log store updates with relaxed atomics. Reading them takes no lock and never blocks on the
+/// disk.
 #[derive(Debug, Default)]
 pub(crate) struct Pulse {
     handed: AtomicU64,
@@ -29,7 +28,7 @@ pub(crate) struct VoteWrite {
 }
 
 impl Pulse {
-    /// Counts a write that is handed to the log now, and its end when the log reports it.
+    /// Counts a submitted write, and wraps its callback to count its completion.
     pub(super) fn follow(self: &Arc<Self>, done: Done) -> Done {
         self.handed.fetch_add(1, Relaxed);
         let pulse = self.clone();
@@ -39,7 +38,7 @@ impl Pulse {
         })
     }
 
-    /// Entries up to here are committed and on their way to the state machine.
+    /// Records that entries up to `index` are committed and queued for the state machine.
     pub(super) fn committed_up_to(&self, index: u64) {
         self.committed.fetch_max(index, Relaxed);
     }
@@ -49,26 +48,26 @@ impl Pulse {
         self.committed.load(Relaxed)
     }
 
-    /// Writes the log has reported done, and whether others are under way.
+    /// The number of completed writes, and whether any are pending.
     fn beats(&self) -> (u64, bool) {
-        // Read in this order, a write that ends meanwhile cannot make it seem that none waits.
+        // Read in this order, so that a concurrent completion cannot hide a pending write.
         let done = self.done.load(Relaxed);
         (done, self.handed.load(Relaxed) > done)
     }
 }
 
-/// Looks at a [`Pulse`] again and again and says for how long it has stood still.
+/// Polls a [`Pulse`] to measure how long the log's writes have been stalled.
 #[derive(Debug, Default)]
 pub(crate) struct Stethoscope {
-    /// What was done at the look since which nothing more was, and when that look was.
+    /// The number of completed writes when the stall was first seen, and the time of that poll.
     still: Option<(u64, Instant)>,
-    /// By when it is looked at again, unless the process stands still.
+    /// Deadline for the next poll. If it is missed, the process is assumed to have been suspended.
     next_look: Option<Instant>,
 }
 
 impl Stethoscope {
-    /// For how long writes have waited without any of them being done. A process that itself stood
-    /// still learns nothing from that and begins anew.
+    /// How long writes have been pending without any completing. Restarts from zero if this process was suspended,
+    /// because that says nothing about the disk.
     pub(crate) fn listen(
         &mut self,
         pulse: &Pulse,

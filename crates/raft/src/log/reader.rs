@@ -15,11 +15,11 @@ use super::recent::Recent;
 use crate::codec::{decode_payload, log_id};
 use crate::types::{Entry, TypeConfig, Vote};
 
-/// What one replication request carries at most. openraft bounds it by a count of entries only,
-/// and 300 entries of 1.5 MiB would be one request of 450 MiB.
+/// Maximum size of one replication request. openraft limits only the number of entries, and 300 entries of 1.5 MiB
+/// would make a request of 450 MiB.
 const REPLICATION_BYTES_MAX: u64 = 1 << 20;
 
-/// What one step of a longer read takes from the segment log.
+/// Maximum bytes read from the segment log in one step of a longer read.
 const READ_BYTES_MAX: u64 = 4 << 20;
 
 /// A handle for reading; clones share everything.
@@ -40,7 +40,7 @@ impl LogReader {
         records.into_iter().map(decode).collect()
     }
 
-    /// Some of the entries `from..to`, none only if that is empty.
+    /// Reads a prefix of the entries `from..to`, which is empty only if the range is. Fails if `from` was purged.
     fn read_without_gap(&self, from: u64, to: u64) -> io::Result<Vec<Entry>> {
         if from >= to {
             return Ok(Vec::new());
@@ -69,7 +69,7 @@ impl LogReader {
     }
 }
 
-/// An entry as raft has it.
+/// Decodes a log record into a raft entry.
 pub(crate) fn decode(record: LogRecord) -> io::Result<Entry> {
     let payload = decode_payload(record.kind, record.payload).map_err(io::Error::other)?;
     Ok(Entry { log_id: log_id(record.position.term, record.position.index), payload })
@@ -105,16 +105,15 @@ impl RaftLogReader<TypeConfig> for LogReader {
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
         let entries = self.read(start, end, REPLICATION_BYTES_MAX)?;
-        // A replication that was called off may still read what a purge is taking away. Entries
-        // after a gap must not leave: openraft would name the one before the gap as their
-        // predecessor. For an empty answer it sends a heartbeat and asks again.
+        // A cancelled replication may still read entries that are being purged. Never return entries after a gap:
+        // openraft would send the entry before the gap as their predecessor. After an empty result it sends a
+        // heartbeat and retries.
         let follows = entries.first().is_some_and(|first| first.log_id.index == start);
         Ok(if follows { entries } else { Vec::new() })
     }
 
-    /// What is to be applied, piece by piece. A purge may take entries away between the order to
-    /// apply them and their reading: that must end the member, and not its agreement with the
-    /// others.
+    /// Streams the entries to apply, in batches. If a purge removed some after they were queued for applying, this
+    /// fails and stops the member: skipping them would make its state diverge.
     async fn entries_stream<RB>(
         &mut self,
         range: RB,
@@ -180,7 +179,7 @@ mod tests {
         assert_eq!(indexes(&behind), [5, 6, 7]);
     }
 
-    /// Skipped silently, this member's state would no longer be that of the others.
+    /// Silently skipping the entries would make this member's state diverge.
     #[tokio::test]
     async fn applying_fails_rather_than_skip_purged_entries() {
         let (_directory, mut reader) = purged().await;

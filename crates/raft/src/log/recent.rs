@@ -8,8 +8,7 @@ use std::collections::VecDeque;
 use crate::codec::encode_payload;
 use crate::types::Entry;
 
-/// Entries kept, by the bytes of their payloads. Beyond it the oldest leave; they are read from the
-/// segment log then.
+/// Maximum payload bytes in the cache. Older entries are evicted and then read from the segment log.
 const RECENT_BYTES_MAX: usize = 1 << 20;
 
 /// A contiguous run of entries that ends with the last one of the log.

@@ -19,12 +19,12 @@ use crate::types::{Entry, LogId, TypeConfig, Vote};
 
 /// The raft log of this member.
 ///
-/// openraft calls it from its one core task and awaits most calls there, so whatever can be handed
-/// to the log thread is: only a vote and a truncation are waited for, and, in a member that is
-/// alone, the append of a lone client (decision 0007).
+/// openraft calls it from its single core task and awaits most calls there, so writes are handed to the log thread
+/// where possible. The caller waits only for a vote, a truncation and, in a single-member cluster, a lone client's
+/// append (decision 0007).
 pub(crate) struct LogStore {
     reader: LogReader,
-    /// The thread that appends has nothing else to do than to wait for the disk.
+    /// Whether the appending thread has no other work and may block on the disk.
     may_wait: Box<dyn Fn() -> bool + Send + Sync>,
     committed: Option<LogId>,
     snapshot_trigger: Arc<SnapshotTrigger>,
@@ -34,10 +34,10 @@ pub(crate) struct LogStore {
 }
 
 impl LogStore {
-    /// Wraps an open log; `vote` and `committed` are what it held.
+    /// Wraps an open log, restoring the vote and the commit position from `state`.
     ///
     /// # Errors
-    /// When the stored vote is not one.
+    /// If the stored vote cannot be decoded.
     pub(crate) fn new(
         log: Log,
         state: &storage::LogState,
@@ -78,7 +78,7 @@ impl LogStore {
         Self { history, ..self }
     }
 
-    /// What this log has under way.
+    /// The counters of this log's writes.
     pub(crate) fn pulse(&self) -> Arc<Pulse> {
         self.pulse.clone()
     }
@@ -87,7 +87,7 @@ impl LogStore {
     fn done(&self) -> (Done, impl Future<Output = io::Result<()>> + use<>) {
         let (sender, receiver) = oneshot::channel();
         let done = self.pulse.follow(Box::new(move |result| {
-            // Nobody listens any more when the core has stopped.
+            // The receiver is gone if the raft core has stopped.
             let _ = sender.send(result);
         }));
         let wait = async move {
@@ -159,7 +159,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {
-        // The mark is written without a sync of its own and may name an entry the crash took.
+        // The commit position is not fsynced by itself and may point to an entry that a crash has lost.
         let last = self.reader.log.state().1.map(from_position);
         Ok(self.committed.min(last))
     }

@@ -17,25 +17,26 @@ use crate::controller::Record;
 use crate::log::to_position;
 use crate::types::{LogId, Membership, StoredMembership, TypeConfig};
 
-/// Commands applied under one hold of the store's lock; readers get their turn in between.
+/// Maximum commands applied per acquisition of the store's lock, so that readers can run in between.
 const COMMANDS_PER_LOCK: usize = 256;
 
-/// A step of compaction is over sooner than another thread has taken the tasks of this one.
+/// How long to wait for the lock before handing this thread's tasks to another. A compaction step is usually
+/// quicker than that handover.
 const LOCK_PATIENCE: Duration = Duration::from_millis(2);
 
-/// A record that came too late.
+/// The error for a membership record that lost its compare-and-swap.
 const OVERTAKEN: &str = "etcdserver: another membership operation was recorded first";
 
 /// Bytes of commands after which they are applied, however few they are.
 const COMMAND_BYTES_PER_LOCK: usize = 4 << 20;
 
-/// An entry that changes what is stored of the members.
+/// An entry that changes the stored membership state.
 enum Special {
     Membership(Membership),
     Record(Command),
 }
 
-/// What has been taken from the stream and is applied together.
+/// Entries taken from the stream that are applied as one batch.
 #[derive(Default)]
 struct Pending {
     last: Option<LogId>,
@@ -76,8 +77,8 @@ impl MachineState {
                 }
                 EntryPayload::Normal(command) => {
                     pending.bytes += command.memory_bytes();
-                    // What it writes is not bounded by its size, and stays in memory until the
-                    // slice is handed to the database.
+                    // The size of this command does not bound its output, which stays in memory until the batch is
+                    // handed to the database.
                     if command.op().copies_values() {
                         pending.bytes += COMMAND_BYTES_PER_LOCK;
                     }
@@ -94,7 +95,7 @@ impl MachineState {
         self.apply_commands(&mut pending, None)
     }
 
-    /// Applies what is pending, then the entry about the membership that came last, if one did.
+    /// Applies the pending commands, then the membership entry that ended the batch, if any.
     fn apply_commands(&self, pending: &mut Pending, special: Option<Special>) -> io::Result<()> {
         let Some(last) = pending.last.take() else { return Ok(()) };
         let is_special = special.is_some();
@@ -118,7 +119,8 @@ impl MachineState {
             self.store
                 .apply_each(&pending.commands, &mut outcomes, &mut changes, delivery, applied)
                 .map_err(io::Error::other)?;
-            // After the commands, as in the log: one of them may be of a member that now leaves.
+            // Apply this after the commands, in log order: one of them may come from a member that is being
+            // removed.
             let membership = match special {
                 None => None,
                 Some(Special::Membership(membership)) => {
@@ -156,14 +158,14 @@ impl MachineState {
         if let Some((command, outcome)) = recorded {
             self.waiters.complete(command.id(), outcome);
         }
-        // After all outcomes up to there.
+        // Must come after all outcomes up to `last` have been delivered.
         self.waiters.applied_in(last.leader_id.term);
         pending.responders.drain(..).for_each(|responder| responder.send(()));
         Ok(())
     }
 
-    /// Gives a batch to the database. A database that cannot keep up, or has no room left on its
-    /// disk, holds up the applying, but not the heartbeats that share its thread.
+    /// Queues a batch for the database. A slow database or a full disk blocks applying, but not the heartbeats that
+    /// share this thread.
     fn hand_over(&self, batch: Batch) {
         if self.backend.has_room_for(&batch) {
             self.backend.enqueue(batch);
@@ -172,7 +174,7 @@ impl MachineState {
         }
     }
 
-    /// Changes the open operation and returns what the proposer is told and what is stored of it.
+    /// Changes the open operation. Returns the proposer's outcome and the encoded membership state to store.
     fn apply_record(&self, command: &Command) -> io::Result<(Outcome, bytes::Bytes)> {
         let Op::MembershipRecord(body) = command.op() else {
             return Err(io::Error::other("a command taken for a membership record is none"));
@@ -187,7 +189,7 @@ impl MachineState {
         Ok((outcome, current.to_bytes()))
     }
 
-    /// Takes over a membership and returns what is stored of it.
+    /// Applies a new membership and returns the encoded membership state to store.
     fn advance_membership(
         &self,
         log_id: LogId,

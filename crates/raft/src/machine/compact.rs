@@ -13,13 +13,14 @@ use crate::log::to_position;
 /// Rows that are sorted together at most: 16 MB.
 const SORTED_ROWS_MAX: usize = 1_000_000;
 
-/// Finding rows costs less than deleting them: a step looks this many times.
+/// Index scans per step. Finding rows is cheaper than deleting them.
 const LOOKS_PER_STEP: usize = 8;
 
-/// Rows that the index has given up and the database still has.
+/// Rows that were removed from the index but are still in the database.
 ///
-/// They are found by key and stored by revision. Deleted as they are found, each would have a page written;
-/// in order of revision, a page is written once. That order also lets no deletion go before what it has deleted.
+/// They are found in key order but stored in revision order. Deleting them as they are found would write a page per
+/// row; in revision order each page is written once. That order also ensures that a tombstone is never deleted
+/// before the rows that it hides.
 #[derive(Default)]
 pub(super) struct Removals {
     rows: BinaryHeap<Reverse<Revision>>,
@@ -34,21 +35,21 @@ impl Removals {
 }
 
 impl MachineState {
-    /// Removes at most `rows_max` rows that compactions up to `upto` gave up. Returns `false` only
-    /// if this call found none left, apart from rows that a reader pins. The rows leave the database with the next batch; what a crash undoes is found
-    /// again at the next start. Blocks; may be called from any thread.
+    /// Removes at most `rows_max` rows that compactions up to `upto` made obsolete. Returns `false` only if this
+    /// call found none left, apart from rows that a reader pins. The rows leave the database with the next batch;
+    /// deletions lost in a crash are found again at the next start. Blocks; may be called from any thread.
     ///
-    /// Nothing is applied during a look or a removal. Otherwise rows could be removed that have not reached the
-    /// database yet, and come back; and the batch would carry a position older than rows that are
-    /// in the database, which a restart would then apply a second time.
+    /// No entry is applied during a scan or a removal. Otherwise rows that have not reached the database yet could
+    /// be removed and then reappear. The batch could also carry a position older than rows in the database, which a
+    /// restart would then apply twice.
     pub(crate) fn compact_step(&self, upto: i64, rows_max: usize) -> bool {
         let mut removals = self.changing.lock();
         for _ in 0..LOOKS_PER_STEP {
             if removals.are_leaving {
                 let Some(applied) = self.applied() else { return false };
                 self.remove_rows(&mut removals, to_position(applied), rows_max);
-                // These rows may belong to an earlier compaction. Only another look at the index
-                // shows whether a later one was applied, or a reader ended, since they were found.
+                // These rows may belong to an earlier compaction. Only another scan of the index shows whether a
+                // later one was applied, or a reader finished, since they were found.
                 return true;
             }
             let has_more = self.find_rows(&mut removals, upto, rows_max);

@@ -11,17 +11,16 @@ use super::snapshot::stored_membership;
 use super::state::MachineState;
 use crate::members::{MemberInfo, listed};
 
-/// How long the database may take to commit and sync what was applied before. It takes as long as
-/// the disk is full, for instance.
+/// Timeout for the database to commit and fsync earlier applied entries. On a full disk it would never finish.
 const FLUSH_LIMIT: Duration = Duration::from_secs(60);
 
-/// What a member has applied, frozen: rows and whose cluster it is.
+/// A consistent view of a member's applied state: the rows and the membership.
 pub struct FrozenState {
     /// Keys, leases, users, alarms.
     pub rows: Export,
     /// The members at that moment, by id.
     pub members: Vec<MemberInfo>,
-    /// Ids that will never be used again.
+    /// The IDs of removed members, which are never reused.
     pub removed: Vec<MemberId>,
 }
 
@@ -40,7 +39,7 @@ impl MachineState {
         })
     }
 
-    /// The compacted revision, if all rows that compaction gave up are with the database as removed.
+    /// The compacted revision, if the removal of every compacted row has been queued for the database.
     fn trimmed_at(&self) -> Option<i64> {
         let removals = self.changing.lock();
         self.store
@@ -48,11 +47,11 @@ impl MachineState {
             .filter(|_| removals.is_empty())
     }
 
-    /// As [`MachineState::flush`], for a thread that may wait.
+    /// A blocking version of [`MachineState::flush`].
     fn flush_here(&self) -> io::Result<()> {
         let (sender, receiver) = mpsc::sync_channel(1);
         self.backend.flush(Box::new(move |outcome| {
-            // Nobody waits any longer after the limit.
+            // The receiver is gone after the timeout.
             let _ = sender.send(outcome);
         }));
         match receiver.recv_timeout(FLUSH_LIMIT) {

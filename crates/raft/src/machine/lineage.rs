@@ -1,34 +1,34 @@
-//! Where a cluster comes from that was recovered by one member after a majority had been lost.
+//! The ancestry of a cluster that one member recovered after quorum loss.
 //!
-//! It has an id of its own. Whoever still belongs to the old cluster is told so by every member of the new
-//! one, and ends; whoever was a member there may come back without being added by hand, once.
+//! The recovered cluster has a new ID. Its members tell any member of the old cluster about the recovery, and that
+//! member stops. Each former member may rejoin once without being added manually.
 
 use bytes::{Bytes, BytesMut};
 
 use crate::codec::{DecodeError, Wire};
 use crate::types::{Peer, StoredMembership};
 
-/// Clusters that are remembered, the newest ones.
+/// Maximum number of parent cluster IDs. The oldest are dropped.
 const PARENTS_MAX: usize = 64;
 
-/// Members that are waited for; a cluster has seven and some learners.
+/// Maximum number of missing members. A cluster has at most seven voters, plus some learners.
 const MISSING_MAX: usize = 64;
 
-/// What a cluster was before. Empty for one that was founded.
+/// The clusters that this one was recovered from. Empty for a bootstrapped cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lineage {
-    /// The clusters it goes on for, the newest last.
+    /// The IDs of the superseded clusters, newest last.
     pub parents: Vec<u64>,
-    /// Their members that have not come back.
+    /// The members of those clusters that have not rejoined.
     pub missing: Vec<Missing>,
 }
 
-/// A member that was lost, or left behind.
+/// A member of a parent cluster that has not rejoined.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// The id it had.
+    /// The member's former ID.
     pub id: u64,
-    /// Where it was reached.
+    /// The member's former peer URLs.
     pub peer_urls: Vec<String>,
 }
 
@@ -45,19 +45,19 @@ impl Lineage {
         Self { parents: newest(parents, PARENTS_MAX), missing: newest(missing, MISSING_MAX) }
     }
 
-    /// Whether the cluster took the place of that one.
+    /// Whether this cluster supersedes `cluster`.
     pub(crate) fn goes_on_for(&self, cluster: u64) -> bool {
         self.parents.contains(&cluster)
     }
 
-    /// Whether there is a place for a member that had this id, or is reached there.
+    /// Whether a missing member had this ID or one of these peer URLs.
     pub(crate) fn misses(&self, id: u64, peer_urls: &[String]) -> bool {
         let is_it =
             |missing: &Missing| missing.id == id || is_one_of(&missing.peer_urls, peer_urls);
         self.missing.iter().any(is_it)
     }
 
-    /// Strikes out who is there again. Taken out later, it stays away like any other member.
+    /// Drops the missing members that have rejoined. If one is removed later, it stays out like any removed member.
     pub(super) fn have_come(&mut self, members: &StoredMembership) {
         let is_there = |missing: &Missing| {
             members.nodes().any(|(_, peer)| is_one_of(&missing.peer_urls, &peer.peer_urls))
@@ -84,7 +84,7 @@ impl Wire for Missing {
     }
 }
 
-/// Comes last wherever it stands, and not at all when it is empty: earlier releases stop reading before.
+/// Always encoded last, and omitted if empty: earlier releases stop reading before it.
 impl Wire for Lineage {
     fn put(&self, buffer: &mut BytesMut) {
         if *self != Self::default() {

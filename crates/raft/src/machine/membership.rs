@@ -1,4 +1,4 @@
-//! The members as the applied log says, those that once were, and what is being done with them.
+//! The applied membership state: current members, removed members and the open operation.
 
 use std::collections::BTreeMap;
 
@@ -10,22 +10,22 @@ use crate::codec::{DecodeError, Wire};
 use crate::controller::{OpenOperation, Record, RemovalReason, Tombstone};
 use crate::types::StoredMembership;
 
-/// What is stored beside the applied position and travels in a snapshot.
+/// The membership state that is stored with the applied position and included in snapshots.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ClusterMembership {
     /// The newest membership applied.
     pub(crate) stored: StoredMembership,
-    /// What the leader has begun and not finished.
+    /// The open membership operation.
     pub(crate) operation: Option<OpenOperation>,
     /// Members that were removed; their ids are never used again and their requests refused. Kept
     /// for ever: a few dozen bytes for each.
     pub(crate) tombstones: BTreeMap<u64, Tombstone>,
-    /// What the cluster was before it was recovered.
+    /// The clusters that this one was recovered from.
     pub(crate) lineage: Lineage,
 }
 
 impl ClusterMembership {
-    /// Takes over a newer membership; whoever is no longer in it has been removed.
+    /// Applies a newer membership and records a tombstone for each member that it no longer contains.
     pub(crate) fn advance(
         &mut self,
         stored: StoredMembership,
@@ -47,7 +47,7 @@ impl ClusterMembership {
         self.stored = stored;
     }
 
-    /// Changes the open operation; false when the record is based on another one than is open.
+    /// Changes the open operation. Returns false if the record expects a different open operation.
     pub(crate) fn record(&mut self, record: Record) -> bool {
         let is_expected = self.operation.as_ref().map(|open| open.id) == record.expected;
         if is_expected {
@@ -56,7 +56,7 @@ impl ClusterMembership {
         is_expected
     }
 
-    /// Whether the member once was one and is no more.
+    /// Whether the member was removed.
     pub(crate) fn is_buried(&self, member: u64) -> bool {
         self.tombstones.contains_key(&member)
     }

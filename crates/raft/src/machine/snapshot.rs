@@ -16,7 +16,7 @@ use crate::codec::Wire;
 use crate::log::from_position;
 use crate::types::{Snapshot, SnapshotMeta, TypeConfig};
 
-/// The two ends of a snapshot.
+/// A snapshot on the sending or the receiving side.
 pub(crate) enum SnapshotData {
     /// A frozen view to stream to a follower. After a local snapshot only its position matters:
     /// the log may be purged up to it.
@@ -37,12 +37,12 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 }
 
 impl MachineState {
-    /// Everything applied is on disk when this returns; the position it reaches.
+    /// Makes everything applied durable and returns the position reached.
     pub(crate) async fn flush(&self) -> io::Result<Option<LogPosition>> {
         self.position_of(|done| self.backend.flush(done)).await
     }
 
-    /// What is committed is on disk when this returns, however full that is; the position it reaches.
+    /// Makes the database's committed transactions durable, even on a full disk, and returns the position reached.
     async fn sync(&self) -> io::Result<Option<LogPosition>> {
         self.position_of(|done| self.backend.sync(done)).await
     }
@@ -66,8 +66,8 @@ impl MachineState {
         self.frozen_view().await.map(Some)
     }
 
-    /// The log may be purged up to the position of the view, so all of it must be synced. What is
-    /// committed between the first sync and the opening of the view is not, hence the second one.
+    /// The log may be purged up to the view's position, so the whole view must be durable. The second sync covers
+    /// transactions committed between the first sync and opening the view.
     async fn frozen_view(&self) -> io::Result<Snapshot> {
         let synced = match tokio::time::timeout(FLUSH_PATIENCE, self.flush()).await {
             Ok(outcome) => outcome?,
@@ -111,7 +111,7 @@ impl MachineState {
         Ok(())
     }
 
-    /// What the peer protocol does between two members, within one.
+    /// Copies a snapshot locally, as the peer protocol does between two members.
     fn copy(&self, mut reader: SnapshotReader) -> io::Result<SnapshotWriter> {
         let mut writer = self.backend.receive().map_err(io::Error::other)?;
         while let Some(chunk) = reader.next_chunk(COPY_CHUNK_BYTES).map_err(io::Error::other)? {
@@ -122,8 +122,8 @@ impl MachineState {
     }
 }
 
-/// How long a snapshot waits for what is on its way to the database. On a full disk that has to stay in
-/// the log, as the rest of the log may be what can make room.
+/// How long a snapshot waits for queued database writes. On a full disk those entries must stay in the log, and
+/// purging the rest of the log may be the only way to free disk space.
 const FLUSH_PATIENCE: Duration = Duration::from_secs(2);
 
 const COPY_CHUNK_BYTES: usize = 1 << 20;

@@ -22,22 +22,21 @@ use crate::snapshot_trigger::SnapshotTrigger;
 use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::waiters::Waiters;
 
-/// What applying touches and readers look at.
+/// The state that applying modifies and readers query.
 pub(crate) struct MachineState {
     pub(crate) store: Arc<SharedStore>,
     pub(crate) backend: Backend,
     pub(crate) waiters: Waiters,
     pub(crate) hooks: Arc<dyn Hooks>,
     pub(crate) membership: RwLock<ClusterMembership>,
-    /// A membership was applied: one permit, however many there were.
+    /// Signals that a membership was applied. Holds at most one permit.
     pub(crate) membership_applied: Notify,
-    /// Something may be due that only a leader does with the members.
+    /// Signals that the leader may have membership tasks pending.
     pub(crate) members_to_tend: Notify,
     /// How a store loaded from a snapshot is set up.
     pub(crate) store_options: store::Options,
-    /// Held while the store changes and until the change is with the database: whatever comes from
-    /// another task than the one that applies must neither overtake rows on their way to the
-    /// database nor say of them where in the log they belong.
+    /// Held while the store changes, until the change is queued for the database. Writes from other tasks must
+    /// neither overtake the apply task's rows nor carry a wrong log position for them.
     pub(super) changing: Mutex<Removals>,
     applied: Mutex<Option<LogId>>,
     /// One more than the applied index, so that 0 is "nothing yet"; read without the lock.
@@ -74,20 +73,19 @@ impl MachineState {
         }
     }
 
-    /// Whether the applied log says that this member once was one and is no more.
+    /// Whether `member` was removed, according to the applied log.
     pub(crate) fn is_removed(&self, member: u64) -> bool {
         self.membership.read().is_buried(member)
     }
 
-    /// The members that are named in alarms CORRUPT.
+    /// The members that have a CORRUPT alarm.
     pub(crate) fn fenced(&self) -> Vec<MemberId> {
         let alarms = self.store.read(|store| store.alarms());
         let of_corruption = alarms.iter().filter(|alarm| alarm.alarm == AlarmType::Corrupt as i32);
         of_corruption.map(|alarm| MemberId(alarm.member_id)).collect()
     }
 
-    /// Whether nobody but one client of ours waits for what is appended now: there is no other
-    /// member to replicate to, and no other proposal.
+    /// Whether only one local client waits for the current append: there is no other member and no other proposal.
     pub(crate) fn is_alone_with_one_client(&self) -> bool {
         self.waiters.in_flight() <= 1 && self.is_alone()
     }

@@ -38,13 +38,13 @@ use crate::types::{Peer, Raft};
 use crate::watchdog::watch_disk;
 
 impl Node {
-    /// Opens the data directory, joins or founds the cluster and starts to serve peers.
+    /// Opens the data directory, joins or bootstraps the cluster, and starts serving peers.
     ///
     /// # Errors
     /// When the directory cannot be used, is another member's, or is damaged; when an existing
     /// cluster cannot be reached or does not know this member.
-    // A box, as that of `join`: what an async function does is compiled where it is awaited, and the
-    // agent's build had all of openraft in it once more.
+    // Boxed, like `join`: an async function is compiled in the crate that awaits it, so the agent's build would
+    // compile all of openraft again.
     pub fn start(
         config: Config,
         hooks: Arc<dyn Hooks>,
@@ -75,7 +75,7 @@ impl Node {
         let (called, calls) = mpsc::channel(CALLS_QUEUED_MAX);
         let pool = Arc::new(Pool::new(local.clone(), move |by, notice| match notice {
             Notice::NotProposed(sequence) => waiting.waiters.not_proposed(sequence),
-            // One that finds no room is made again.
+            // If the queue is full, the peer repeats its request.
             Notice::CallBack(number) => drop(called.try_send(Call { by, number })),
         }));
         let raft = Raft::new(
@@ -145,19 +145,17 @@ impl Node {
         Ok(Self { shared, read_index, leadership: leadership_seen, tasks })
     }
 
-    /// Hands leadership over, stops, and leaves everything applied on disk. Once is enough; again
-    /// it does nothing.
+    /// Transfers leadership, stops, and makes everything applied durable. Further calls do nothing.
     pub async fn shutdown(&self) {
         let shared = &self.shared;
         if shared.stopping.swap(true, Ordering::AcqRel) {
             return;
         }
-        // A change of membership that is under way is finished: nobody else may be left to tell a
-        // member that it was removed.
+        // Let a membership change in progress finish: no other member may be left to send the removal notice.
         let finished = tokio::time::timeout(HANDOVER_TIMEOUT, shared.changing.lock()).await;
         shared.hand_over().await;
         drop(finished);
-        // What a full disk keeps from the database is in the log.
+        // Anything that a full disk keeps out of the database is still in the log.
         shared.local.machine.backend.drain();
         if let Err(error) = shared.raft.shutdown().await {
             tracing::warn!(%error, "raft did not stop in order");
@@ -173,10 +171,10 @@ impl Node {
 }
 
 impl Shared {
-    /// What the log says of the members, before anybody may connect: which data directories count.
+    /// Loads the members and their incarnations from the log, before any peer may connect.
     ///
     /// # Errors
-    /// When it says that this directory must not run.
+    /// If the membership records a different incarnation for this member.
     async fn learn_members(&self, config: &Config) -> Result<(), StartError> {
         let newest = self
             .raft
@@ -219,8 +217,8 @@ fn spawn_tasks(
     tasks
 }
 
-/// Writes the first membership. Every founder writes the same one; it is written once per member,
-/// and a member that crashed before it did so does it at its next start.
+/// Writes the initial membership, which is the same on every initial member. Each member writes it once; one that
+/// crashed before that writes it at its next start.
 async fn found(shared: &Shared, founders: BTreeMap<u64, Peer>) -> Result<(), StartError> {
     match shared.raft.initialize(founders).await {
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),

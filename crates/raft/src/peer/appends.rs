@@ -18,20 +18,19 @@ use crate::types::TypeConfig;
 /// Appends of one connection handed to raft and not answered yet.
 pub(super) const APPENDS_QUEUED_MAX: usize = 64;
 
-/// How long an answer that tells the leader nothing new waits for the next one, to leave with it.
+/// How long a response that tells the leader nothing new is delayed, so that it can be sent with the next one.
 const ANSWER_DELAY_MAX: Duration = Duration::from_millis(10);
 
-/// An append as it arrived. Its bytes are kept: raft may have to be told a second time.
+/// An append as received. Its bytes are kept because it may have to be submitted to raft again.
 pub(super) struct Append {
     pub number: u64,
     pub payload: Bytes,
     pub has_entries: bool,
 }
 
-/// Feeds one connection's appends to raft and its results back: every append gets an answer.
-/// openraft's stream ends at the first result that is no success and drops what it has taken
-/// behind it, which may be the next try of the leader; so whatever is unanswered then begins a new
-/// stream. Raft takes an append twice as well as once.
+/// Feeds one connection's appends to raft and sends a response for each. openraft's stream ends at the first
+/// unsuccessful result and drops the requests queued behind it, which may include the leader's retry. Those are
+/// therefore resubmitted in a new stream. Appends are idempotent.
 pub(super) async fn answer_appends(
     shared: Arc<Shared>,
     requests: mpsc::Receiver<(Append, AppendEntriesRequest<TypeConfig>)>,
@@ -50,8 +49,8 @@ pub(super) async fn answer_appends(
         loop {
             let Some(Ok(result)) = results.next().await else { return };
             let Some(append) = in_raft.recv().await.map(|(append, _passed)| append) else { return };
-            // Behind entries, an empty append only says that they are committed. Heartbeats, which reads wait
-            // for, come over a connection without entries.
+            // An empty append that follows entries only advances the commit index. Heartbeats, which reads wait
+            // for, use a separate connection that carries no entries.
             if had_entries && !append.has_entries && result.is_ok() {
                 let _ = tokio::time::timeout(ANSWER_DELAY_MAX, results.as_mut().peek()).await;
             }
@@ -66,20 +65,20 @@ pub(super) async fn answer_appends(
         }
         drop((results, end));
         unanswered = VecDeque::new();
-        // Each lets go of the gate here: an installation that waits for them must not hold up the
-        // feed, which this waits for.
+        // Each append releases the gate here. Otherwise a snapshot installation waiting for them would block the
+        // feed, which this loop waits for.
         while let Some((append, _passed)) = in_raft.recv().await {
             unanswered.push_back(append);
         }
     }
 }
 
-/// What one of openraft's streams is fed from.
+/// The input of one openraft append stream.
 struct AppendFeed {
-    /// Taken by the stream before and not answered.
+    /// Appends that the previous stream took but did not respond to.
     unanswered: VecDeque<Append>,
     requests: OwnedMutexGuard<mpsc::Receiver<(Append, AppendEntriesRequest<TypeConfig>)>>,
-    /// Tells the order in which results are to be expected.
+    /// Passes on the submitted appends, in the order in which their results will arrive.
     taken: mpsc::Sender<(Append, OwnedRwLockReadGuard<()>)>,
     gate: Gate,
     /// Resolves when the stream has ended: then nothing more is taken.

@@ -1,5 +1,5 @@
-//! The other end of a call: a peer that cannot reach this member's port asks over a connection that this
-//! member has opened, and is served over another one that this member opens for it.
+//! The receiving end of a call-back. A peer that cannot reach this member's port sends a request over a connection
+//! that this member opened, and this member opens another connection for that peer to use.
 
 use std::sync::Arc;
 
@@ -11,10 +11,10 @@ use super::opening::Opener;
 use super::server::serve_session;
 use crate::node::Shared;
 
-/// Calls that wait to be looked at; whose finds no room is made again.
+/// Capacity of the call-back queue. If it is full, the peer repeats its request.
 pub(crate) const CALLS_QUEUED_MAX: usize = 64;
 
-/// Connections at once that were opened because a peer asked for them. It needs about five.
+/// Maximum concurrent connections opened at peers' request. One peer needs about five.
 const SERVED_MAX: usize = 256;
 
 /// A peer wants a connection that it cannot open.

@@ -28,10 +28,10 @@ const QUEUE_FRAMES_MAX: usize = 1024;
 /// Frames joined into one write while the socket is busy.
 const WRITE_BYTES_MAX: usize = 256 << 10;
 
-/// How long the other end may take to say what it has taken from a lost connection.
+/// Timeout for the peer to report how many proposals it accepted from a lost connection.
 const RECALL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What a peer sends that no request asked for.
+/// An unsolicited message from a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Notice {
     /// The proposal of that sequence number did not enter the log.
@@ -40,7 +40,7 @@ pub(crate) enum Notice {
     CallBack(u64),
 }
 
-/// Who is told of it.
+/// The callback that receives notices.
 pub(super) type Notices = Arc<dyn Fn(Notice) + Send + Sync>;
 
 /// Why a request has no reply.
@@ -55,7 +55,7 @@ pub(crate) enum LinkError {
 }
 
 impl LinkError {
-    /// What a client is told when its request to the leader went wrong on the way.
+    /// The error that a client receives when forwarding its request to the leader fails.
     pub(crate) fn into_etcd(self) -> Error {
         match self {
             Self::Failed(error) => error,
@@ -79,7 +79,7 @@ impl std::error::Error for LinkError {}
 type Reply = Result<Bytes, LinkError>;
 type PendingReplies = Mutex<HashMap<u64, Waiting>>;
 
-/// Who waits for a reply to what, and since when.
+/// A request that awaits its reply.
 struct Waiting {
     kind: Kind,
     reply: oneshot::Sender<Reply>,
@@ -109,7 +109,7 @@ pub(super) struct State {
     measures_round_trips: bool,
     notices: Notices,
     proposals: Written,
-    /// Tells that the other end takes no more proposals.
+    /// Signals that the peer accepts no more proposals on this connection.
     recalled: Notify,
 }
 
@@ -149,23 +149,22 @@ impl Connection {
         Self { queue, state, number, answers_echo, is_called_back }
     }
 
-    /// Whether new requests have no chance.
+    /// Whether the connection can no longer send requests.
     pub(super) fn is_closed(&self) -> bool {
         self.state.closed.load(Ordering::Acquire) || self.queue.is_closed()
     }
 
-    /// Whether the other end can say what it has taken of this one's proposals, and there are any.
+    /// Whether this connection has carried proposals and the peer can report how many it accepted.
     pub(super) fn can_be_recalled(&self) -> bool {
         self.answers_echo && !self.state.proposals.is_empty()
     }
 
-    /// Asks what has arrived of the proposals that were given to a connection which is lost, and has the
-    /// others made again.
+    /// Asks the peer how many proposals it accepted from the `lost` connection, and has the rest proposed again.
     pub(super) async fn recall(&self, lost: &Self) {
         if !self.answers_echo {
             return;
         }
-        // Whoever gets no answer waits on: the proposal may have arrived.
+        // Without a response the clients keep waiting, because their proposals may have arrived.
         let Ok(asked) = self.send(Kind::Recall, lost.number.to_bytes()).await else { return };
         let Ok(mut answer) = reply(asked, RECALL_TIMEOUT).await else { return };
         if let Ok(Some(taken)) = Option::parse(&mut answer) {
@@ -209,7 +208,7 @@ impl Connection {
 }
 
 impl State {
-    /// Whether requests may have a reply.
+    /// Whether requests can still get a reply.
     pub(super) fn is_open(&self) -> bool {
         !self.closed.load(Ordering::Acquire)
     }
@@ -219,13 +218,13 @@ impl State {
         *self.heard.lock() >= then
     }
 
-    /// From here on the connection takes no requests, and nobody waits for its replies.
+    /// Rejects new requests and fails all pending ones.
     pub(super) fn close(&self) {
         self.closed.store(true, Ordering::Release);
         self.pending.lock().clear();
     }
 
-    /// The other end has taken that many proposals and takes no more.
+    /// Handles the peer's final count of accepted proposals: the rest are reported as not proposed.
     fn give_back(&self, taken: u64) {
         for sequence in self.proposals.recall(taken) {
             (self.notices)(Notice::NotProposed(sequence));
@@ -233,7 +232,8 @@ impl State {
         self.recalled.notify_one();
     }
 
-    /// Puts a frame among those that are written next, unless nobody would take it.
+    /// Adds a frame to the write buffer. A proposal that the peer would no longer accept is reported as not
+    /// proposed.
     fn put(&self, frame: &Frame, buffer: &mut BytesMut) {
         if !frame.kind.is_proposal() || self.proposals.note(frame.number) {
             frame.put(buffer);
@@ -252,8 +252,8 @@ pub(super) async fn reply(receiver: oneshot::Receiver<Reply>, limit: Duration) -
     }
 }
 
-/// Writes frames until the queue or the socket closes, or the other end takes no more proposals. Those
-/// that were not written by then are made again.
+/// Writes frames until the queue or the socket closes, or the peer accepts no more proposals. Unwritten proposals
+/// are then reported as not proposed, so that they are retried.
 async fn write_while_taken(
     socket: WriteHalf,
     mut frames: mpsc::Receiver<Frame>,
@@ -292,7 +292,7 @@ async fn write_all(mut socket: WriteHalf, frames: &mut mpsc::Receiver<Frame>, st
     }
 }
 
-/// Writes all of it, to the socket itself: TLS may keep the end of it back until it is flushed.
+/// Writes and flushes `bytes`. TLS may buffer the end until the flush.
 pub(super) async fn written(socket: &mut WriteHalf, bytes: &[u8]) -> io::Result<()> {
     socket.write_all(bytes).await?;
     socket.flush().await
@@ -337,7 +337,7 @@ async fn read_all(socket: ReadHalf, state: Arc<State>) {
     state.close();
 }
 
-/// The next frame, counted; `None` when the connection has ended, in order or not.
+/// Reads and counts the next frame. `None` if the connection has closed, cleanly or not.
 async fn next_frame(socket: &mut BufReader<ReadHalf>, traffic: &Traffic) -> Option<Frame> {
     match frame::read(socket).await {
         Ok(frame) => {

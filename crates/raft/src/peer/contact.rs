@@ -1,10 +1,9 @@
-//! Keeping in touch: every member asks every other one again and again whether it is there.
+//! Peer liveness checks: every member periodically sends an echo request to every other member.
 //!
-//! That opens a connection before anything needs it, and so pins the other's disk: two followers may have
-//! no other reason to talk before the leader is lost and they elect a new one; met only then, a disk that
-//! was wiped in between would be taken for the member it replaces, and its vote could make a leader that
-//! lacks acknowledged writes. It finds out which connections lead nowhere. And it is what the log says
-//! about a member that is away: one line when it goes and one when it is back.
+//! This opens each connection before it is needed, which pins the peer's incarnation. Two followers may otherwise
+//! not talk until an election. If they first met then, a disk that was wiped in between would be accepted as the
+//! old member, and its vote could elect a leader that lacks acknowledged writes. The echoes also detect dead
+//! connections, and produce one log line when a member becomes unreachable and one when it is back.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -17,11 +16,11 @@ use tokio::task::JoinSet;
 
 use crate::node::Shared;
 
-/// Questions in an election timeout: a way that leads nowhere is left before those who wait at its end
-/// for a heartbeat elect somebody else.
+/// Echo requests per election timeout, so that a dead connection is replaced before the followers that wait on it
+/// for heartbeats start an election.
 const QUESTIONS: u32 = 4;
 
-/// Keeps in touch with all other members, until the node stops.
+/// Runs the liveness checks for all other members, until the node stops.
 pub(crate) async fn keep_in_touch(shared: Arc<Shared>) {
     let mut membership = shared.raft.server_metrics();
     let (mut known, mut tasks) = (HashSet::new(), JoinSet::new());
@@ -47,7 +46,7 @@ pub(crate) async fn keep_in_touch(shared: Arc<Shared>) {
     }
 }
 
-/// Ends when it is a member no more, and says which one that was.
+/// Checks one peer until it is no longer a member, then returns its ID.
 async fn keep_in_touch_with(shared: Arc<Shared>, id: u64) -> u64 {
     let pause = shared.election_timeout / QUESTIONS;
     let mut contact = Contact::new(Instant::now(), 2 * shared.election_timeout);
@@ -71,7 +70,7 @@ async fn keep_in_touch_with(shared: Arc<Shared>, id: u64) -> u64 {
 }
 
 fn report_away(shared: &Shared, id: u64) {
-    // Members know each other's names only from the day on which they have started.
+    // A member's name is known only after its first start.
     let member = shared.members().into_iter().find(|member| member.id.0 == id);
     let name = member.map(|member| member.name).filter(|name| !name.is_empty());
     let membership = shared.membership();
@@ -85,9 +84,9 @@ fn report_away(shared: &Shared, id: u64) {
 }
 
 impl Shared {
-    /// Whether this member leads and has lost its majority. openraft does not step down then, and its
-    /// heartbeats would keep the followers that it still reaches from voting for another, and from telling
-    /// their clients that there is no leader. Echoes go on, and end this as soon as a majority is back.
+    /// Whether this member is the leader and has lost its quorum. openraft does not step down then, and its
+    /// heartbeats would keep the followers that it still reaches from voting for another leader and from telling
+    /// their clients that there is no leader. Echoes continue, and end this state as soon as the quorum is back.
     fn is_cut_off(&self) -> bool {
         let leadership = *self.leadership.borrow();
         if !leadership.is_self || leadership.leader.is_some() {
@@ -107,10 +106,10 @@ impl Shared {
     }
 }
 
-/// Whether a member is there, as far as the log has said.
+/// A peer's reachability as last logged.
 struct Contact {
     answered: Instant,
-    /// Silence that is worth a line.
+    /// Time without a response after which the peer is logged as unreachable.
     limit: Duration,
     is_away: bool,
 }

@@ -12,7 +12,7 @@ use super::resolver::Resolver;
 use super::socket;
 use crate::url::PeerAddress;
 
-/// Addresses whose last failure is remembered; beyond it all are forgotten, and told again.
+/// Maximum addresses whose last failure is remembered. Beyond that all are forgotten and logged again.
 const COMPLAINTS_MAX: usize = 64;
 
 /// Opens connections. Cheap to clone.
@@ -21,19 +21,20 @@ pub(crate) struct Dialer {
     tls: Option<tls::Client>,
     /// The source address of connections; `None` lets the kernel choose.
     local: Option<IpAddr>,
-    /// What was wrong with TLS at an address, so that a lasting failure is one line in the log.
+    /// The last TLS error per address, so that a persistent failure is logged only once.
     complaints: Arc<Mutex<HashMap<PeerAddress, String>>>,
     /// Without one, names are resolved anew each time.
     resolver: OnceLock<Arc<Resolver>>,
 }
 
 impl Dialer {
-    /// One that speaks TLS with these certificates, if there are any.
+    /// Creates a dialer that uses these TLS certificates, if any.
     pub(crate) fn new(tls: Option<tls::Client>, local: Option<IpAddr>) -> Self {
         Self { tls, local, ..Self::default() }
     }
 
-    /// Only for a member: one that has no cluster yet could claim a place in a stranger's at an old address.
+    /// Enables cached DNS results. Only for an existing member: a process without a cluster could join an unrelated
+    /// cluster at a stale address.
     pub(super) fn resolve_with(&self, resolver: Arc<Resolver>) {
         self.resolver.get_or_init(|| resolver);
     }
@@ -41,7 +42,7 @@ impl Dialer {
     /// Opens a connection, TLS included. The caller bounds the time.
     ///
     /// # Errors
-    /// When nobody answers there, or not as the URL says: TLS never becomes plain.
+    /// If the address is unreachable or does not speak the URL's protocol. TLS never falls back to plaintext.
     pub(crate) async fn connect(&self, address: &PeerAddress) -> io::Result<Stream> {
         let stream = match self.resolver.get().filter(|_| !address.is_file) {
             Some(resolver) => {

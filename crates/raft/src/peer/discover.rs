@@ -1,4 +1,4 @@
-//! Asking a running cluster who it is, before this member has an identity of its own, and answering.
+//! Discovery: querying a running cluster for its ID and members before this member has an identity, and responding.
 
 use std::io;
 use std::time::Duration;
@@ -26,53 +26,53 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long opening a connection for a single question may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What a member of a running cluster says of it.
+/// A member's response to a discovery request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Discovered {
     /// The cluster's id.
     pub cluster: u64,
     /// Its members, as the answering one knows them.
     pub members: Vec<DiscoveredMember>,
-    /// Members that are no more.
+    /// The IDs of removed members.
     pub removed: Vec<u64>,
-    /// Who answers; members of the first release do not say.
+    /// The responding member. The first release omits this.
     pub speaker: Option<Speaker>,
-    /// What the cluster was before it was recovered.
+    /// The clusters that this one was recovered from.
     pub lineage: Lineage,
 }
 
-/// A founder whose directory is empty: what it says of itself when it asks.
+/// How an initial member with an empty data directory identifies itself in a discovery request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Founder {
-    /// The cluster that it would found.
+    /// The ID of the cluster that it would bootstrap.
     pub cluster: u64,
-    /// Its id there.
+    /// Its member ID in that cluster.
     pub member: u64,
-    /// Its directory, which is known by this from then on.
+    /// Its incarnation, which identifies its data directory from then on.
     pub incarnation: Incarnation,
 }
 
-/// Who answers, and what it knows of the founder that asked.
+/// The responding member and its view of the requesting initial member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Speaker {
-    /// Its id.
+    /// The responder's member ID.
     pub member: u64,
-    /// What it says.
+    /// The responder's bootstrap status.
     pub word: Word,
 }
 
-/// What a member says to a founder.
+/// The bootstrap status that a member reports to an initial member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Word {
-    /// It cannot say anything: the question was no founder's, or it does not know its members yet.
+    /// No information: the requester is not an initial member, or the responder has no membership yet.
     None,
-    /// Its directory is empty too; the cluster will know that directory by this.
+    /// The responder's data directory is empty too. Holds its incarnation.
     Nothing(Incarnation),
-    /// There is a cluster which that founder has its place in, and has not come to yet.
+    /// The cluster exists and lists the requester, which has not started yet.
     Expected,
-    /// The same, and a majority has agreed on the founder's very directory.
+    /// As `Expected`, and a quorum has recorded the requester's incarnation.
     Recorded,
-    /// That founder has been in the cluster, with another directory.
+    /// The requester has been in the cluster with a different data directory.
     Bootstrapped,
 }
 
@@ -83,14 +83,14 @@ pub struct DiscoveredMember {
     pub id: u64,
     /// Where its peers reach it.
     pub peer_urls: Vec<String>,
-    /// Its data directory is known: it has started.
+    /// The member's incarnation is known, so it has started before.
     pub is_pinned: bool,
 }
 
 /// Nobody answered.
 #[derive(Debug, Error)]
 pub enum DiscoverError {
-    /// There was nobody to ask.
+    /// There was no peer to query.
     #[error(
         "--initial-cluster names no other member of the existing cluster; name the peer URLs of one that runs"
     )]
@@ -100,9 +100,9 @@ pub enum DiscoverError {
         "cannot reach a member of the existing cluster at {urls}: {last}; check that it runs and that --initial-cluster names its peer URLs"
     )]
     Unreachable {
-        /// Who was asked.
+        /// The URLs that were queried.
         urls: String,
-        /// What became of the last question.
+        /// The error of the last request.
         last: io::Error,
     },
 }
@@ -188,8 +188,8 @@ impl Wire for Discovered {
 }
 
 impl Discovered {
-    /// Whether the cluster that answers waits for the first start of this founder. Members of the first
-    /// release only tell of whom they know a directory.
+    /// Whether the responding cluster awaits the first start of this initial member. The first release reports only
+    /// which members have a known incarnation.
     pub(crate) fn expects(&self, founder: MemberId) -> bool {
         match self.speaker.map(|speaker| speaker.word) {
             Some(Word::Expected | Word::Recorded) => true,
@@ -213,7 +213,7 @@ fn describe(shared: &Shared, mut question: Bytes) -> Discovered {
     let listed = members.nodes().map(|(id, peer)| DiscoveredMember {
         id: *id,
         peer_urls: peer.peer_urls.clone(),
-        // It may have told clients where it is before its directory is noted.
+        // A member may have published its client URLs before its incarnation is recorded.
         is_pinned: peer.incarnation.is_some() || named.iter().any(|it| it.member.0 == *id),
     });
     Discovered {
@@ -226,15 +226,15 @@ fn describe(shared: &Shared, mut question: Bytes) -> Discovered {
 }
 
 fn newest_membership(shared: &Shared) -> StoredMembership {
-    // A change is applied and answered a moment before openraft reports it, and who was told of it
-    // may ask in that moment.
+    // A change is applied and acknowledged shortly before openraft's metrics show it, and the new member may send
+    // its request in between.
     let applied = shared.local.machine.membership.read().stored.clone();
     let reported = shared.membership();
     if applied.log_id() > reported.log_id() { applied } else { reported }
 }
 
-/// What this member knows of a founder that asks. One that was never met is met by that, as by a
-/// hand-shake: its directory is pinned, and another one under its name is refused from then on.
+/// The bootstrap status for a requesting initial member. As in a handshake, first contact pins its incarnation, and
+/// any other incarnation under that member ID is rejected from then on.
 fn word_to(shared: &Shared, members: &StoredMembership, founder: &Founder) -> Word {
     let local = &shared.local;
     if founder.cluster != local.cluster || members.nodes().next().is_none() {
@@ -243,7 +243,7 @@ fn word_to(shared: &Shared, members: &StoredMembership, founder: &Founder) -> Wo
     let Founder { cluster, member: from, incarnation } = *founder;
     let hello = Hello { cluster, from, incarnation, to: local.member, answers_echo: false };
     let was_there = members.get_node(&from).is_none_or(|peer| {
-        // It has told clients where it is, and nobody has noted its directory yet.
+        // The member has published its client URLs, but its incarnation has not been recorded yet.
         let names = || local.machine.store.read(|store| store.members());
         local.incarnation_of(from, peer).is_none() && names().iter().any(|it| it.member.0 == from)
     });
@@ -256,11 +256,11 @@ fn word_to(shared: &Shared, members: &StoredMembership, founder: &Founder) -> Wo
     if recorded == Some(incarnation.0) { Word::Recorded } else { Word::Expected }
 }
 
-/// Asks all peers at `urls`; those that know who is a member count, with their addresses. One that was
-/// admitted a moment ago does not know yet.
+/// Queries all peers at `urls` and returns the responses that list members, with their addresses. A member that was
+/// only just admitted has no member list yet.
 ///
 /// # Errors
-/// When there is none; the last failure is named.
+/// If there is no such response. The error names the last failure.
 pub(crate) async fn discover(
     dialer: &Dialer,
     urls: &[String],
@@ -287,12 +287,12 @@ pub(crate) async fn discover(
 /// Asks one address.
 ///
 /// # Errors
-/// When nobody there answers in time, or not as a member does.
+/// If there is no valid response in time.
 pub(crate) async fn discover_at(dialer: &Dialer, address: &PeerAddress) -> io::Result<Discovered> {
     discover_as(dialer, address, None).await
 }
 
-/// As [`discover_at`], for a founder that says who it is.
+/// Like [`discover_at`], but identifies the requester as an initial member.
 ///
 /// # Errors
 /// As [`discover_at`].
@@ -306,7 +306,7 @@ pub(crate) async fn discover_as(
     Discovered::parse(&mut payload).map_err(io::Error::other)
 }
 
-/// As [`discover_as`], and what the other one holds, unless it is of a release that does not say.
+/// Like [`discover_as`], and also returns the state of the peer's disk, unless its release does not report that.
 ///
 /// # Errors
 /// As [`discover_at`].
@@ -321,10 +321,10 @@ pub(crate) async fn survey(
     Ok((Discovered::parse(&mut payload).map_err(io::Error::other)?, presence))
 }
 
-/// Asks a single question on a connection of its own, for which the asker needs no identity.
+/// Sends a single request on a new connection. The requester needs no identity.
 ///
 /// # Errors
-/// When nobody answers within `limit`, or not with a reply.
+/// If there is no reply frame within `limit`.
 pub(crate) async fn ask(
     dialer: &Dialer,
     address: &PeerAddress,

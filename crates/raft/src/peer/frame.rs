@@ -203,7 +203,7 @@ mod tests {
         buffer
     }
 
-    /// Whoever had said nothing yet could make a member hold 20 MiB, 256 times at once.
+    /// Regression test: 256 unidentified connections could each make a member allocate 20 MiB.
     #[tokio::test]
     async fn a_frame_above_the_limit_is_refused_by_its_header() {
         let buffer = encoded();

@@ -4,10 +4,10 @@ use tls::Stream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio_util::either::Either;
 
-/// What comes in: plain, or TLS.
+/// The read half of a plain or TLS connection.
 pub(super) type ReadHalf = Either<OwnedReadHalf, tokio::io::ReadHalf<Stream>>;
 
-/// What goes out. What is written may wait inside until it is flushed.
+/// The write half. Written data may be buffered until it is flushed.
 pub(super) type WriteHalf = Either<OwnedWriteHalf, tokio::io::WriteHalf<Stream>>;
 
 /// Divides a connection. A plain socket needs no lock between its halves; TLS does.

@@ -1,9 +1,9 @@
 //! How much of the log each member has acknowledged, so that a disk that was rolled back never votes.
 //!
-//! An older copy of a data directory has the right incarnation, and has forgotten what it promised. The
-//! leader notes what each member has of the committed log, which no log ever loses, and all pass these marks
-//! on in every hand-shake and echo. Each member judges itself, by its log as it is after the mark has come:
-//! what it had told a peer of its log could be older than that peer's mark.
+//! An older copy of a data directory has the right incarnation but has lost entries that it acknowledged. The
+//! leader records how much of the committed log each member has, which a log never loses, and all members exchange
+//! these high-water marks in every handshake and echo. Each member checks its own log after it receives its mark,
+//! because a log position that it sent to a peer earlier could be older than that peer's mark.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -85,7 +85,7 @@ impl HighWater {
         self.marks().iter().map(line).collect()
     }
 
-    /// The marks as peers get them.
+    /// The marks in their wire encoding.
     fn encoded(&self) -> Bytes {
         self.marks().to_bytes()
     }
@@ -128,7 +128,7 @@ impl Local {
         let report = HistoryReport::parse(&mut payload).ok();
         // First, because the marks of another history say nothing about this one.
         self.check_history(peer, report.as_ref())?;
-        // Its own is not kept: nobody needs to hear it from this member.
+        // A member does not store its own mark: no peer needs to receive it from this member.
         for own in marks.extract_if(.., |mark| mark.member == self.member) {
             let term = report.as_ref().and_then(|it| it.history.committed_term_at(own.index));
             self.compare_log_with(own, term);
@@ -184,7 +184,7 @@ impl Local {
 }
 
 impl Shared {
-    /// Raises the marks to what the members have acknowledged, if this one leads.
+    /// On the leader, raises the marks to the indexes that the members have acknowledged.
     pub(super) fn note_high_water(&self) {
         let metrics = self.raft.metrics();
         let now = metrics.borrow_watched();

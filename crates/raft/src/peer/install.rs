@@ -1,11 +1,10 @@
 //! Handing a received snapshot to raft, when raft is ready for it.
 //!
-//! openraft takes what a snapshot covers out of its list of log ids the moment it is told of the
-//! snapshot, but orders its installation behind whatever waits in its queue of commands. If the
-//! queue is held up in front of it while there are entries to apply, openraft looks up the id of
-//! the next one, does not find it and panics (its issue 2116; docs/decisions/0006). So a snapshot
-//! is handed over only while nothing waits: no append is on its way, everything accepted is synced,
-//! and no other snapshot is being installed.
+//! openraft drops the log IDs that a snapshot covers as soon as it receives the snapshot, but queues the
+//! installation behind its pending commands. If the queue is blocked while there are entries to apply, openraft
+//! looks up the next entry's ID, does not find it and panics (its issue 2116; docs/decisions/0006). A snapshot is
+//! therefore submitted only while nothing is pending: no append is in flight, all accepted entries are fsynced, and
+//! no other snapshot is being installed.
 
 use std::io;
 use std::sync::Arc;
@@ -19,7 +18,7 @@ use crate::log::to_position;
 use crate::node::Shared;
 use crate::types::{LogId, Raft, Snapshot, TypeConfig, Vote};
 
-/// Keeps appends and installations apart; clones are the same gate.
+/// A lock that excludes appends during a snapshot installation. Clones share it.
 #[derive(Clone, Default)]
 pub(crate) struct Gate {
     /// Shared by the appends that raft has not answered.
@@ -34,11 +33,11 @@ impl Gate {
         self.appends.clone().read_owned().await
     }
 
-    /// Installs a snapshot when nothing is on its way, and returns the vote of this member.
-    /// `is_held` tells whether the log has an entry: then its leader's log is the same up to there.
+    /// Installs a snapshot once no append is in flight, and returns this member's vote. `is_held` tells whether the
+    /// log contains an entry, in which case it matches the leader's log up to that entry.
     ///
     /// # Errors
-    /// When raft has ended.
+    /// If raft has stopped.
     pub(crate) async fn install(
         &self,
         raft: &Raft,
@@ -48,12 +47,12 @@ impl Gate {
     ) -> io::Result<Vote> {
         let _alone = self.installing.lock().await;
         let appends = self.appends.write().await;
-        // An append of nothing is answered when everything before it is synced. Appends whose
-        // connection broke are in raft's queue although nobody waits for them here.
+        // An empty append completes only when all earlier ones are fsynced. That covers appends that are still in
+        // raft's queue although their connection broke.
         let settled = raft.append_entries(nothing(vote)).await.map_err(io::Error::other)?;
         let last = snapshot.meta.last_log_id;
         if settled.is_success() && last.is_some_and(is_held) {
-            // The leader lost track of what this member has; to go back would be wrong.
+            // The leader lost track of this member's progress. Installing the snapshot would roll the state back.
             return Ok(vote);
         }
         let mut installed = std::pin::pin!(raft.install_full_snapshot(vote, snapshot));
@@ -69,12 +68,12 @@ impl Gate {
     }
 }
 
-/// How often raft is asked whether it knows of a snapshot. It takes snapshots from a channel of its
-/// own, as soon as it is done with what it has at hand.
+/// Polling interval for whether raft has accepted a snapshot. Raft reads snapshots from a separate channel as soon
+/// as it has finished its current work.
 const KNOWN_PAUSE: Duration = Duration::from_millis(1);
 
-/// Returns once raft knows of a snapshot up to `last`. Its installation has begun then: nothing
-/// was in front of it.
+/// Waits until raft has accepted a snapshot up to `last`. The installation has then started, because nothing was
+/// queued before it.
 async fn known(raft: &Raft, last: Option<LogId>) -> Result<(), Fatal<TypeConfig>> {
     while raft.with_raft_state(move |state| state.snapshot_meta.last_log_id < last).await? {
         tokio::time::sleep(KNOWN_PAUSE).await;

@@ -1,4 +1,4 @@
-//! A way to a peer that is opened when needed and opened again after it broke.
+//! A link to a peer: a connection that is opened on demand and reopened after a failure.
 
 use std::io;
 use std::sync::Arc;
@@ -18,14 +18,14 @@ use super::pool::Local;
 use super::traffic::Traffic;
 use crate::codec::Wire;
 
-/// An opening that nobody has waited for as long as this is begun anew: the other end has closed it.
+/// An unfinished connection attempt older than this is restarted, because the peer has closed it by then.
 const OPENING_KEPT: Duration = Duration::from_secs(5);
 
 /// After a failure no new attempt is made for this long: a dead peer costs no CPU.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
-/// A peer for one purpose; each purpose has a connection of its own, so that bulk traffic never
-/// delays a heartbeat.
+/// A connection to a peer for one kind of traffic. Each kind has its own, so that bulk traffic never delays a
+/// heartbeat.
 pub(crate) struct Link {
     opener: Opener,
     notices: Notices,
@@ -38,10 +38,10 @@ pub(crate) struct Link {
 struct Slot {
     connection: Option<Arc<Connection>>,
     failed_at: Option<Instant>,
-    /// A connection that is being opened, and since when. A heartbeat waits for less time than a hand-shake
-    /// may take: the next one goes on with it.
+    /// A connection attempt in progress and its start time. A heartbeat times out sooner than a handshake may take,
+    /// so the next heartbeat resumes the attempt.
     opening: Option<(Instant, BoxFuture<'static, io::Result<Opened>>)>,
-    /// The connection before, while it is not known which of its proposals have arrived.
+    /// The previous connection, kept until it is known which of its proposals arrived.
     lost: Option<Arc<Connection>>,
 }
 
@@ -52,7 +52,7 @@ pub(crate) struct ProposalWay {
 }
 
 impl ProposalWay {
-    /// Whether the leader takes a proposal for one term only.
+    /// Whether the leader can restrict a proposal to one term.
     pub(crate) fn keeps_to_term(&self) -> bool {
         self.connection.answers_echo
     }
@@ -84,24 +84,24 @@ impl Link {
         Self { opener, notices, traffic, measures_round_trips, slot }
     }
 
-    /// Counts how long the peer takes to answer what goes this way.
+    /// Records the round-trip times of requests on this link.
     pub(super) fn measuring_round_trips(self) -> Self {
         Self { measures_round_trips: true, ..self }
     }
 
-    /// Opens the connection if it is not open: afterwards both ends know each other's disk.
+    /// Opens the connection if necessary. Afterwards both ends know each other's incarnation.
     pub(crate) async fn connect(&self) -> Result<(), LinkError> {
         self.connection().await.map(|_| ())
     }
 
-    /// Whether the peer answers, within `patience` or as soon as it answers on another connection. When
-    /// that is so and the first answer is still due a while later, what goes over the first is lost: then
-    /// every connection to the peer is given up, for they all took the same way. On a machine without a
-    /// processor to give both answers are late, and nothing is given up.
+    /// Whether the peer responds to an echo, within `patience` or else on a new connection. If the new connection
+    /// works and the first response is still missing a little later, the first connection is dead. All connections
+    /// to the peer are then abandoned, because they share its route. On a CPU-starved machine both responses are
+    /// late, and nothing is abandoned.
     pub(crate) async fn is_answered(&self, patience: Duration) -> bool {
         let Ok(connection) = self.connection().await else { return false };
         if !connection.answers_echo {
-            // That it is connected is all there is to know.
+            // The first release has no echo, so an open connection is the only evidence.
             return true;
         }
         let began = Instant::now();
@@ -126,7 +126,7 @@ impl Link {
         if timeout_at(last_chance.into(), &mut asking).await.is_err() {
             self.opener.path().give_up();
             let connection = self.start(opened);
-            // At once, for the peer may wait to be told of a way to this member.
+            // Send an echo immediately: the peer may be waiting for a connection over which to request call-backs.
             let asked = connection.send(Kind::Echo, Bytes::new()).await;
             *self.slot.lock().await = Slot { connection: Some(connection), ..Slot::default() };
             return asked.is_ok();
@@ -134,8 +134,8 @@ impl Link {
         true
     }
 
-    /// An answer on a connection that one end has opened says nothing of those that the other end has: when
-    /// there are such, and no more can be opened, they are lost.
+    /// A response on a connection that one end opened says nothing about connections that the other end opened. If
+    /// there are any, and no new one can be opened in that direction, they are abandoned.
     async fn check_other_way(&self, called_back: bool) {
         let path = self.opener.path();
         if !path.uses(!called_back) {
@@ -152,8 +152,8 @@ impl Link {
         }
     }
 
-    /// Opens a new connection when the last one is lost with proposals that may not have arrived: who
-    /// made them may be the only one to use this link, and waits.
+    /// Reconnects if the last connection was lost with proposals that may not have arrived. Their clients are
+    /// waiting and may be the link's only users, so nothing else would reconnect.
     pub(crate) async fn recover(&self) {
         let needs_another = {
             let slot = self.slot.lock().await;
@@ -161,7 +161,7 @@ impl Link {
             slot.lost.is_some() || last.is_some_and(|last| last.can_be_recalled())
         };
         if needs_another {
-            // Failing that, at the next look.
+            // On failure, the next liveness check retries.
             drop(self.connect().await);
         }
     }
@@ -215,7 +215,7 @@ impl Link {
         if let Some(connection) = slot.connection.as_ref().filter(|open| !open.is_closed()) {
             return Ok(connection.clone());
         }
-        // In a box: every proposal would carry the room for it, 2.7 kB, and copy it three times.
+        // Boxed, because otherwise every proposal's future would be 2.7 kB larger and be copied three times.
         Box::pin(self.reconnect(&mut slot)).await
     }
 

@@ -1,4 +1,4 @@
-//! What the frames carry.
+//! The payloads of the peer protocol's frames.
 
 use api::Error;
 use bytes::{Bytes, BytesMut};
@@ -28,7 +28,7 @@ pub(crate) enum Method {
 }
 
 impl Method {
-    /// The lowest number kept.
+    /// The lowest reserved method number.
     pub(crate) const FIRST: u8 = 200;
 
     pub(crate) fn from_byte(byte: u8) -> Option<Self> {
@@ -38,25 +38,26 @@ impl Method {
     }
 }
 
-/// The number of the question whether a member knows a kind of command: the kind in 1 byte, answered by 1 or
+/// Asks whether a member supports a command kind. The request is the kind in 1 byte; the response is 1 or 0. The
+/// first release responds with an error.
 /// 0. The first release answers with a failure.
 pub(crate) const KNOWS_COMMAND: u8 = 206;
 
-/// The same of the question whether a member reaches another: its id in 8 bytes, answered by 1 or 0.
+/// Asks whether a member can reach another. The request is the target's ID in 8 bytes; the response is 1 or 0.
 pub(crate) const REACHES: u8 = 207;
 
-/// The same of the question for what the leader's loop has to know of a member.
+/// Asks a member for the report that the leader needs before an automatic action.
 pub(crate) const REPORT: u8 = 208;
 
-/// Asks a leader for how many milliseconds it counts on voters that have answered it.
+/// Asks a leader for how many milliseconds it relies on a voter's acknowledgement.
 pub(crate) const TRUSTS_FOR: u8 = 209;
 
-/// Who calls whom.
+/// The handshake message, which identifies both ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Hello {
     pub(super) cluster: u64,
     pub(super) from: u64,
-    /// The sender's data directory: one that was emptied or copied is another.
+    /// Identifies the sender's data directory. A directory that was wiped gets a new incarnation.
     pub(super) incarnation: Incarnation,
     pub(super) to: u64,
     /// The sender knows the frames Echo, CallBack and Recall; members of the first release do not, and
@@ -64,7 +65,7 @@ pub(super) struct Hello {
     pub(super) answers_echo: bool,
 }
 
-/// The flag at the end came later: who does not know it stops reading before.
+/// The last flag was added later; older releases stop reading before it.
 impl Wire for Hello {
     fn put(&self, buffer: &mut BytesMut) {
         self.cluster.put(buffer);
@@ -89,11 +90,11 @@ impl Wire for Hello {
 pub(super) struct Refusal {
     pub(super) removed: bool,
     pub(super) text: String,
-    /// The cluster of the caller was recovered and goes on as this one.
+    /// Set if the caller's cluster was recovered: the ID of the cluster that supersedes it.
     pub(super) heir: Option<u64>,
 }
 
-/// The heir came later: who does not know it has been removed, and that is true.
+/// `heir` was added later. An older release reads only that it was removed, which is also true.
 impl Wire for Refusal {
     fn put(&self, buffer: &mut BytesMut) {
         self.removed.put(buffer);
@@ -113,8 +114,8 @@ impl Wire for Refusal {
 
 impl Wire for Error {
     fn put(&self, buffer: &mut BytesMut) {
-        // Of a single step; what was asked for may have begun with others. And members of the first
-        // release do not know it.
+        // `NotProposed` applies to a single step, and other steps of the request may have run. The first release
+        // does not know this error either.
         let told = if *self == Self::NotProposed { &Self::Timeout } else { self };
         match told.table_index() {
             Some(index) => u64::from(index).put(buffer),
@@ -169,8 +170,8 @@ const ENTRY_OVERHEAD: usize = 21;
 /// Vote, two optional positions and a count.
 const APPEND_OVERHEAD: usize = 64;
 
-/// An append whose entries do not follow each other and the one before them is refused here: a hole
-/// in the log must not depend on the good behaviour of whoever sent it.
+/// Decodes an append, and rejects it if its entries are not consecutive after `prev_log_id`. A faulty sender must
+/// not be able to create a gap in the log.
 pub(super) fn take_append(bytes: &mut Bytes) -> Result<AppendEntriesRequest<TypeConfig>> {
     let request = AppendEntriesRequest {
         vote: Vote::parse(bytes)?,
@@ -301,7 +302,7 @@ mod tests {
         let hello = Hello { cluster: 1, from: 2, incarnation, to: 3, answers_echo: true };
         let sent = hello.to_bytes();
         assert_eq!(Hello::parse(&mut sent.clone()), Ok(hello.clone()));
-        // It reads, and writes, no more than this.
+        // The first release reads and writes only these 40 bytes.
         let first = Hello { answers_echo: false, ..hello };
         assert_eq!(Hello::parse(&mut sent.slice(..40)), Ok(first));
     }

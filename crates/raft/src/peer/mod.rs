@@ -1,8 +1,8 @@
 //! The peer protocol: how members talk to each other, version 1.
 //!
-//! A connection opens with eight fixed bytes and a [`message::Hello`] that names both ends, the
-//! cluster and the sender's incarnation; nothing is answered before that has been checked. After it
-//! both sides exchange frames. Layout: docs/formats/peer.md. Beside it the port has one page, `web`.
+//! A connection opens with eight fixed bytes and a [`message::Hello`] that names both ends, the cluster and the
+//! sender's incarnation. No request is served before that has been verified. Both sides then exchange frames.
+//! Layout: docs/formats/peer.md. The port also serves HTTP pages; see `web`.
 
 mod appends;
 mod called;

@@ -30,8 +30,8 @@ use crate::machine::SnapshotData;
 use crate::runtime::with_own_deadline;
 use crate::types::{Peer, Snapshot, TypeConfig, Vote};
 
-/// How long a follower may take to sync one append. A slow disk must not make the leader send the
-/// same entries again and again; whether the leader still leads is the heartbeats' business.
+/// How long a follower may take to fsync one append. A slow disk must not make the leader resend the same entries
+/// repeatedly. Heartbeats separately detect a loss of leadership.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A voter may take this multiple of openraft's limit to sync its vote and answer: four election timeouts.
@@ -40,7 +40,7 @@ const VOTE_TIMEOUT_FACTOR: u32 = 10;
 /// Appends on their way to one follower. The follower queues as many.
 const APPENDS_IN_FLIGHT_MAX: usize = 64;
 
-/// One piece of a snapshot, and how long storing it may take.
+/// The size of a snapshot chunk, and the timeout for storing one.
 const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
 const SNAPSHOT_CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -67,7 +67,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Peer) -> Network {
         self.0.learn(target, node);
-        // Nothing but empty appends takes this way: their answers tell how far away the peer is.
+        // This link carries only empty appends, so their round trips measure the latency to the peer.
         let bulk = Arc::new(self.0.own(target).measuring_round_trips());
         Network { target, pool: self.0.clone(), bulk, is_for_heartbeats: true }
     }
@@ -183,7 +183,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> RpcResult<TransferLeaderResponse<TypeConfig>> {
-        // A refusal is the target's to log: the sender waits for a new leader either way.
+        // The target logs a rejection. The sender waits for a new leader either way.
         self.small(Kind::Transfer, wire::put_transfer(&request), &option).await.map(|_| Ok(()))
     }
 }
@@ -276,7 +276,7 @@ impl Network {
     }
 }
 
-/// Pieces sent before the first is known to be stored.
+/// Maximum unacknowledged snapshot chunks.
 const SNAPSHOT_CHUNKS_IN_FLIGHT: usize = 4;
 
 type PendingPiece = oneshot::Receiver<Result<Bytes, LinkError>>;

@@ -12,8 +12,8 @@ use super::resolver::Resolver;
 use crate::machine::blocking;
 use crate::node::Shared;
 
-/// Has a member go on from its notes, at once. What is returned writes each when it has changed, `pause`
-/// apart, until it is dropped.
+/// Loads the saved high-water marks and addresses immediately. The returned future saves each when it changes, at
+/// most once per `pause`, until it is dropped.
 pub(crate) fn keep_notes(local: Arc<Local>, pause: Duration) -> impl Future<Output = ()> + use<> {
     local.high_water.enforce(&read(&local, Note::Acknowledged));
     let resolver = Arc::new(Resolver::new(&read(&local, Note::Addresses)));
@@ -27,7 +27,7 @@ pub(crate) fn keep_notes(local: Arc<Local>, pause: Duration) -> impl Future<Outp
     }
 }
 
-/// Notes where the other members are, for the day when this one needs a new place and has no seeds.
+/// Saves the other members' peer URLs, so that this member can rejoin later without seeds.
 pub(crate) async fn note_peers(shared: Arc<Shared>) {
     let (local, changed) = (&shared.local, Notify::new());
     let membership = || shared.raft.server_metrics().borrow_watched().membership_config.clone();

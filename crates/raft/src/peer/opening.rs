@@ -20,16 +20,16 @@ use crate::url::PeerAddress;
 /// How long opening a connection may take, hand-shake included.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long this member tries alone before it asks the peer as well: longer than a hand-shake between
-/// neighbours takes. Between those further apart the peer is sometimes asked for nothing.
+/// How long this member dials before it also requests a call-back. Longer than a handshake on a local network; with
+/// distant peers the call-back is sometimes unnecessary.
 const HEAD_START: Duration = Duration::from_millis(100);
 
-/// An open connection whose ends have said who they are.
+/// A connection that has completed the handshake.
 pub(super) struct Opened {
     pub(super) stream: Stream,
-    /// The number by which whoever asks on it names it to the other end.
+    /// The number by which the requesting side identifies this connection to its peer.
     pub(super) number: u64,
-    /// The peer has opened it because it was asked to.
+    /// The peer opened this connection as a call-back.
     pub(super) is_called_back: bool,
     /// See [`Hello::answers_echo`], of the other end.
     pub(super) answers_echo: bool,
@@ -49,7 +49,7 @@ impl Opener {
         Self { local, target, path }
     }
 
-    /// What an echo carries.
+    /// The payload of an echo request.
     pub(super) fn marks(&self) -> bytes::Bytes {
         self.local.log_summary()
     }

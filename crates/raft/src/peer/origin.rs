@@ -1,8 +1,8 @@
-//! Where a connecting member says it comes from, and whether that is so.
+//! Verifies a connecting peer's address against the SANs of its certificate.
 //!
-//! A certificate that names addresses or hosts is good only on connections from them, as etcd has it
-//! for its peer port: a key that was copied off a machine opens nothing elsewhere. One without names
-//! comes from anywhere; `--peer-skip-client-san-verification` turns the comparison off.
+//! As on etcd's peer port, a certificate with IP or DNS SANs is accepted only from a matching address, so a key
+//! copied off a machine is useless elsewhere. A certificate without SANs is accepted from any address.
+//! `--peer-skip-client-san-verification` disables the check.
 
 use std::future::Future;
 use std::net::{IpAddr, ToSocketAddrs};
@@ -15,21 +15,20 @@ use tokio::sync::Semaphore;
 
 use crate::config::ReverseLookup;
 
-/// Names that are looked up for one connection; more in one certificate are left out.
+/// Maximum DNS SANs looked up per connection. Further ones are ignored.
 const NAMES_MAX: usize = 16;
 
-/// How long the name service may take for all of them: who connects gives the whole opening a second,
-/// and a certificate with one name that nobody answers for is as good as one without it.
+/// Timeout for all lookups together. The connecting peer allows one second for the whole handshake, and one name
+/// that does not resolve must not invalidate the certificate.
 const LOOK_UPS_LIMIT: Duration = Duration::from_millis(800);
 
-/// Names that are looked up at once, for all connections: each takes a thread for as long as the
-/// name service likes.
+/// Limits concurrent lookups across all connections, because each blocks a thread until the resolver returns.
 static LOOK_UPS: Semaphore = Semaphore::const_new(NAMES_MAX);
 
 /// Compares a certificate with the address its connection comes from.
 ///
 /// # Errors
-/// What does not fit, in one line.
+/// A one-line description of the mismatch.
 pub(super) async fn check(
     certificate: &PeerCertificate,
     from: IpAddr,
@@ -61,7 +60,7 @@ pub(super) async fn check(
     ))
 }
 
-/// Whether one of them says so within [`LOOK_UPS_LIMIT`]; all are under way at once.
+/// Whether any of the concurrent lookups returns true within [`LOOK_UPS_LIMIT`].
 async fn any<F: Future<Output = bool>>(answers: impl Iterator<Item = F>) -> bool {
     let mut answers: FuturesUnordered<F> = answers.collect();
     let found = async {
@@ -101,8 +100,8 @@ async fn name_of(address: IpAddr) -> Option<String> {
     look_up(move || dns_lookup::lookup_addr(&address).ok()).await
 }
 
-/// Asks the system, when one of the places is free. A name service that does not answer keeps the
-/// thread for longer than anybody waits, and its place with it.
+/// Runs a system lookup once a permit is free. A hung resolver keeps the thread, and the permit, even after the
+/// caller has timed out.
 async fn look_up<A: Send + 'static>(ask: impl FnOnce() -> Option<A> + Send + 'static) -> Option<A> {
     let place = LOOK_UPS.acquire().await.ok()?;
     let answer = tokio::task::spawn_blocking(move || {
@@ -112,7 +111,7 @@ async fn look_up<A: Send + 'static>(ask: impl FnOnce() -> Option<A> + Send + 'st
     answer.await.ok()?
 }
 
-/// Whether a wildcard for `domain` covers `name`: one label stands in its place.
+/// Whether a wildcard for `domain` covers `name`. The wildcard matches exactly one label.
 fn is_below(name: &str, domain: &str) -> bool {
     let name = name.trim_end_matches('.');
     name.split_once('.').is_some_and(|(_, rest)| rest.eq_ignore_ascii_case(domain))
@@ -163,8 +162,8 @@ mod tests {
         assert!(comes_from(&[], &["*.nowhere.invalid"]).await.is_err());
     }
 
-    /// They were asked for one after the other once: a name whose servers were gone used up the time of
-    /// the whole opening, and a member whose certificate was good could not connect.
+    /// Regression test: lookups ran sequentially, so one name with dead DNS servers used up the handshake timeout
+    /// and a member with a valid certificate could not connect.
     #[tokio::test(start_paused = true)]
     async fn a_name_that_is_not_answered_holds_up_no_other() {
         let begin = tokio::time::Instant::now();

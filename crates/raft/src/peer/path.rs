@@ -1,9 +1,9 @@
-//! The ways between this member and one other.
+//! The connections between this member and one peer.
 //!
-//! Two things may be wrong with them while both members are well. A firewall or a route lets
-//! connections through in one direction only: then whoever cannot open one has the other end open it,
-//! and on that connection the two change places. And a connection whose packets are lost looks open
-//! for minutes: once the other end answers over a new one first, all the old ones are given up.
+//! Two network faults can occur while both members are healthy. First, a firewall or route may allow connections in
+//! one direction only. The blocked side then asks its peer to open one (a call-back), and the two swap roles on it.
+//! Second, a connection whose packets are dropped looks open for minutes. Once the peer responds on a new
+//! connection first, all the old ones are abandoned.
 
 use std::collections::HashMap;
 use std::io;
@@ -22,22 +22,21 @@ use super::frame::{Frame, Kind};
 use super::opening::{CONNECT_TIMEOUT, Opened};
 use super::recall::Tallies;
 
-/// How long what was written to a connection may still arrive after it was given up, and answers come
-/// in: as long as a client waits. It may have been given up for nothing, on a machine that is short of
-/// processors.
+/// How long an abandoned connection stays open to deliver written data and receive responses: as long as a client
+/// waits. On a CPU-starved machine it may have been abandoned by mistake.
 const LINGER: Duration = Duration::from_secs(10);
 
-/// What a member keeps of its ways to one peer.
+/// The state of all connections to one peer.
 pub(crate) struct Path {
     /// The connections that this member uses, whoever opened them.
     in_use: Mutex<Vec<InUse>>,
-    /// Where replies go of the connection over which the peer last asked whether this member is there.
+    /// The reply channel of the connection on which the peer last sent an echo. Call-back requests are sent on it.
     way_back: watch::Sender<Option<mpsc::Sender<Frame>>>,
-    /// Who waits for a connection that the peer has been asked to open, by its number.
+    /// The waiters for requested call-backs, by connection number.
     awaited: Mutex<HashMap<u64, oneshot::Sender<Opened>>>,
-    /// How many connections to the peer have got a number.
+    /// The next connection number.
     numbered: AtomicU64,
-    /// What was taken from the connections on which the peer asks.
+    /// The counts of proposals accepted on the peer's connections.
     pub(super) tallies: Tallies,
 }
 
@@ -50,7 +49,8 @@ pub(super) struct InUse {
 }
 
 impl Default for Path {
-    /// Numbers begin at a random place: the peer must not take a connection for one of an earlier process.
+    /// Numbers start at a random value, so that the peer does not confuse a connection with one of an earlier
+    /// process.
     fn default() -> Self {
         Self {
             in_use: Mutex::default(),
@@ -68,28 +68,27 @@ impl Path {
         self.numbered.fetch_add(1, Relaxed)
     }
 
-    /// Takes note of a connection, until it ends or is given up.
+    /// Registers a connection until it closes or is abandoned.
     pub(super) fn is_used(&self, connection: InUse) {
         let mut in_use = self.in_use.lock();
         in_use.retain(|known| known.state.strong_count() > 0);
         in_use.push(connection);
     }
 
-    /// Whether connections are in use that the peer was called to open, or such that it was not.
+    /// Whether any open connection is a call-back (if `called_back`) or was dialled directly (if not).
     pub(super) fn uses(&self, called_back: bool) -> bool {
         let is_open = |known: &InUse| known.state.upgrade().is_some_and(|state| state.is_open());
         let in_use = self.in_use.lock();
         in_use.iter().any(|known| known.is_called_back == called_back && is_open(known))
     }
 
-    /// Gives up every connection to the peer: requests take new ones from here on, and nobody waits for
-    /// the answers to earlier ones.
+    /// Abandons every connection to the peer. New requests use new connections, and pending requests fail.
     pub(super) fn give_up(&self) {
         self.give_up_those(|_| true);
     }
 
-    /// Gives up those that the peer was called to open, or the others, but for any over which something
-    /// has come in since `then`: a snapshot may be on its way there.
+    /// Abandons the call-back connections (if `called_back`) or the dialled ones, except any that received data
+    /// since `then`: a snapshot transfer may be running on it.
     pub(super) fn give_up_way(&self, called_back: bool, then: Instant) {
         let is_alive =
             |known: &InUse| known.state.upgrade().is_some_and(|state| state.has_heard_since(then));
@@ -109,7 +108,7 @@ impl Path {
         });
     }
 
-    /// The peer has asked over a connection of its own, whose replies go this way.
+    /// Records the reply channel of the connection on which the peer has just sent an echo.
     pub(super) fn is_heard_over(&self, replies: &mpsc::Sender<Frame>) {
         self.way_back.send_if_modified(|known| {
             let is_new = known.as_ref().is_none_or(|known| !known.same_channel(replies));
@@ -125,8 +124,8 @@ impl Path {
         self.way_back.borrow().as_ref().is_some_and(|way| !way.is_closed())
     }
 
-    /// Asks the peer to open a connection to this member, and waits for it. The way to ask may be lost as
-    /// well; the peer finds another one then, and is asked again.
+    /// Requests a call-back and waits for the connection. The connection that carries the request may be dead too;
+    /// the peer then opens a new one, and the request is repeated on it.
     pub(super) async fn call(&self) -> io::Result<Opened> {
         let number = self.next_number();
         let (arrived, awaited) = oneshot::channel();
@@ -142,12 +141,12 @@ impl Path {
         opened.ok().and_then(Result::ok).ok_or_else(|| io::ErrorKind::TimedOut.into())
     }
 
-    /// Asks for a connection over every way that leads to the peer from now on.
+    /// Sends the call-back request on the current reply channel and on every later one.
     async fn ask_for(&self, number: u64) {
         let mut ways = self.way_back.subscribe();
         loop {
             if let Some(way) = ways.borrow_and_update().as_ref() {
-                // One that is full or closed is as good as lost.
+                // A full or closed channel is treated as a dead connection.
                 let _ = way.try_send(Frame::new(Kind::CallBack, number, Bytes::new()));
             }
             if ways.changed().await.is_err() {
@@ -156,10 +155,10 @@ impl Path {
         }
     }
 
-    /// The peer has opened a connection because it was asked to.
+    /// Delivers a call-back connection to its waiter.
     pub(super) fn is_called_back(&self, number: u64, opened: Opened) {
         if let Some(caller) = self.awaited.lock().remove(&number) {
-            // It may have opened one itself in the meantime.
+            // The waiter may have dialled a connection itself in the meantime.
             let _ = caller.send(opened);
         }
     }
@@ -169,8 +168,8 @@ impl Path {
 mod tests {
     use super::*;
 
-    /// Connections in both directions may be lost at once. The peer was asked over the lost one only, and
-    /// again after more than two seconds.
+    /// Regression test: connections in both directions may die at once. The call-back was requested only on the
+    /// dead one, and repeated after more than two seconds.
     #[tokio::test(start_paused = true)]
     async fn a_peer_that_comes_by_another_way_is_asked_there_too() {
         let path = Path::default();
@@ -181,7 +180,7 @@ mod tests {
             let first = lost_asked.recv().await.map(|call| (call.kind, call.number));
             path.is_heard_over(&way);
             assert_eq!(asked.recv().await.map(|call| (call.kind, call.number)), first);
-            // The same way is no news.
+            // The same channel does not trigger another request.
             path.is_heard_over(&way);
             assert!(asked.try_recv().is_err());
         };

@@ -26,7 +26,7 @@ use crate::stop_reason::StopReason;
 use crate::types::{Peer, StoredMembership};
 use crate::url::PeerAddress;
 
-/// What a member says whose data directory is not the one the cluster knows.
+/// The error message for a member whose incarnation differs from the one that the cluster has recorded.
 fn other_incarnation(member: u64, pinned: Incarnation) -> String {
     format!(
         "member {member:x} has another data directory (incarnation {pinned}): this one is a copy or \
@@ -44,24 +44,25 @@ pub(crate) struct Local {
     pub(crate) hooks: Arc<dyn Hooks>,
     /// Opens connections to the others.
     pub(crate) dialer: Dialer,
-    /// Peers told about in the log already, so that a lasting refusal is one line, not thousands.
+    /// Peers whose rejection was already logged, so that a persistent rejection is logged only once.
     complained: Mutex<HashSet<u64>>,
     /// The members of the newest membership in the log. It counts before it is applied: the first
     /// votes of a new cluster are cast when nothing has been applied yet.
     members: Mutex<HashMap<u64, Peer>>,
-    /// Where members say they are reached, while the membership says otherwise.
+    /// Announced peer URLs that the membership does not have yet.
     hints: Mutex<HashMap<u64, Vec<String>>>,
-    /// The same of members that are held. Raft never dials these; they let members that all move find each other.
+    /// Like `hints`, for members that are held out of raft. Raft never dials these URLs; they let members that all
+    /// moved at once find each other.
     pub(crate) held_hints: Mutex<HashMap<u64, Vec<String>>>,
-    /// This member is leaving by its own wish: its removal is no surprise.
+    /// This member is leaving at its own request, so its removal is expected.
     pub(crate) leaving: AtomicBool,
     /// Tells this process from another one that runs on a copy of its data directory.
     pub(crate) process: u64,
-    /// It may be such a copy, and neither opens nor accepts raft connections.
+    /// This process may be such a copy, and neither opens nor accepts raft connections.
     pub(crate) is_held: AtomicBool,
-    /// It leads, and no majority answers: it sends no heartbeats.
+    /// This member is the leader but has no quorum, so it sends no heartbeats.
     pub(super) is_cut_off: AtomicBool,
-    /// A peer said that this member was taken out.
+    /// A peer has reported that this member was removed.
     is_dismissed: AtomicBool,
     /// A peer, or the log, says that this member has been removed.
     pub(crate) removal_learnt: watch::Sender<bool>,
@@ -69,7 +70,7 @@ pub(crate) struct Local {
     heard: Mutex<Instant>,
     /// Counters by peer: of the members, and of those that are connected without being one.
     traffic: Mutex<HashMap<u64, Arc<Traffic>>>,
-    /// The ways to each peer, the same for all its connections.
+    /// The state shared by all connections to each peer.
     paths: Mutex<HashMap<u64, Arc<Path>>>,
     pub(super) high_water: HighWater,
     pub(crate) forks: ForkDetector,
@@ -127,7 +128,7 @@ impl Local {
         }
     }
 
-    /// A leader, or who takes itself for one, sent something.
+    /// Records a message from a member that claims to be the leader.
     pub(super) fn hears(&self) {
         *self.heard.lock() = Instant::now();
     }
@@ -137,20 +138,20 @@ impl Local {
         self.heard.lock().elapsed()
     }
 
-    /// Learns what the membership says of a member.
+    /// Records a member's entry in the newest membership.
     pub(crate) fn learn(&self, member: u64, peer: &Peer) {
         self.members.lock().insert(member, peer.clone());
         self.held_hints.lock().retain(|id, urls| *id != member || *urls != peer.peer_urls);
         self.hints.lock().retain(|id, urls| *id != member || *urls != peer.peer_urls);
     }
 
-    /// Takes note of where a member says it is reached; tried before what the membership says.
+    /// Records a member's announced peer URLs. They are tried before those in the membership.
     pub(crate) fn hint(&self, member: u64, peer_urls: &[String]) {
         self.held_hints.lock().remove(&member);
         self.hints.lock().insert(member, peer_urls.to_vec());
     }
 
-    /// All of these URLs.
+    /// All announced peer URLs, including those of held members.
     pub(crate) fn hinted(&self) -> Vec<String> {
         let of = |hints: &Mutex<HashMap<u64, Vec<String>>>| -> Vec<String> {
             hints.lock().values().flatten().cloned().collect()
@@ -158,7 +159,7 @@ impl Local {
         [of(&self.hints), of(&self.held_hints)].concat()
     }
 
-    /// The data directory of a member: what the membership says, else what this member met first.
+    /// A member's incarnation: the one in the membership, or else the one pinned at first contact.
     pub(crate) fn incarnation_of(&self, member: u64, peer: &Peer) -> Option<Incarnation> {
         if member == self.member {
             return Some(self.incarnation);
@@ -166,7 +167,7 @@ impl Local {
         peer.incarnation.map(Incarnation).or_else(|| self.data_dir.pinned(MemberId(member)))
     }
 
-    /// What the membership says of a member's data directory; the newest in the log first.
+    /// A member's incarnation according to the newest membership in the log, or else the applied one.
     fn recorded_incarnation(&self, member: u64) -> Option<Incarnation> {
         let newest = self.members.lock().get(&member).and_then(|peer| peer.incarnation);
         let applied = || {
@@ -187,7 +188,7 @@ impl Local {
         self.traffic.lock().get(&member).and_then(|traffic| traffic.last_heard())
     }
 
-    /// The same, and before the first frame the time since this member first tried to reach it.
+    /// Like [`Self::last_heard`]. Before the first frame, the time since this member first tried to reach the peer.
     pub(crate) fn silence_of(&self, member: u64) -> Duration {
         self.traffic.lock().get(&member).map_or(Duration::ZERO, |traffic| traffic.silence())
     }
@@ -197,7 +198,7 @@ impl Local {
         self.traffic.lock().get(&member).is_some_and(|traffic| traffic.has_hung_up())
     }
 
-    /// Time since a member answered that it is there; `None` for one that is not asked.
+    /// Time since a member last responded to an echo; `None` for a member that is not being checked.
     pub(crate) fn unanswered(&self, member: u64) -> Option<Duration> {
         self.traffic.lock().get(&member).map(|traffic| traffic.unanswered())
     }
@@ -210,7 +211,7 @@ impl Local {
         self.high_water.retain(&keep);
         self.forks.retain(&keep);
         self.complained.lock().retain(|id| keep(*id));
-        // A leader talks to a joiner before the joiner knows it as a member.
+        // A leader contacts a joining member before that member knows the membership, so keep entries in use.
         self.traffic.lock().retain(|id, traffic| keep(*id) || Arc::strong_count(traffic) > 1);
         self.paths.lock().retain(|id, path| keep(*id) || Arc::strong_count(path) > 1);
     }
@@ -220,12 +221,12 @@ impl Local {
         self.traffic.lock().entry(peer).or_default().clone()
     }
 
-    /// The ways to a peer.
+    /// The state shared by all connections to a peer.
     pub(super) fn path(&self, peer: u64) -> Arc<Path> {
         self.paths.lock().entry(peer).or_default().clone()
     }
 
-    /// What the counters say, by id.
+    /// The traffic statistics of all peers, ordered by ID.
     pub(crate) fn peer_stats(&self) -> Vec<PeerStats> {
         let traffic = self.traffic.lock();
         let mut stats: Vec<_> =
@@ -254,10 +255,9 @@ impl Local {
         hinted.iter().chain(known).filter_map(|url| PeerAddress::parse(url)).collect()
     }
 
-    /// Whether the other end is who it must be: this cluster, a member that was not removed, and
-    /// the data directory that the membership names. Only while it names none, the one that was
-    /// seen first under that id; the first sight is made durable before anything the peer says
-    /// counts.
+    /// Verifies a peer's identity: it belongs to this cluster, was not removed, and has the incarnation in the
+    /// membership. While the membership has none, the first incarnation seen for that member ID is required. That
+    /// pin is made durable before any message from the peer is processed.
     pub(super) fn check_peer(&self, hello: &Hello) -> Result<(), Refusal> {
         let refuse = |removed, text| Err(Refusal { removed, text, heir: None });
         if hello.cluster != self.cluster {
@@ -297,19 +297,19 @@ impl Local {
         Ok(())
     }
 
-    /// A peer says that this member was taken out. What follows is the same as when the log says so.
+    /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.
     pub(super) fn hear_farewell(&self) {
         self.is_dismissed.store(true, Ordering::Release);
         self.machine.membership_applied.notify_one();
     }
 
-    /// Whether this member is one no more, by what it has applied or was told.
+    /// Whether this member was removed, according to its applied state or a peer's notice.
     pub(crate) fn is_removed(&self) -> bool {
         self.is_dismissed.load(Ordering::Acquire) || self.machine.is_removed(self.member)
     }
 
-    /// Notes on disk that this member has been removed, and tells who waits for that. False when
-    /// it is leaving and the removal is what it wanted.
+    /// Records this member's removal on disk and notifies waiters. Returns false if the member is leaving and
+    /// requested the removal.
     pub(crate) fn learn_of_removal(&self) -> bool {
         let is_surprise = !self.leaving.load(Ordering::Acquire);
         if is_surprise && let Err(error) = blocking(|| self.data_dir.retire(Standing::Removed)) {
@@ -340,7 +340,8 @@ impl Local {
         self.hooks.fatal(StopReason::Superseded);
     }
 
-    /// A peer will not talk to us. Being removed ends this member; anything else is for a person.
+    /// Handles a rejected handshake. A removal or recovery stops this member; other reasons are logged for the
+    /// operator.
     pub(super) fn refused_by(&self, target: u64, refusal: &Refusal) {
         if let Some(heir) = refusal.heir {
             let peer_urls = self.addresses(target).iter().map(ToString::to_string).collect();
@@ -361,7 +362,7 @@ impl Local {
         let traffic = all.entry(member).or_insert_with(|| Arc::new(Traffic::aged(age)));
         traffic.forget();
         if traffic.silence() < age {
-            // It began later than that.
+            // The counters were created less than `age` ago.
             *traffic = Arc::new(Traffic::aged(age));
         }
     }
@@ -376,7 +377,7 @@ pub(crate) struct Pool {
 }
 
 impl Pool {
-    /// `notices` receives what a peer, by its id, says without having been asked.
+    /// `notices` receives each unsolicited message, with the peer's ID.
     pub(crate) fn new(
         local: Arc<Local>,
         notices: impl Fn(u64, Notice) + Send + Sync + 'static,
@@ -399,12 +400,12 @@ impl Pool {
         self.shared(&self.proposals, target)
     }
 
-    /// Learns what the membership says of a member.
+    /// Records a member's entry in the newest membership.
     pub(crate) fn learn(&self, member: u64, peer: &Peer) {
         self.local.learn(member, peer);
     }
 
-    /// Whether an alarm CORRUPT names this member.
+    /// Whether this member has a CORRUPT alarm.
     pub(super) fn is_fenced(&self) -> bool {
         self.local.machine.fenced().contains(&MemberId(self.local.member))
     }
@@ -419,7 +420,7 @@ impl Pool {
         self.local.machine.backend.size_bytes()
     }
 
-    /// A link of the caller's own.
+    /// Creates a link that is not shared with other callers.
     pub(crate) fn own(&self, target: u64) -> Link {
         let notices = self.notices.clone();
         Link::new(self.local.clone(), target, Arc::new(move |notice| notices(target, notice)))

@@ -1,7 +1,7 @@
-//! What a process holds, told along with who it is to those that ask for it.
+//! The state of a process's data directory, sent with the discovery response on request.
 //!
-//! The question ends with [`TAG`], which earlier releases do not read; the answer of one that does begins
-//! with it.
+//! The request ends with [`TAG`], which earlier releases ignore. A release that supports it starts its response
+//! with the same tag.
 
 use bytes::{Buf, Bytes, BytesMut};
 use openraft::async_runtime::watch::WatchReceiver;
@@ -17,7 +17,7 @@ use crate::owner::Owner;
 
 pub(super) const TAG: &[u8] = b"quorate presence";
 
-/// Who answers, and with what on its disk.
+/// The responding process and the state of its disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Presence {
     pub(crate) agent: Agent,
@@ -25,13 +25,13 @@ pub(crate) struct Presence {
     pub(crate) holding: Holding,
 }
 
-/// What is on a disk.
+/// The state of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Holding {
-    /// Nothing; with its incarnation when it may found a cluster.
+    /// Empty. `offer` is its incarnation if it may bootstrap a cluster.
     Empty { offer: Option<[u8; 16]> },
-    /// The data of a member that is no more.
+    /// The data of a member that was removed or has left.
     Retired,
     /// Data that cannot be used.
     Corrupt,
@@ -39,28 +39,28 @@ pub(crate) enum Holding {
     RolledBack { last: (u64, u64) },
     /// Data of a member that is about to start.
     Starting,
-    /// Its raft runs.
+    /// The member's raft is running.
     Running(Running),
 }
 
-/// What a running member knows.
+/// The state that a running member reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Running {
     pub(crate) has_quorum: bool,
     /// Term and index of the end of its log.
     pub(crate) last: Option<(u64, u64)>,
-    /// Members that were removed because there are to be fewer.
+    /// Members that were removed by a scale-down.
     pub(crate) scaled_in: Vec<u64>,
-    /// Those that had served, and that an operator removed.
+    /// Members that had started and were removed by an operator.
     pub(crate) dismissed: Vec<u64>,
-    /// A random number of the process.
+    /// A random ID of the process.
     pub(crate) process: Option<u64>,
-    /// It runs on a copy of another running member's data directory, and takes no part.
+    /// The process runs on a copy of another running member's data directory and stays out of raft.
     pub(crate) is_copy: bool,
     /// Peer URLs that members have announced, and that its membership does not have yet.
     pub(crate) announced: Vec<String>,
-    /// It has no data yet, and an archive with those of the cluster before a recovery.
+    /// The member has no data yet but has an archive of the cluster's data from before a recovery.
     pub(crate) keeps_predecessor: bool,
     /// The size of its database file.
     pub(crate) database_bytes: u64,
@@ -71,7 +71,7 @@ pub(crate) struct Running {
 }
 
 impl Presence {
-    /// Of a member that runs.
+    /// Describes this running member.
     pub(crate) fn of(shared: &Shared) -> Self {
         let owner = blocking(|| Owner::of(&shared.local.data_dir));
         let listed = shared.members().into_iter().find(|it| it.id.0 == shared.local.member);
@@ -107,7 +107,7 @@ impl Presence {
         buffer.freeze()
     }
 
-    /// Takes it from the front of an answer, if it is there.
+    /// Decodes a presence from the front of a response, if it has one.
     pub(super) fn take(answer: &mut Bytes) -> Result<Option<Self>, DecodeError> {
         if !answer.starts_with(TAG) {
             return Ok(None);
@@ -119,7 +119,7 @@ impl Presence {
 }
 
 impl Shared {
-    /// Whether this member leads a majority, or hears from one that leads.
+    /// Whether this member is a leader with a quorum, or has recently heard from a leader.
     pub(crate) fn sees_quorum(&self) -> bool {
         let leadership = *self.leadership.borrow();
         match leadership.is_self {

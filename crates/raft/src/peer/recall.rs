@@ -1,10 +1,9 @@
-//! Which proposals have arrived that went over a connection which is lost.
+//! Determines which proposals arrived over a connection that was lost.
 //!
-//! A connection delivers what was written to it in order, up to somewhere. So one end notes the order of
-//! its proposals and the other end counts them. After the loss one question over a new connection says
-//! where the two part: from then on the other end takes nothing more from the lost one, so what it had
-//! not taken certainly gets into no log, and is proposed again at once. Without that a client would wait
-//! until its time is over.
+//! A connection delivers a prefix of what was written to it. The sender records the order of its proposals and the
+//! receiver counts them. After the loss, one request on a new connection fetches that count, and the receiver
+//! accepts nothing more from the lost connection. The remaining proposals therefore certainly enter no log and are
+//! proposed again immediately. Otherwise their clients would wait until they time out.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -18,21 +17,21 @@ use crate::waiters::PROPOSALS_IN_FLIGHT_MAX;
 /// Connections of one peer whose counts are kept. It uses about five at a time.
 const TALLIES_MAX: usize = 64;
 
-/// Set in a count that is final.
+/// A flag bit that marks a count as final.
 const FINAL: u64 = 1 << 63;
 
-/// Counts the proposals that were taken from one connection.
+/// Counts the proposals accepted from one connection.
 #[derive(Debug, Default)]
 pub(super) struct Tally(AtomicU64);
 
 impl Tally {
-    /// Whether one more may be taken; then it is counted.
+    /// Counts one more proposal. Returns false if the count is final and the proposal must be rejected.
     pub(super) fn take(&self) -> bool {
         let count = |count| (count & FINAL == 0).then_some(count + 1);
         self.0.fetch_update(AcqRel, Acquire, count).is_ok()
     }
 
-    /// The number taken, which stays the same from here on.
+    /// Makes the count final and returns it.
     fn close(&self) -> u64 {
         self.0.fetch_or(FINAL, AcqRel) & !FINAL
     }
@@ -47,7 +46,7 @@ impl Tallies {
     pub(super) fn begin(&self, connection: u64) -> Arc<Tally> {
         let mut tallies = self.0.lock();
         if tallies.len() == TALLIES_MAX {
-            // Of a connection that has ended, if there is one.
+            // Evict the count of a closed connection if there is one.
             let ended = tallies.iter().position(|(_, tally)| Arc::strong_count(tally) == 1);
             tallies.remove(ended.unwrap_or_default());
         }
@@ -56,8 +55,8 @@ impl Tallies {
         tally
     }
 
-    /// Ends the counting for a connection. `None` when it is not known: it was another process that took
-    /// proposals from it, or it was long ago.
+    /// Makes a connection's count final and returns it. `None` if the connection is unknown: an earlier process
+    /// served it, or its count was evicted.
     pub(super) fn close(&self, connection: u64) -> Option<u64> {
         let tallies = self.0.lock();
         let (_, tally) = tallies.iter().rev().find(|(number, _)| *number == connection)?;
@@ -71,14 +70,14 @@ pub(super) struct Written(Mutex<Notes>);
 
 #[derive(Default)]
 struct Notes {
-    /// How many were dropped from the front: nobody waits for them any more.
+    /// How many proposals were dropped from the front. No client waits for those any more.
     forgotten: u64,
     sequences: VecDeque<u64>,
     is_recalled: bool,
 }
 
 impl Written {
-    /// Notes a proposal that goes out now. False when it must not: nobody takes it at the other end.
+    /// Records a proposal that is about to be sent. Returns false if the peer no longer accepts any.
     pub(super) fn note(&self, sequence: u64) -> bool {
         let mut notes = self.0.lock();
         if notes.is_recalled {
@@ -92,12 +91,12 @@ impl Written {
         true
     }
 
-    /// Whether there is anything to ask for.
+    /// Whether no proposal is recorded.
     pub(super) fn is_empty(&self) -> bool {
         self.0.lock().sequences.is_empty()
     }
 
-    /// The other end has taken that many and takes no more: returns the others.
+    /// Given the peer's final count of accepted proposals, returns the sequence numbers of the rest.
     pub(super) fn recall(&self, taken: u64) -> VecDeque<u64> {
         let mut notes = self.0.lock();
         notes.is_recalled = true;

@@ -1,5 +1,4 @@
-//! The peer port of a process whose raft does not run yet: it answers the others' question who it is, and
-//! nothing else.
+//! Serves the peer port while raft is not running yet. Only discovery requests get a response.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -25,67 +24,67 @@ use crate::codec::Wire;
 use crate::config::PeerListener;
 use crate::machine::Lineage;
 
-/// Connections at once: some for each founder, the rest is room for garbage.
+/// Maximum concurrent connections: a few per initial member, plus headroom for stray connections.
 const CONNECTIONS_MAX: usize = 256;
 
-/// How long one may take from its first byte to its last.
+/// Timeout for a whole connection.
 const CONVERSATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Pause after a failed accept, so that running out of file descriptors does not spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// Founders, and calling clusters, remembered; there are fewer, unless somebody makes them up.
+/// Maximum number of initial members, and of calling clusters, that are remembered. Only forged IDs reach it.
 const VISITORS_MAX: usize = 64;
 
-/// What there is to say.
+/// The content of discovery responses.
 #[derive(Clone, Default)]
 struct Shown {
     founder: Option<Founder>,
-    /// With the cluster that its data are of; 0 without any.
+    /// The state of the disk, with the ID of the cluster that its data belongs to; 0 if it has none.
     presence: Option<(u64, Presence)>,
 }
 
-/// Answers as long as there is something to say.
+/// Responds to discovery requests once a response has been set.
 pub(crate) struct Reception {
     shown: watch::Sender<Shown>,
-    /// The founders that have asked, with their directories.
+    /// The incarnations of the initial members that have sent a request, by member ID.
     visitors: Mutex<HashMap<u64, Incarnation>>,
-    /// One that had not asked before, or with another directory, is there.
+    /// Signals a request from a new initial member, or from a known one with a new incarnation.
     newcomer: Notify,
-    /// The clusters that have called for a member at this address, and when they last did.
+    /// The clusters that have tried to reach a member at this address, and when they last did.
     callers: Mutex<HashMap<u64, Instant>>,
 }
 
 impl Reception {
-    /// One that says nothing yet: connections wait.
+    /// Creates a reception without a response. Connections wait until one is set.
     pub(crate) fn new() -> Self {
         let (visitors, newcomer) = (Mutex::default(), Notify::new());
         Self { shown: watch::Sender::default(), visitors, newcomer, callers: Mutex::default() }
     }
 
-    /// From now on it answers that `founder` is here and has nothing; `None` ends that.
+    /// Reports this process as the empty initial member `founder` from now on; `None` stops that.
     pub(crate) fn present(&self, founder: Option<Founder>) {
         self.shown.send_modify(|shown| shown.founder = founder);
     }
 
-    /// From now on it tells those who ask what it holds, and of which cluster.
+    /// Reports this disk state and cluster ID from now on.
     pub(crate) fn show(&self, cluster: u64, presence: Presence) {
         self.shown.send_modify(|shown| shown.presence = Some((cluster, presence)));
     }
 
-    /// Returns when a founder has asked that had not been heard of.
+    /// Waits for a request from a new initial member.
     pub(crate) async fn newcomer(&self) {
         self.newcomer.notified().await;
     }
 
-    /// The clusters that have called for one of their members here in the last `period`.
+    /// The clusters that have tried to reach one of their members at this address within `period`.
     pub(crate) fn callers(&self, period: Duration) -> Vec<u64> {
         let mut callers = self.callers.lock();
         callers.retain(|_, heard| heard.elapsed() < period);
         callers.keys().copied().collect()
     }
 
-    /// Answers on all sockets; never returns. Dropped, it leaves them open with whoever waits there.
+    /// Serves all sockets and never returns. Dropping the future leaves the sockets and their backlogs open.
     pub(crate) async fn serve(&self, listeners: &[PeerListener]) -> Infallible {
         join_all(listeners.iter().map(|listener| self.listen(listener))).await;
         std::future::pending().await
@@ -151,7 +150,7 @@ impl Reception {
             }
         }
         if asked.kind != Kind::Discover {
-            // A member of a cluster, which this one is not yet: it tries again.
+            // A raft peer, which this process cannot serve yet. The peer will retry.
             return Err(io::Error::new(io::ErrorKind::InvalidData, "no question who is here"));
         }
         if let Ok(visitor) = Founder::parse(&mut asked.payload.clone()) {

@@ -1,6 +1,7 @@
-//! Names in peer URLs, and what they resolved to last: members find each other while DNS is dead.
+//! Resolves the host names in peer URLs and caches the last result, so that members find each other during a DNS
+//! outage.
 //!
-//! An address that is another's by now does no harm, for the hand-shake names cluster and member.
+//! A stale address is harmless, because the handshake verifies the cluster ID and member ID.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,10 +12,10 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
-/// Names kept; the one that was not asked for the longest makes room.
+/// Maximum cached names. The least recently used one is evicted.
 const NAMES_MAX: usize = 256;
 
-/// How long DNS is waited for when there is an earlier answer; well within the time of a connection.
+/// How long to wait for DNS when there is a cached result. Well below the connect timeout.
 const PATIENCE: Duration = Duration::from_millis(250);
 
 /// Resolves `host:port`.
@@ -27,13 +28,13 @@ pub(super) struct Resolver {
 #[derive(Debug, Default)]
 struct Name {
     addresses: Vec<SocketAddr>,
-    /// When the last lookup began, and what closes when it ends. One at a time: each holds a thread for as
-    /// long as DNS is silent.
+    /// When the last lookup started, and a channel that closes when it ends. Only one runs at a time, because each
+    /// blocks a thread until DNS responds.
     lookup: Option<(Instant, watch::Receiver<()>)>,
 }
 
 impl Resolver {
-    /// Goes on from the lines of [`Self::lines`].
+    /// Restores the cache from the output of [`Self::lines`].
     pub(super) fn new(lines: &str) -> Self {
         let name = |line: &str| {
             let (authority, addresses) = line.split_once(' ')?;
@@ -52,10 +53,10 @@ impl Resolver {
         self.names.lock().iter().filter_map(line).collect()
     }
 
-    /// What DNS says now, else what it said last. The caller bounds the time.
+    /// Returns the current DNS result, or else the cached one. The caller applies a timeout.
     ///
     /// # Errors
-    /// When it has never said anything.
+    /// If the name has never been resolved.
     pub(super) async fn resolve(self: &Arc<Self>, authority: &str) -> io::Result<Vec<SocketAddr>> {
         if let Ok(address) = authority.parse() {
             return Ok(vec![address]);

@@ -37,17 +37,17 @@ use crate::machine::SnapshotData;
 use crate::node::Shared;
 use crate::types::{Snapshot, SnapshotMeta, TypeConfig, Vote};
 
-/// Connections at once that have not said yet who they are, TLS included.
+/// Maximum connections that have not completed their handshake, including TLS.
 const OPENINGS_MAX: usize = 1024;
 
-/// The largest first frame: a claim with the longest list of URLs is far below. Anybody may send it,
-/// and as many at once as there are openings.
+/// Maximum size of the first frame; the largest join request is far smaller. Any client may send one, on every
+/// connection that is still in its handshake.
 const FIRST_FRAME_BYTES_MAX: usize = 256 << 10;
 
-/// Addresses that the log names for a certificate that is not for them; later ones it does not.
+/// Maximum number of addresses that are logged for a SAN mismatch.
 const COMPLAINTS_MAX: usize = 64;
 
-/// How long a new connection may take to say who it is.
+/// Timeout for a new connection's handshake.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Other requests of one connection worked on at once; beyond it the connection is not read.
@@ -56,7 +56,7 @@ const REQUESTS_AT_ONCE: usize = 256;
 /// Replies waiting for the socket.
 const REPLIES_QUEUED_MAX: usize = 1024;
 
-/// When a claimant should ask again that met a member without a leader.
+/// The retry delay for a join request that reaches a member without a leader.
 const NO_LEADER_PAUSE_MS: u64 = 1_000;
 
 /// Pause after a failed accept, so that running out of file descriptors does not spin.
@@ -92,12 +92,12 @@ pub(crate) async fn serve(shared: Arc<Shared>, listener: PeerListener) {
     }
 }
 
-/// What a connection meets before it can say anything.
+/// The TLS and SAN checks that a connection passes before its first byte is read.
 #[derive(Clone)]
 pub(super) struct Entrance {
     door: Door,
     origin_check: Option<ReverseLookup>,
-    /// Addresses told about in the log already, so that a lasting refusal is one line.
+    /// Addresses that were already logged, so that a persistent rejection is logged only once.
     complained: Arc<SyncMutex<HashSet<IpAddr>>>,
 }
 
@@ -120,7 +120,7 @@ impl Entrance {
         Ok(entered.stream)
     }
 
-    /// The other side only sees its connection closed.
+    /// Logs a rejection here, because the peer only sees its connection closed.
     fn complain(&self, from: IpAddr, reason: &str) {
         let mut complained = self.complained.lock();
         if complained.len() < COMPLAINTS_MAX && complained.insert(from) {
@@ -129,7 +129,7 @@ impl Entrance {
     }
 }
 
-/// One connection from its first byte to its last.
+/// Serves one accepted connection, from the handshake until it closes.
 async fn converse(
     shared: Arc<Shared>,
     entrance: Entrance,
@@ -142,7 +142,7 @@ async fn converse(
         io::Result::Ok((stream, opened))
     };
     let opened = tokio::time::timeout(HELLO_TIMEOUT, place.wait_for(opening)).await;
-    // Out of time, or pushed out by others for being slow.
+    // Timed out, or evicted by newer connections for being slow.
     let opened = opened.ok().flatten().ok_or_else(|| io::Error::from(io::ErrorKind::TimedOut))?;
     let (mut stream, opened) = opened?;
     let (from, number) = match opened {
@@ -159,8 +159,8 @@ async fn converse(
     serve_session(shared, from, number, stream).await
 }
 
-/// Serves what a member asks on a connection, whoever has opened it, until it ends. The member knows
-/// it by `number`.
+/// Serves a member's requests on a connection, whichever side opened it, until it closes. `number` is the member's
+/// number for the connection.
 pub(super) async fn serve_session(
     shared: Arc<Shared>,
     from: u64,
@@ -182,13 +182,13 @@ pub(super) async fn serve_session(
 
 /// What a connection is opened for.
 enum Opening {
-    /// A member that has said who it is, and its number for the connection.
+    /// A session with an identified member, and that member's number for the connection.
     Session(Hello, u64),
-    /// A single question of somebody who may have no identity.
+    /// A single request from a process that may have no identity.
     Question(Frame),
-    /// A member that was asked to open it, by the number it was given: this member asks on it.
+    /// A call-back that this member requested, with its number. This member sends the requests on it.
     CalledBack(Hello, u64),
-    /// A page; its first bytes are read.
+    /// An HTTP request, with the bytes already read.
     Page([u8; PREFACE.len()]),
 }
 
@@ -220,8 +220,8 @@ async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<Opening> {
     }
 }
 
-/// Answers the one question a connection was opened for. A claim goes to the leader, which may
-/// take as long as any request of a client.
+/// Responds to a single-request connection. A join request is forwarded to the leader and may take as long as a
+/// client request.
 async fn answer_question(shared: &Shared, stream: &mut Stream, asked: Frame) -> io::Result<()> {
     let mut payload = asked.payload;
     let answer = match asked.kind {
@@ -240,7 +240,7 @@ async fn answer_question(shared: &Shared, stream: &mut Stream, asked: Frame) -> 
     written.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
-/// Answers a request for a page.
+/// Responds to an HTTP request.
 async fn answer_page(shared: &Shared, stream: &mut Stream, first: &[u8]) -> io::Result<()> {
     let version = shared.local.machine.store.read(|store| store.cluster_version().map(Into::into));
     let facts = web::Facts { cluster: shared.local.cluster, version, members: shared.members() };
@@ -250,7 +250,7 @@ async fn answer_page(shared: &Shared, stream: &mut Stream, first: &[u8]) -> io::
         .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
-/// Has the leader answer a claim.
+/// Forwards a join request to the leader.
 async fn pass_on(shared: &Shared, claim: &Claim) -> ClaimAnswer {
     let answer = shared.call_leader(Method::Claim as u8, claim.to_bytes()).await;
     match answer.map(|mut answer| ClaimAnswer::parse(&mut answer)) {
@@ -318,7 +318,7 @@ struct Session {
     replies: mpsc::Sender<Frame>,
     appends: Option<mpsc::Sender<(Append, AppendEntriesRequest<TypeConfig>)>>,
     snapshot: Option<Incoming>,
-    /// Of the proposals taken from this connection.
+    /// Counts the proposals accepted from this connection.
     tally: Arc<Tally>,
     working: Arc<Semaphore>,
     tasks: JoinSet<()>,
@@ -358,10 +358,11 @@ impl Session {
             while self.tasks.try_join_next().is_some() {}
             if self.shared.local.machine.is_removed(self.from) {
                 if self.working.available_permits() < REQUESTS_AT_ONCE {
-                    // What it asked before is answered first: that may be its removal.
+                    // Flush pending responses before closing the connection: one may confirm this peer's own
+                    // removal.
                     continue;
                 }
-                // Its next hand-shake tells it why.
+                // The peer learns the reason in its next handshake.
                 return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "it was removed"));
             }
             if self.shared.local.is_rolled_back()
@@ -500,8 +501,8 @@ fn no_snapshot() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "a piece of a snapshot that was not begun")
 }
 
-/// Answers what is not an append, a snapshot or a proposal. An undecodable request ends in no
-/// answer: the other side is broken.
+/// Handles any request except appends, snapshots and proposals. An undecodable request gets no response, because
+/// the sender is faulty.
 async fn answer(shared: &Shared, from: u64, frame: Frame) -> Result<Frame, DecodeError> {
     let mut payload = frame.payload;
     let answer = match frame.kind {

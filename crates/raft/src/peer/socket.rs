@@ -1,7 +1,7 @@
-//! Connections between members: over the network, or by a file between members of one machine.
+//! Connections between members, over TCP or a Unix socket.
 //!
-//! Both are streams that are read and written by their descriptor alone. So one by a file is handled in
-//! the type of the other kind, and whatever speaks over them is compiled once; it only has no address.
+//! Both are streams that are read and written through their file descriptor alone. A Unix stream is therefore
+//! wrapped in a `TcpStream`, so that the protocol code is compiled once. Such a stream has no IP address.
 
 use std::fmt::Debug;
 use std::io;
@@ -16,9 +16,9 @@ use crate::url::PeerAddress;
 /// An open socket for peers.
 #[derive(Debug)]
 pub enum PeerSocket {
-    /// At an address.
+    /// A TCP listener.
     Tcp(TcpListener),
-    /// At a file, and whatever is to live as long as the socket.
+    /// A Unix socket, and a guard that must live as long as the socket.
     Unix(UnixListener, Box<dyn Debug + Send + Sync>),
 }
 
@@ -34,7 +34,7 @@ impl PeerSocket {
         })
     }
 
-    /// Waits for a connection; tells for a person where it comes from.
+    /// Accepts a connection and returns it with a description of its source, for logging.
     pub(crate) async fn accept(&self) -> io::Result<(TcpStream, String)> {
         match self {
             Self::Tcp(listener) => {
@@ -100,14 +100,14 @@ async fn connect_one(local: Option<IpAddr>, remote: SocketAddr) -> io::Result<Tc
     socket.connect(remote).await
 }
 
-/// Has small messages sent at once, and tells where the other side is; `None` is this machine.
+/// Sets `TCP_NODELAY` and returns the peer's IP address; `None` for a Unix socket.
 pub(super) fn prepare(stream: &TcpStream) -> io::Result<Option<IpAddr>> {
     match stream.peer_addr() {
         Ok(address) => {
             stream.set_nodelay(true)?;
             Ok(Some(address.ip().to_canonical()))
         }
-        // Of a kind that has no IP address; a connection that has ended is another error.
+        // A Unix socket has no IP address. A closed connection gives a different error.
         Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(None),
         Err(error) => Err(error),
     }

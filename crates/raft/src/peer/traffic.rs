@@ -1,4 +1,4 @@
-//! What goes over the connections with a peer, in both directions and whoever opened them.
+//! Traffic statistics for all connections with a peer, in both directions.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -26,9 +26,9 @@ pub(crate) struct Traffic {
     pub(super) snapshots_sent: Arc<Transfers>,
     pub(super) snapshots_received: Arc<Transfers>,
     born: Instant,
-    /// Milliseconds from `born` to the last sign of the peer's raft, plus one; 0 before the first.
+    /// Milliseconds from `born` to the peer's last raft message, plus one; 0 before the first.
     heard_ms: AtomicU64,
-    /// The same of the last answer to the question whether the peer is there.
+    /// Like `heard_ms`, for the peer's last echo response.
     answered_ms: AtomicU64,
 }
 
@@ -62,30 +62,30 @@ impl Traffic {
         self.received_bytes.fetch_add(bytes as u64, Relaxed);
     }
 
-    /// What came in is a sign of the peer's raft. An echo is none: it comes from a process whose raft
-    /// stands still as well.
+    /// Records a message from the peer's raft. Echoes do not count: a process sends them even if its raft is
+    /// stalled.
     pub(super) fn heard(&self) {
         self.heard_ms.store(self.now_ms() + 1, Relaxed);
     }
 
-    /// The peer answered that it is there, which its process does.
+    /// Records an echo response, which shows only that the peer's process is running.
     pub(super) fn answered(&self) {
         self.answered_ms.store(self.now_ms() + 1, Relaxed);
     }
 
-    /// Time since that, or since there is anything to count.
+    /// Time since the last echo response, or since these counters were created.
     pub(super) fn unanswered(&self) -> Duration {
         let last = self.answered_ms.load(Relaxed).saturating_sub(1);
         self.born.elapsed().saturating_sub(Duration::from_millis(last))
     }
 
-    /// Time since the last sign of the peer's raft; `None` before the first.
+    /// Time since the peer's last raft message; `None` before the first.
     pub(super) fn last_heard(&self) -> Option<Duration> {
         let at = self.heard_ms.load(Relaxed).checked_sub(1)?;
         Some(self.born.elapsed().saturating_sub(Duration::from_millis(at)))
     }
 
-    /// The same, or the time since there is anything to count.
+    /// Like [`Self::last_heard`], or else the time since these counters were created.
     pub(super) fn silence(&self) -> Duration {
         self.last_heard().unwrap_or_else(|| self.born.elapsed())
     }
@@ -140,7 +140,7 @@ impl Traffic {
 
 #[cfg(test)]
 impl Traffic {
-    /// Counters that are older than they are.
+    /// Counters that appear to have been created `age` ago.
     pub(super) fn aged(age: Duration) -> Self {
         let born = Instant::now().checked_sub(age).expect("the machine runs for longer");
         Self { born, ..Self::default() }

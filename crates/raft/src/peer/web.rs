@@ -1,8 +1,7 @@
-//! The pages of the peer port, which are no peer protocol: `GET /members` and `GET /version`, as etcd
-//! has them.
+//! The HTTP endpoints of the peer port, `GET /members` and `GET /version`, as in etcd.
 //!
-//! Proxies are told peer addresses (`name=peer-url,...`) and learn from the first where clients are
-//! served. They tell what every client may know, and change nothing.
+//! Proxies are configured with peer addresses (`name=peer-url,...`) and learn the client URLs from `/members`. Both
+//! endpoints are read-only and expose only what any client may know.
 
 use std::fmt::Write;
 use std::io;
@@ -15,16 +14,16 @@ use crate::members::MemberInfo;
 /// Longest request that is read, in bytes; a proxy's has some two hundred.
 const REQUEST_BYTES_MAX: usize = 8 * 1024;
 
-/// True when a connection begins as a request for a page does.
+/// Whether the first bytes of a connection start an HTTP GET request.
 pub(super) fn is_request(first: &[u8]) -> bool {
     first.starts_with(b"GET ")
 }
 
-/// What the pages tell.
+/// The data that the HTTP endpoints report.
 pub(super) struct Facts {
     /// The cluster's id.
     pub cluster: u64,
-    /// The version it has agreed on.
+    /// The cluster version.
     pub version: Option<String>,
     pub members: Vec<MemberInfo>,
 }
@@ -33,7 +32,7 @@ pub(super) struct Facts {
 pub(super) async fn answer(stream: &mut Stream, first: &[u8], facts: &Facts) -> io::Result<()> {
     let mut request = first.to_vec();
     let mut chunk = [0; 512];
-    // The whole head: closing a connection with unread bytes would reset it under the answer.
+    // Read all headers: closing a connection with unread bytes resets it, which could discard the response.
     while !request.windows(4).any(|end| end == b"\r\n\r\n") {
         let count = stream.read(&mut chunk).await?;
         if count == 0 || request.len() + count > REQUEST_BYTES_MAX {

@@ -1,5 +1,5 @@
-//! Between a recovery and the first start of what it made, the others may come back with their data. As a
-//! majority of the old cluster they take writes then; from the first start on they would be told to end.
+//! Between a recovery and the first start of the recovered member, the lost members may come back with their data.
+//! As a quorum of the old cluster they then accept writes, and the recovered member would tell them to stop.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ use crate::peer::discover_at;
 use crate::start::StartError;
 use crate::url::PeerAddress;
 
-/// Refuses the first start while the old cluster lives: a person has to say which of the two counts.
+/// Rejects the first start while the old cluster has a quorum: an operator must choose between the two clusters.
 ///
 /// # Errors
-/// When it does, or the directory cannot be read or written.
+/// If the old cluster has a quorum, or the directory cannot be read or written.
 pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
     let Some(parent) = blocking(|| DataDir::parent(&config.data_dir))? else { return Ok(()) };
     let dialer = config.dialer();

@@ -1,6 +1,5 @@
-//! etcd's `--force-new-cluster`: the member goes on with cluster, ids and revisions as they are, and nobody
-//! else in it. Those it leaves behind have been removed, as by a person: when they come back they are told
-//! so.
+//! etcd's `--force-new-cluster`: the member keeps its cluster ID, member ID and revisions, and becomes the only
+//! member. The other members count as removed by an operator, and are told so when they come back.
 
 use storage::{Identity, Log, LogRecord, LogState};
 
@@ -14,13 +13,13 @@ use crate::machine::{ClusterMembership, blocking};
 use crate::start::StartError;
 use crate::types::{Peer, Vote};
 
-/// Refuses to leave behind a cluster that lives. The flag may have been forgotten in a unit file: etcd would
-/// make a second cluster then at every start.
+/// Rejects `--force-new-cluster` while the cluster has a quorum. The flag may have been left in a unit file, where
+/// etcd would create a second cluster at every start.
 ///
 /// # Errors
-/// When the other members answer and are a majority, or know better.
+/// If the responding members form a quorum, have removed this member or have already recovered the cluster.
 pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
-    // What else is wrong with the directory, the start finds out.
+    // Any other problem with the directory is reported when the node starts.
     let Ok(survivor) = blocking(|| Survivor::open(config)) else { return Ok(()) };
     let others = survivor.ask_others(config).await;
     let reason = match survivor.situation(&others) {
@@ -47,8 +46,8 @@ fn name(other: &Other) -> String {
     if member.name.is_empty() { format!("{:x}", member.id.0) } else { member.name.clone() }
 }
 
-/// Appends to the log that this is the only member, and has all of the log count as committed: it is
-/// applied before anybody can connect. Without others nothing changes.
+/// Appends a membership with only this member and marks the whole log as committed, so that it is applied before
+/// any peer can connect. Does nothing if there are no other members.
 ///
 /// # Errors
 /// When the log cannot be read or written, or this member was removed.

@@ -1,21 +1,21 @@
-//! The way out when a majority of the members is lost for good: one that survived becomes the only member
-//! of the cluster, and the others come back as new ones.
+//! Recovery from permanent quorum loss: one surviving member becomes the only member of the cluster, and the others
+//! rejoin as new members.
 //!
 //! | way | the cluster after it | the old data |
 //! |---|---|---|
 //! | `quorate recover` | a new id, which knows the old one; revisions go up by a leap | kept |
 //! | `--force-new-cluster` | the same id and revisions, as in etcd | used as they are |
 //!
-//! - [`mod@survivor`]: what the directory of a stopped member has, without changing it.
-//! - [`mod@others`]: whether the others are lost at all.
+//! - [`mod@survivor`]: reads the data directory of a stopped member without changing it.
+//! - [`mod@others`]: checks whether the other members are really lost.
 //! - [`mod@survey`], [`mod@plan`]: the same question on a running member, which also compares the survivors' logs.
-//! - [`mod@rebuild`]: a directory for the recovered cluster, in the place of the old one.
-//! - [`mod@first_start`]: whether they have come back before the recovered cluster began.
+//! - [`mod@rebuild`]: builds the recovered cluster's directory and swaps it in for the old one.
+//! - [`mod@first_start`]: checks whether the lost members came back before the recovered cluster started.
 //! - [`mod@forced`]: etcd's flag.
 //!
-//! Every entry in the survivor's log counts, committed or not. One that was acknowledged is on the disks of
-//! a majority, and which of the survivor's entries those are, only the others could tell. One that was not
-//! may have been made by a client that got no answer, and was told that it may have been carried out.
+//! Every entry in the survivor's log is kept, committed or not. An acknowledged entry is on a majority of the
+//! disks, and only the other members could tell which entries those are. An unacknowledged entry belongs to a
+//! client that got no result and was told that its request may have been applied.
 
 mod first_start;
 mod forced;
@@ -39,7 +39,7 @@ pub use rebuild::{REVISIONS_SKIPPED, Recovered, finish_interrupted};
 pub(crate) use stand_in::{is_stand_in, stand_in};
 pub use survivor::{Findings, Survivor};
 
-/// Why a directory is not recovered, in one line for a person.
+/// Why a data directory cannot be recovered. Each variant displays as one line for the operator.
 #[derive(Debug, Error)]
 pub enum RecoverError {
     /// The directory cannot be used.
@@ -54,13 +54,13 @@ pub enum RecoverError {
     /// Something stored does not have its documented form.
     #[error("the stored raft state cannot be read: {0}")]
     Stored(#[from] io::Error),
-    /// There is no member.
+    /// The directory contains no member.
     #[error("no member has its data in {}; name the directory of one that survived with --data-dir", path.display())]
     Nobody {
         /// The directory.
         path: PathBuf,
     },
-    /// The member never heard of its cluster.
+    /// The member never received its cluster's membership.
     #[error("the member of {} has no data of its cluster yet; recover another one", path.display())]
     Empty {
         /// The directory.
@@ -74,22 +74,22 @@ pub enum RecoverError {
         /// The directory.
         path: PathBuf,
     },
-    /// Another member has been recovered.
+    /// Another member has already recovered the cluster.
     #[error(
         "another member has recovered this cluster, which is cluster {cluster:x} now; start this member as before, and it joins that one"
     )]
     HasHeir {
-        /// What the cluster is now.
+        /// The ID of the recovered cluster.
         cluster: u64,
     },
-    /// The disk has no room for a copy of the database.
+    /// There is not enough disk space for a copy of the database.
     #[error(
         "{} has too little room: the old data are kept, and {} MiB more are needed for the new ones", path.display(), missing_bytes.div_ceil(1 << 20)
     )]
     NoRoom {
         /// The directory.
         path: PathBuf,
-        /// What has to be freed.
+        /// The number of bytes to free.
         missing_bytes: u64,
     },
 }

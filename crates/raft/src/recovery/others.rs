@@ -1,5 +1,5 @@
-//! Whether the other members are lost: asking them, and what follows from what they say. Silence proves
-//! nothing, so that is for a person to judge.
+//! Queries the other members to check whether they are lost. A missing response proves nothing, so an operator
+//! makes the final decision.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,41 +17,41 @@ use crate::url::PeerAddress;
 /// How long one member may take at all of its addresses.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// What was heard from another member.
+/// Another member's response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Testimony {
-    /// It runs with data of the cluster.
+    /// The member runs with data of this cluster.
     Runs,
-    /// It runs, and knows that the member that asks was removed.
+    /// The member runs and reports that the surviving member was removed.
     HasRemovedThis,
-    /// It runs in the cluster with this id, which was recovered from this one.
+    /// The member runs in the cluster with this ID, which was recovered from this cluster.
     WentOn(u64),
-    /// Nothing that counts; why, for a person.
+    /// No usable response. Holds the reason, for the operator.
     Silent(String),
 }
 
-/// Another member and what it says.
+/// Another member and its response.
 #[derive(Clone, Debug)]
 pub struct Other {
     /// The member.
     pub member: MemberInfo,
-    /// What it says.
+    /// The member's response.
     pub says: Testimony,
 }
 
-/// What the others' answers come to.
+/// The conclusion from the other members' responses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Situation {
     /// There are no others.
     Alone,
-    /// Those that answer are no majority, also with this member.
+    /// The responding members do not form a quorum, even with this member.
     Lost,
-    /// They are one by themselves, or together with this member.
+    /// The responding members form a quorum, alone or together with this member.
     HasMajority {
-        /// They need this member for it.
+        /// The quorum needs this member.
         with_this: bool,
     },
-    /// The others went on without this member.
+    /// The other members have removed this member.
     Removed,
     /// Another member has recovered the cluster, which has this id now.
     WentOn(u64),
@@ -72,7 +72,7 @@ impl Survivor {
         join_all(asked).await
     }
 
-    /// What they come to.
+    /// Draws the conclusion from the other members' responses.
     pub fn situation(&self, others: &[Other]) -> Situation {
         judge(&self.membership.stored, self.identity.member_id.0, others)
     }
@@ -127,7 +127,7 @@ fn judge(membership: &StoredMembership, own: u64, others: &[Other]) -> Situation
     }
     let running = others.iter().filter(|other| other.says == Testimony::Runs);
     let mut running: BTreeSet<u64> = running.map(|other| other.member.id.0).collect();
-    // While the voters are being changed, a majority of the old ones and one of the new ones decide.
+    // A joint configuration needs a majority of both the old and the new voters.
     let is_majority = |running: &BTreeSet<u64>| {
         let decides =
             |voters: &BTreeSet<u64>| voters.intersection(running).count() > voters.len() / 2;
@@ -137,7 +137,7 @@ fn judge(membership: &StoredMembership, own: u64, others: &[Other]) -> Situation
         return Situation::HasMajority { with_this: false };
     }
     running.insert(own);
-    // A survivor that is enough by itself has lost nothing that it needs.
+    // A survivor that forms a quorum by itself does not need a recovery either.
     match is_majority(&running) {
         true => Situation::HasMajority { with_this: true },
         false => Situation::Lost,

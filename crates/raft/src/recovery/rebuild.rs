@@ -27,7 +27,7 @@ use crate::waiters::Waiters;
 /// The default revision bump of a recovery: more revisions than the lost members can have been ahead.
 pub const REVISIONS_SKIPPED: i64 = 1_000_000_000;
 
-/// What a recovery has made.
+/// The result of a recovery.
 #[derive(Clone, Debug)]
 pub struct Recovered {
     /// The id of the cluster from now on.
@@ -36,23 +36,23 @@ pub struct Recovered {
     pub last_revision: i64,
     /// The revision that the cluster begins with.
     pub revision: i64,
-    /// Where the old data are.
+    /// The archive that holds the old data.
     pub kept: PathBuf,
 }
 
 /// Finishes a recovery that was interrupted at its last step; false when there is none.
 ///
 /// # Errors
-/// When a process is at it, or the directory cannot be written.
+/// If another process is using the directory, or it cannot be written.
 pub fn finish_interrupted(data_dir: &Path) -> Result<bool, RecoverError> {
     Ok(DataDir::finish_replacement(data_dir)?)
 }
 
 impl Survivor {
-    /// Whether the disk has room for the new directory beside the old one.
+    /// Checks that there is enough disk space for the new directory next to the old one.
     ///
     /// # Errors
-    /// How much is missing.
+    /// [`RecoverError::NoRoom`], with the number of missing bytes.
     pub fn check_room(&self) -> Result<(), RecoverError> {
         match self.directory.room_missing(self.database.bytes) {
             0 => Ok(()),
@@ -60,11 +60,11 @@ impl Survivor {
         }
     }
 
-    /// Makes the survivor the only member of a cluster that goes on for the old one, with everything in its
-    /// log. With `revisions_skipped` above 0 the revision goes up by that, and history before it is given
-    /// up, so that clients notice: they may have seen revisions that only the lost members had. `now_s` is
-    /// the time, seconds since 1970. Interrupted at any moment, it leaves the old directory, or one that
-    /// [`finish_interrupted`] brings to its end.
+    /// Makes the survivor the only member of a new cluster that supersedes the old one, keeping every entry in its
+    /// log. If `revisions_skipped` is positive, the revision is bumped by that much and earlier history is
+    /// compacted, so that clients notice: they may have seen revisions that only the lost members had. `now_s` is
+    /// the time in Unix seconds. An interruption leaves either the old directory or a state that
+    /// [`finish_interrupted`] completes.
     ///
     /// # Errors
     /// When something cannot be read or written; the old data are untouched then.
@@ -99,7 +99,7 @@ impl Survivor {
             id == 0 || id == self.identity.cluster_id || self.membership.lineage.goes_on_for(id)
         };
         loop {
-            // Sixty-four random bits: the first try is as good as certain.
+            // With 64 random bits, the first attempt almost always succeeds.
             let id = rand::rng().random();
             if !is_used(id) {
                 return id;
@@ -107,8 +107,8 @@ impl Survivor {
         }
     }
 
-    /// Applies to the copy of the database what only the log has, and then that nobody else is a member.
-    /// Returns the position after that, and the revision.
+    /// Applies the remaining log entries to the copy of the database, then a membership with only this member.
+    /// Returns the resulting position and revision.
     async fn fill_database(
         &self,
         made: &Replacement,
@@ -140,7 +140,7 @@ impl Survivor {
             let (Some(first), Some(last)) = (records.first(), records.last()) else {
                 return Ok(());
             };
-            // The first entry ever may have any number.
+            // The very first entry may have any index.
             if self.database.position.is_some() && first.position.index != next {
                 let gap = format!("entry {next} is in neither log nor database");
                 return Err(io::Error::other(gap).into());
@@ -161,12 +161,12 @@ impl Survivor {
         let heir = self.directory.heir()?;
         {
             let mut known = machine.membership.write();
-            // What the leader had begun was with members that are lost.
+            // Any open operation concerned members that are now lost.
             known.operation = None;
             let stored = known.stored.clone();
             let lost = stored.nodes().filter(|(id, _)| **id != own).map(|(id, peer)| (*id, peer));
             known.lineage = known.lineage.after(self.identity.cluster_id, lost);
-            // An earlier recovery whose cluster was lost: whoever is left of that must not go on either.
+            // The cluster of an earlier recovery was lost. Supersede it too, so that its remaining members stop.
             if let Some(heir) = heir {
                 known.lineage = known.lineage.after(heir.cluster, std::iter::empty());
             }
@@ -179,7 +179,7 @@ impl Survivor {
         Ok(log_id)
     }
 
-    /// One that nobody has voted or led in, as far as the survivor knows.
+    /// A term higher than any that the survivor has seen.
     fn next_term(&self) -> u64 {
         let vote = self.log.state().vote.clone();
         let voted = vote.and_then(|mut vote| Vote::parse(&mut vote).ok());
@@ -187,7 +187,7 @@ impl Survivor {
     }
 }
 
-/// The entry after `last` by which `own` is the only member.
+/// The membership entry after `last` that makes `own` the only member.
 pub(super) fn only_member(own: u64, peer: Peer, term: u64, last: LogPosition) -> (Entry, LogId) {
     let peer = Peer { becomes_voter: true, ..peer };
     let voters = vec![BTreeSet::from([own])];
@@ -197,7 +197,7 @@ pub(super) fn only_member(own: u64, peer: Peer, term: u64, last: LogPosition) ->
     (Entry { log_id, payload }, log_id)
 }
 
-/// A log that has given up everything: the database has it.
+/// Creates a log that is purged up to `last`, because the database contains all entries.
 fn begin_log(made: &Replacement, last: LogId) -> Result<(), RecoverError> {
     let (log, _) = Log::open(made.log_options())?;
     let vote = Vote::new_committed(last.leader_id.term, made.identity().member_id.0);
@@ -207,7 +207,7 @@ fn begin_log(made: &Replacement, last: LogId) -> Result<(), RecoverError> {
     Ok(())
 }
 
-/// Has the log write something and waits for its disk.
+/// Submits a write to the log and waits until it is durable.
 pub(super) fn wait(write: impl FnOnce(Done)) -> io::Result<()> {
     let (sender, receiver) = mpsc::sync_channel(1);
     write(Box::new(move |outcome| {
@@ -217,7 +217,7 @@ pub(super) fn wait(write: impl FnOnce(Done)) -> io::Result<()> {
     receiver.recv().unwrap_or_else(|_| Err(io::Error::other("the log thread has stopped")))
 }
 
-/// Nobody is told what is applied.
+/// Hooks that do nothing.
 struct Nobody;
 
 impl Hooks for Nobody {
@@ -226,6 +226,6 @@ impl Hooks for Nobody {
     fn call(&self, _: MemberId, _: u8, _: Bytes) -> Answer<'_> {
         Box::pin(std::future::ready(Err(Error::Stopped)))
     }
-    // Whoever waits for the database is told by it.
+    // The database reports its errors directly to the caller that waits for it.
     fn fatal(&self, _: crate::StopReason) {}
 }

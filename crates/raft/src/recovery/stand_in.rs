@@ -1,4 +1,4 @@
-//! When nobody has survived: a directory that looks like a survivor's, so that it is recovered like one.
+//! Recovery without a survivor: builds a placeholder directory that can be recovered like a survivor's.
 
 use storage::{Backend, BackendOptions, BootRecord, DataDir, LogOptions, LogRecord};
 
@@ -11,8 +11,8 @@ use crate::restored::restored_position;
 use crate::start::StartError;
 use crate::types::Peer;
 
-/// Makes the empty directory that of the only member of `parent`, with the database that was restored into
-/// it or with none. Its record keeps it from ever running as that.
+/// Turns the empty directory into that of the only member of `parent`, with the restored database or an empty one.
+/// A boot record prevents it from ever running as that member.
 ///
 /// # Errors
 /// When it cannot be written.
@@ -42,7 +42,7 @@ pub(crate) fn stand_in(
     Ok(())
 }
 
-/// Whether the directory is one that [`stand_in`] has made, and that was not recovered after all.
+/// Whether the directory is a placeholder from [`stand_in`] whose recovery did not complete.
 ///
 /// # Errors
 /// When that cannot be read.

@@ -1,4 +1,4 @@
-//! What a member that does not run has left, read without changing it.
+//! Reads the data of a stopped member without changing it.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,46 +18,46 @@ use crate::machine::{ClusterMembership, stored_membership};
 use crate::members::{MemberInfo, listed};
 use crate::types::{Membership, StoredMembership};
 
-/// What one step of reading the log takes.
+/// Maximum bytes read from the log at once.
 pub(super) const READ_BYTES_MAX: u64 = 4 << 20;
 
-/// The directory of a member that may be recovered. Nobody else can use it meanwhile.
+/// The data directory of a member that can be recovered. It stays locked while this value exists.
 pub struct Survivor {
     pub(super) path: PathBuf,
     pub(super) directory: Arc<DataDir>,
     pub(super) identity: Identity,
     pub(super) log: StoredLog,
     pub(super) database: StoredState,
-    /// The newest in the log.
+    /// The newest membership in the log.
     pub(super) membership: ClusterMembership,
     /// The voters that the recovered cluster needs before it serves clients.
     pub(crate) quarantine: Option<usize>,
 }
 
-/// What a survivor has, for people.
+/// A summary of a survivor's data, for the operator.
 #[derive(Clone, Debug)]
 pub struct Findings {
-    /// Its cluster.
+    /// The cluster ID.
     pub cluster: u64,
     /// The member.
     pub member: MemberInfo,
     /// Term and index of the last entry in its log: of several survivors, the one with the greatest has
     /// everything that the others have.
     pub last: LogPosition,
-    /// How far it knew its log to be committed.
+    /// The last index that the member knew to be committed.
     pub committed_index: u64,
     /// The revision of the database.
     pub revision: i64,
     /// Entries of the log that the database does not have yet.
     pub entries_after_database: u64,
-    /// When it wrote to its log last.
+    /// When the member last wrote to its log.
     pub written_at: Option<SystemTime>,
     /// The other members.
     pub others: Vec<MemberInfo>,
 }
 
 impl Survivor {
-    /// Looks at the directory of `config`.
+    /// Opens the data directory of `config` for inspection.
     ///
     /// # Errors
     /// When a process uses it, it cannot be read, or there is nothing in it to recover.
@@ -109,13 +109,13 @@ impl Survivor {
         Ok(Self { path, directory, identity, log, database, membership, quarantine: None })
     }
 
-    /// The last entry it has, in its log or only in the database.
+    /// The member's last entry, in its log or only in the database.
     pub(super) fn last(&self) -> LogPosition {
         let last = self.log.state().last.max(self.database.position);
         last.expect("there is a membership, which came by an entry")
     }
 
-    /// What it has.
+    /// Summarizes the survivor's data.
     pub fn findings(&self) -> Findings {
         let own = self.identity.member_id;
         let members = listed(&self.membership.stored, &self.database.members);
@@ -139,8 +139,8 @@ impl Survivor {
     }
 }
 
-/// The membership that counts: the last one in the log, whether it is committed or not. `known` is what the
-/// database has at `applied`.
+/// The effective membership: the last one in the log, committed or not. `known` is the database's membership at
+/// position `applied`.
 pub(super) fn newest_membership(
     mut known: ClusterMembership,
     applied: Option<LogPosition>,

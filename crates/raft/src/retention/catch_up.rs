@@ -23,7 +23,7 @@ pub(super) struct Follower {
 }
 
 impl Follower {
-    /// The last index that it has or gets by snapshot; it needs the log after that.
+    /// The last index that the follower has or will get from its snapshot. It needs the log after that index.
     pub(super) fn has(&self) -> Option<u64> {
         self.matched.max(self.snapshot.map(|snapshot| snapshot.index))
     }
@@ -36,9 +36,10 @@ pub(super) struct CatchUps(BTreeMap<MemberId, Seen>);
 struct Seen {
     follower: Follower,
     changed: Instant,
-    /// Its log was purged for lack of disk space and it has neither taken entries nor begun another snapshot since.
+    /// Log entries that the follower needed were purged for lack of disk space, and it has neither accepted entries
+    /// nor started another snapshot since.
     is_given_up: bool,
-    /// That has happened since it last replicated from the log.
+    /// The follower was given up at least once since it last replicated from the log.
     is_starved: bool,
 }
 

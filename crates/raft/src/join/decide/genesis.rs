@@ -1,4 +1,4 @@
-//! An empty directory that finds no running cluster: whether there never was one.
+//! Decides for an empty data directory that finds no running cluster, depending on whether one ever existed.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::join::probe::Answer;
 use crate::marker::{Agent, Marker};
 use crate::peer::Holding;
 
-/// The founder that the witness has this very directory down as.
+/// The ID of the initial member that the witness records with this directory's incarnation.
 pub(super) fn agreed_place(now: &Situation<'_>) -> Option<MemberId> {
     let marker = now.marker().filter(|marker| !now.is_over(marker.cluster.0))?;
     let offer = now.boot?.offer?;
@@ -50,13 +50,14 @@ pub(super) fn decide(now: &Situation<'_>) -> Action {
     now.boot.map_or(Action::Found, |boot| first_day(now, boot))
 }
 
-/// One that knows no members yet is another founder that starts just now, or was admitted to a
-/// cluster that exists, perhaps to the one that this founder founded before it lost its disk.
+/// Whether the response shows an existing cluster. A peer with an empty member list is either another initial
+/// member that is starting now, or was admitted to an existing cluster, possibly one that this member bootstrapped
+/// before it lost its disk.
 fn is_of_a_cluster(now: &Situation<'_>, answer: &Answer) -> bool {
     !answer.is_empty() && (now.is_lone || answer.found.cluster != now.founder.0)
 }
 
-/// There was a cluster, and nobody who answers has its data.
+/// Decides when a cluster has existed and no responding member has its data.
 fn formed(now: &Situation<'_>, boot: &Surroundings, marker: &Marker) -> Action {
     let used = format!(
         "the token was used by cluster {:x}, and no member with its data answers",
@@ -101,7 +102,7 @@ fn first_day(now: &Situation<'_>, boot: &Surroundings) -> Action {
     }
 }
 
-/// A witness that forgets counts only together with all founders.
+/// Proposes the initial members to the witness. A durable witness needs a majority of them, a volatile one all.
 fn propose(now: &Situation<'_>, boot: &Surroundings, is_durable: bool) -> Action {
     let offer_of = |founder: &Agent| {
         if founder.name == boot.agent.name {
@@ -115,7 +116,7 @@ fn propose(now: &Situation<'_>, boot: &Surroundings, is_durable: bool) -> Action
     };
     let ready: Vec<_> =
         boot.founders.iter().filter_map(|it| Some((it.clone(), offer_of(it)?))).collect();
-    // Copies of one empty directory would all take the same place.
+    // Copies of one empty directory share an incarnation and would all take the same member ID.
     let distinct: BTreeSet<_> = ready.iter().map(|(_, offer)| offer).collect();
     if distinct.len() < ready.len() {
         return Action::Wait("founders have copies of one data directory; empty them".to_owned());

@@ -1,4 +1,4 @@
-//! A directory that has a member, or had one.
+//! Decides for a data directory that belongs, or belonged, to a member.
 
 use std::collections::BTreeSet;
 
@@ -60,7 +60,7 @@ pub(super) fn of_former_member(now: &Situation<'_>) -> Action {
     if is_named.unwrap_or(is_wanted) { Action::Archive } else { Action::StayAway }
 }
 
-/// The data stay in place until the recovered cluster grants a membership: its only member may yet be lost.
+/// The data stays in place until the recovered cluster grants a membership, because its only member may still fail.
 pub(super) fn of_superseded(now: &Situation<'_>, heir: u64) -> Action {
     let Some((cluster, _)) = now.own else { return Action::Archive };
     if let Some(boot) = now.boot {
@@ -86,7 +86,7 @@ pub(super) fn of_superseded(now: &Situation<'_>, heir: u64) -> Action {
     }
 }
 
-/// Whether `auto` may go on from superseded data: every member of `heir` answers, and nobody has any data. Among
+/// Whether `auto` may recover from superseded data: every member of `heir` responds and none has data. If there are
 /// several copies, or a copy and a backup, an operator chooses.
 fn is_last_copy(now: &Situation<'_>, heir: u64) -> bool {
     let Some((boot, marker)) = now.boot.zip(now.marker()) else { return false };
@@ -99,7 +99,7 @@ fn is_last_copy(now: &Situation<'_>, heir: u64) -> bool {
         && absentee(&marker.members, &present, &boot.platform).is_none()
 }
 
-/// The member's cluster is over.
+/// Decides for a member whose cluster has been superseded.
 fn supersede(now: &Situation<'_>, cluster: u64) -> Action {
     if now.state == DirectoryState::Left {
         return Action::Archive;
@@ -120,7 +120,7 @@ fn supersede(now: &Situation<'_>, cluster: u64) -> Action {
     }
 }
 
-/// The directory is not this member's, or its cluster is over.
+/// Returns an action if the directory belongs to another member or cluster, or its cluster has been superseded.
 fn misplaced(now: &Situation<'_>, cluster: u64) -> Option<Action> {
     if let Some(reason) = now.boot.and_then(other_owner) {
         return Some(Action::Foreign(reason));
@@ -129,12 +129,13 @@ fn misplaced(now: &Situation<'_>, cluster: u64) -> Option<Action> {
         return Some(supersede(now, cluster));
     }
     let boot = now.boot.filter(|_| now.answers.iter().all(|it| it.found.cluster != cluster))?;
-    // An address alone may have gone to a stranger.
+    // A response alone proves nothing: the address may have been reassigned to an unrelated cluster.
     let expects_this = |it: &&Answer| {
         it.found.members.iter().any(|member| boot.agent.is_at(&member.peer_urls))
             || it.agent().is_some_and(|agent| !now.is_lone && is_founder(boot, &agent.name))
     };
-    // Counted, not asked: one left over after a restore believes in its leader for a moment.
+    // Count the responses instead of trusting the reported quorum: a member left over after a restore briefly
+    // believes that it still has a leader.
     let lives = |one: &&Answer| {
         let fellows = now.answers.iter().filter(|it| it.found.cluster == one.found.cluster);
         let fellows: BTreeSet<_> = fellows.map(|it| it.found.speaker.map(|it| it.member)).collect();
@@ -147,7 +148,8 @@ fn misplaced(now: &Situation<'_>, cluster: u64) -> Option<Action> {
     )))
 }
 
-/// A new name alone is a container that was made anew on its volume.
+/// Why the directory belongs to another member, if it does. A new name alone is accepted, because a recreated
+/// container gets one on the same volume.
 fn other_owner(boot: &Surroundings) -> Option<String> {
     if tokens_differ(boot.token.as_ref(), boot.owner.token.as_ref()) {
         return Some("belongs to a cluster with another --initial-cluster-token".to_owned());
@@ -179,7 +181,7 @@ fn corrupt(now: &Situation<'_>, cluster: u64) -> Action {
         ));
     }
     match now.may_found && now.boot.is_some_and(|boot| boot.recovers && boot.has_backup) {
-        // Empty, it has lost all disks of its cluster.
+        // Once this directory is empty, the cluster has lost all its disks and is restored from the backup.
         true => now.veto().map_or(Action::Archive, Action::Wait),
         false => Action::GiveUp,
     }
