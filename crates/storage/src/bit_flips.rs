@@ -78,7 +78,7 @@ fn loaded(backend: &Backend) -> Result<String, BackendError> {
     Ok(format!("{keys:?} {auth:?} {members:?} {rest:?}"))
 }
 
-/// What a start makes of a directory, as it is served and as it is sent to a peer.
+/// Reopens the database and returns its state as served to clients and as sent to a peer.
 fn restarted(place: &TempDir) -> Result<(String, Vec<bytes::Bytes>), BackendError> {
     let backend = Backend::open(BackendOptions::new(place.path()))?;
     Ok((loaded(&backend)?, sample::snapshot(&backend)?))
@@ -93,8 +93,8 @@ fn write_more(backend: &Backend) {
     backend.enqueue(batch(2, vec![Change::RowsRemoved(removed.collect())]));
 }
 
-/// True when the outcome is a refusal. Only damage, which has the member rebuilt, may be its reason; and a flip in
-/// the format version, which cannot be told from a newer release.
+/// Whether the outcome is an error. The only allowed errors are corruption, which has the member rebuilt, and a
+/// flip in the format version, which looks like a newer release.
 #[track_caller]
 fn is_refused<T: PartialEq>(outcome: Result<T, BackendError>, sound: &[&T], flip: Flip) -> bool {
     match &outcome {

@@ -1,4 +1,4 @@
-//! The whole state at one moment, row by row, for whoever writes it down in another form.
+//! Row-by-row export of a consistent view of the whole state, for writing it in another format.
 
 #[cfg(test)]
 mod tests;
@@ -21,9 +21,9 @@ use crate::backend::tables::Table;
 use crate::backend::{Backend, BackendError, CorruptionReport, auth, checksum, files, schema};
 use crate::position::LogPosition;
 
-/// A frozen view of the state. While it exists, the write-ahead file of the database only grows:
-/// drop it soon. All reads block. A missing row is only found at the end of its table, so what a
-/// visitor was given counts only once the call has succeeded.
+/// A consistent view of the state. SQLite's write-ahead file keeps growing while it exists, so drop it soon. All
+/// reads block. A missing row is detected only at the end of its table, so the rows given to a visitor are valid
+/// only once the call has succeeded.
 pub struct Export {
     connection: Connection,
     path: PathBuf,
@@ -32,8 +32,8 @@ pub struct Export {
     position: Option<LogPosition>,
     membership: Option<Bytes>,
     compacted: Option<i64>,
-    /// Of each key the version that a read at the compacted revision finds. `None` when compaction
-    /// has removed everything else already, as it usually has.
+    /// For each key, the version that is visible at the compacted revision. `None` in the usual case that
+    /// compaction has already removed all other versions.
     survivors: Option<Survivors>,
 }
 
@@ -44,47 +44,47 @@ type Survivors = HashMap<Box<[u8]>, Revision>;
 /// One version of one key.
 #[derive(Clone, Copy, Debug)]
 pub struct ExportedRow<'a> {
-    /// Its place in history.
+    /// The revision of this version.
     pub revision: Revision,
     /// Whether it is a write or a deletion.
     pub kind: RowKind,
     /// The encoded `mvccpb.KeyValue`; of a deletion with key and revision only.
     pub record: &'a [u8],
-    /// The key in it.
+    /// The key contained in `record`.
     pub key: &'a [u8],
 }
 
 /// Users and roles as they are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExportedAuth {
-    /// Whether clients have to say who they are; `None` when that was never decided.
+    /// Whether authentication is enabled; `None` if it was never set.
     pub enabled: Option<bool>,
     /// The auth revision; `None` when nothing ever changed.
     pub revision: Option<u64>,
 }
 
 impl Backend {
-    /// Freezes the state as of the last commit: flush before it to have what was enqueued.
-    /// `trimmed_at` is a compacted revision of which no superseded row is left, as of a time before
-    /// the last commit; when the state is compacted further, superseded rows are left out. Blocks.
+    /// Opens a view of the state as of the last commit; flush first to include enqueued batches. `trimmed_at` is a
+    /// compacted revision whose superseded rows were all removed before the last commit. If the state has been
+    /// compacted further, the export filters superseded rows out. Blocks.
     ///
     /// # Errors
-    /// When the database cannot be opened once more, or read.
+    /// If another connection to the database cannot be opened, or a read fails.
     pub fn export(&self, trimmed_at: Option<i64>) -> Result<Export, BackendError> {
         let generation = self.generation();
         let export = Export::open(&generation, trimmed_at, self.corruption_report(&generation));
         if self.generation().number == generation.number {
             return export;
         }
-        // An installation removed the files meanwhile, perhaps only one of them when this was opened;
-        // and what was known of the superseded rows was known of the others.
+        // A snapshot installation has removed the files, possibly while they were being opened. `trimmed_at`
+        // described the old database, so it no longer applies.
         drop(export);
         let generation = self.generation();
         Export::open(&generation, None, self.corruption_report(&generation))
     }
 
-    /// A file without a name in the directory of the database: its room is given back when it is
-    /// closed, however the process ends.
+    /// Creates an unlinked file in the database directory. Its disk space is freed when it is closed, even if the
+    /// process crashes.
     ///
     /// # Errors
     /// When it cannot be made.
@@ -114,7 +114,7 @@ impl Export {
         Ok(export)
     }
 
-    /// Begins the read transaction, which the first read fixes in time.
+    /// Begins the read transaction. Its first read fixes the view.
     fn freeze(&mut self, generation: &Generation, trimmed_at: Option<i64>) -> rusqlite::Result<()> {
         self.connection.execute_batch("BEGIN")?;
         self.expected = generation.baseline.expected(&self.connection)?;
@@ -145,7 +145,7 @@ impl Export {
         self.compacted
     }
 
-    /// The version the members have agreed on; `None` before they have.
+    /// The cluster version; `None` until the members have agreed on one.
     ///
     /// # Errors
     /// When the database cannot be read.
@@ -157,7 +157,7 @@ impl Export {
     /// Every version of every key that compaction leaves, in order of revision.
     ///
     /// # Errors
-    /// What `visit` answers, and when the database cannot be read or holds a damaged row.
+    /// Any error from `visit`; also if the database cannot be read or has a damaged row.
     pub fn each_row<E: From<BackendError>>(
         &self,
         mut visit: impl FnMut(ExportedRow<'_>) -> Result<(), E>,
@@ -171,8 +171,7 @@ impl Export {
         })
     }
 
-    /// Whether compaction leaves a row: it is of the compacted revision or later, or what a read
-    /// there finds.
+    /// Whether a row survives compaction: it is at or after the compacted revision, or is visible at that revision.
     fn survives(&self, row: &ExportedRow<'_>) -> bool {
         let (Some(compacted), Some(survivors)) = (self.compacted, &self.survivors) else {
             return true;
@@ -184,7 +183,7 @@ impl Export {
     /// Every lease and its time to live in seconds, in the order of the ids as unsigned numbers.
     ///
     /// # Errors
-    /// What `visit` answers, and when the database cannot be read.
+    /// Any error from `visit`; also if the database cannot be read.
     pub fn each_lease<E: From<BackendError>>(
         &self,
         mut visit: impl FnMut(LeaseId, i64) -> Result<(), E>,
@@ -199,7 +198,7 @@ impl Export {
     /// Every user by name: the name and the encoded `authpb.User`.
     ///
     /// # Errors
-    /// What `visit` answers, and when the database cannot be read.
+    /// Any error from `visit`; also if the database cannot be read.
     pub fn each_user<E: From<BackendError>>(
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
@@ -210,7 +209,7 @@ impl Export {
     /// Every role by name: the name and the encoded `authpb.Role`.
     ///
     /// # Errors
-    /// What `visit` answers, and when the database cannot be read.
+    /// Any error from `visit`; also if the database cannot be read.
     pub fn each_role<E: From<BackendError>>(
         &self,
         visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
@@ -229,7 +228,7 @@ impl Export {
         })
     }
 
-    /// Whether clients have to say who they are, and the auth revision.
+    /// Whether authentication is enabled, and the auth revision.
     ///
     /// # Errors
     /// When the database cannot be read.
@@ -241,7 +240,7 @@ impl Export {
         Ok(ExportedAuth { enabled, revision })
     }
 
-    /// The alarms that are on.
+    /// The active alarms.
     ///
     /// # Errors
     /// When the database cannot be read.
@@ -255,7 +254,7 @@ impl Export {
         Ok(alarms)
     }
 
-    /// What the members say of themselves.
+    /// The members' published names and client URLs.
     ///
     /// # Errors
     /// When the database cannot be read or holds a damaged row.
@@ -285,8 +284,8 @@ impl Export {
         })
     }
 
-    /// Runs queries that together return all of `table`, then compares the digest that `visit` has added the rows
-    /// to. `visit` fails on the row itself or with an outcome of its own.
+    /// Runs queries that together return all rows of `table`, then verifies the digest to which `visit` has added
+    /// them. The outer error of `visit` reports a damaged row, the inner one the caller's own failure.
     fn each<E: From<BackendError>>(
         &self,
         table: &str,

@@ -1,18 +1,16 @@
-//! What is on disk: the raft log, the SQLite backend with the rows of the store, snapshots of it,
-//! and the data directory that holds them.
+//! On-disk state: the raft log, the SQLite backend with the store's rows, its snapshots, and the data directory.
 //!
-//! `raft` calls this crate; it calls nobody but `store`, whose [`store::History`] it provides. It
-//! must never acknowledge what is not synced, repair what is damaged without saying so, or delete
-//! what it cannot replace. Everything here blocks on I/O in threads of its own; the calls that an
-//! asynchronous thread may make say so. Formats are drawn in docs/formats, decisions are in
-//! DESIGN.md beside this crate.
+//! `raft` calls this crate, which depends only on `store` and implements [`store::History`]. It must never
+//! acknowledge data that is not fsynced, repair damage silently, or delete data that it cannot replace. Everything
+//! here blocks on I/O, in its own threads; calls that are safe on an async thread say so. Formats are in
+//! docs/formats, and design decisions in this crate's DESIGN.md.
 //!
 //! - [`Log`]: votes and entries, synced before they are acknowledged.
-//! - [`Backend`]: rows, leases, alarms and the applied position, written behind the reply path.
+//! - [`Backend`]: rows, leases, alarms and the applied position, written asynchronously to client responses.
 //! - [`SnapshotReader`], [`SnapshotWriter`]: the state as a stream of logical records.
 //! - [`Export`]: the state at one moment, row by row, to be written in another form.
 //! - [`DataDir`]: lock, identity and the pinned incarnations of peers.
-//! - [`StagedDir`], [`WholeDatabase`]: a data directory and a database made out of other data.
+//! - [`StagedDir`], [`WholeDatabase`]: a data directory and a database built from imported or restored data.
 
 mod backend;
 #[cfg(test)]

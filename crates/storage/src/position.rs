@@ -1,8 +1,8 @@
-//! Where something stands in the raft log.
+//! A position in the raft log.
 
 use std::fmt;
 
-/// A place in the log: the term it was proposed in and its index. Ordered by term, then index.
+/// A log entry's term and index. Ordered by term, then index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LogPosition {
     /// The leader's term.

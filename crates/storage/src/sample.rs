@@ -1,4 +1,4 @@
-//! For tests of damage: a small state with rows in every table, and the ways in which rows leave a member.
+//! Fixtures for corruption tests: a small state with rows in every table, and its snapshot and export.
 
 use std::sync::{Arc, mpsc};
 
@@ -19,7 +19,7 @@ pub const FIRST_KEPT: i64 = 12;
 pub const COMPACTED: i64 = 60;
 pub const LAST: i64 = 150;
 
-/// Mostly short, and some with an end in `tail` or with overflow pages.
+/// The value size for a revision: mostly short, with some that use the `tail` table or overflow pages.
 pub fn value_bytes(main: i64) -> usize {
     match main % 40 {
         7 => 1_500,

@@ -10,7 +10,7 @@ use super::history::damaged;
 use super::schema;
 use super::tables::{Table, Tables};
 
-/// Carries out what changed. Tokens are not stored.
+/// Writes an auth change. Tokens are not stored.
 pub(super) fn write(connection: &Tables, change: &AuthChange) -> rusqlite::Result<()> {
     match change {
         AuthChange::Enabled(enabled) => set_enabled(connection, *enabled),
@@ -50,7 +50,7 @@ pub(crate) fn insert_role(connection: &Tables, name: &str, role: &[u8]) -> rusql
     connection.put(Table::ROLE, name.into(), role.into())
 }
 
-/// Gives the store back what was written.
+/// Loads the auth state into the store.
 pub(super) fn load(
     connection: &Connection,
     loader: &mut Loader,
@@ -186,7 +186,7 @@ mod tests {
         target.close();
         drop(target);
         assert_is_there(&open(&there), 2_000);
-        // A broken transfer goes on among the users.
+        // An interrupted transfer resumes in the middle of the users.
         assert!(reader.rewind(7));
         assert_eq!(self::chunks(&mut reader, 4 << 10), chunks[7..]);
     }
@@ -209,7 +209,7 @@ mod tests {
         }
     }
 
-    /// Databases of before there were users are without the tables.
+    /// Databases from before auth support lack the tables.
     #[test]
     fn a_database_without_the_tables_gets_them() {
         let temporary = tempfile::tempdir().unwrap();
@@ -231,7 +231,7 @@ mod tests {
         Connection::open(path).unwrap().execute_batch(sql).unwrap();
     }
 
-    /// Who would skip it would let a user keep what was taken from it, or lock it out.
+    /// Skipping a damaged row could leave a user with revoked permissions, or lock the user out.
     #[test]
     fn a_damaged_user_or_role_stops_the_start() {
         for table in ["auth_user(name, user)", "auth_role(name, role)"] {

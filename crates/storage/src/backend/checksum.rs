@@ -1,7 +1,7 @@
-//! Every row ends with a sum of its other columns, which is compared whenever the row is read.
+//! Row checksums. Every row ends with a checksum of its other columns, which is verified whenever the row is read.
 //!
-//! Rows of the first release have none, and its tables not even the column, until [`super::migration`] has come
-//! to them. So readers ask for `*`, and take the sum where there is one.
+//! Rows of the first release have no checksum, and its tables lack the column, until [`super::migration`] has
+//! processed them. Readers therefore select `*` and verify the checksum only if there is one.
 
 #[cfg(test)]
 mod tests;
@@ -11,16 +11,16 @@ use rusqlite::types::{Type, ValueRef};
 
 use super::tables::Table;
 
-/// Columns before the sum: of the view `rev`, and of all tables beside it.
+/// Number of columns before the checksum: in the view `rev`, and in all other tables.
 const VERSION_COLUMNS: usize = 4;
 const PAIR_COLUMNS: usize = 2;
 
-/// The sum of a row with these values; signed, as SQLite then stores it in four bytes.
+/// The checksum of a row with these values. Signed, so that SQLite stores it in four bytes.
 pub(super) fn of(values: &[ValueRef<'_>]) -> i32 {
     values.iter().fold(0, |sum, value| add(sum, *value)).cast_signed()
 }
 
-/// The same for main, sub and kind, and a record, in half as many steps.
+/// Like [`of`] for main, sub, kind and a record, with half as many CRC calls.
 pub(super) fn of_version(numbers: [i64; 3], record: &[u8]) -> i32 {
     let sum = crc32c::crc32c(numbers.map(i64::to_le_bytes).as_flattened());
     crc32c::crc32c_append(sum, record).cast_signed()
@@ -46,14 +46,14 @@ pub(super) fn pair(table: Table, row: &Row<'_>, first: usize) -> rusqlite::Resul
     }
 }
 
-/// Main, sub, kind and record of a row of `rev`; refuses one that is not as it was written.
+/// Returns main, sub, kind and record of a row of `rev`. Fails if the checksum does not match.
 pub(crate) fn version<'a>(row: &'a Row<'_>) -> rusqlite::Result<(i64, i64, i64, &'a [u8])> {
     let (version, record) = UncheckedVersion::of(row)?;
     let [main, sub, kind] = version.check(record)?;
     Ok((main, sub, kind, record))
 }
 
-/// The numbers of such a row, for whoever compares the sum later.
+/// The integer columns of a `rev` row whose checksum has not been verified yet.
 pub(super) struct UncheckedVersion {
     main: i64,
     sub: i64,
@@ -62,7 +62,7 @@ pub(super) struct UncheckedVersion {
 }
 
 impl UncheckedVersion {
-    /// With the bytes of the row.
+    /// Reads the integer columns and the record of a row.
     pub fn of<'a>(row: &'a Row<'_>) -> rusqlite::Result<(Self, &'a [u8])> {
         let number = |column| -> rusqlite::Result<i64> { Ok(row.get_ref(column)?.as_i64()?) };
         let (main, sub, kind) = (number(0)?, number(1)?, number(2)?);
@@ -70,7 +70,7 @@ impl UncheckedVersion {
         Ok((Self { main, sub, kind, sum }, row.get_ref(3)?.as_blob()?))
     }
 
-    /// Main, sub and kind, when they and the record are as they were written.
+    /// Verifies the checksum and returns main, sub and kind.
     pub fn check(self, record: &[u8]) -> rusqlite::Result<[i64; 3]> {
         let numbers = [self.main, self.sub, self.kind];
         if self.sum.is_some_and(|sum| sum != i64::from(of_version(numbers, record))) {

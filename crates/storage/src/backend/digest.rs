@@ -3,9 +3,9 @@
 //! Row checksums cannot show that a row is gone, and one flipped bit in a page header hides rows without any error
 //! from SQLite. So every reader of a whole table compares what it read with the table's digest.
 //!
-//! Earlier releases do not maintain digests. Each of their transactions writes to `meta`, where a trigger blanks the
-//! digests, so a rollback and a second upgrade do not look like damage. The trigger and the row vouch for each
-//! other: they are on different pages, and one without the other is damage.
+//! Earlier releases do not maintain digests. Each of their transactions writes to `meta`, where a trigger blanks
+//! the digests, so a rollback and a second upgrade do not look like damage. The trigger and the digest row are on
+//! different pages, and one without the other counts as damage.
 
 #[cfg(test)]
 mod tests;
@@ -165,7 +165,8 @@ impl Digests {
         tables.filter(|name| *name != Table::META.name).try_for_each(|name| self.check(name, found))
     }
 
-    /// Fails when `found` has too many rows already. Ends a scan in steps that a damaged table would never let end.
+    /// Fails if `found` already has too many rows. This stops an incremental scan that would loop on a damaged
+    /// table.
     pub fn check_partial(&self, found: &Self) -> rusqlite::Result<()> {
         let mut exceeded = found.tables.iter().filter(|(name, it)| it.rows > self.of(name).rows);
         exceeded.try_for_each(|(name, _)| self.check(name, found))

@@ -11,17 +11,17 @@ use crate::files::is_full;
 /// The database cannot be opened, read or written.
 #[derive(Clone, Debug, Error)]
 pub enum BackendError {
-    /// SQLite or the operating system refused.
+    /// SQLite or the operating system returned an error.
     #[error("{doing} {}: {reason}", path.display())]
     Io {
-        /// What was tried, "opening" for instance.
+        /// The failed operation, for example "opening".
         doing: &'static str,
-        /// On which file.
+        /// The affected file.
         path: PathBuf,
-        /// Why not.
+        /// The underlying error.
         reason: String,
     },
-    /// The disk has no room; what was asked for is kept and tried again.
+    /// The disk is full. The write is kept and retried.
     #[error("no room on the disk for {}", path.display())]
     DiskFull {
         /// The file that could not grow.

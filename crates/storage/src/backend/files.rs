@@ -1,9 +1,8 @@
-//! Names of the database files, and which of them is in force.
+//! Names of the database files, and which one is the active database.
 //!
-//! A database comes into being under another name and gets its own by one rename: the file
-//! `state-<n>.db` with the highest number is in force, complete and synced, whatever happened
-//! around it. What else is there is left over from an interruption and removed. A scratch file has
-//! a name for the moment it takes to open it.
+//! A database is built under a temporary name and activated by a single rename. The `state-<n>.db` with the highest
+//! number is the active one, and is always complete and fsynced. Any other file is left over from an interruption
+//! and is removed. A scratch file is unlinked as soon as it is open.
 
 use std::fs;
 use std::io::Read;
@@ -25,7 +24,7 @@ const SUFFIX: &str = ".db";
 const INCOMING_PREFIX: &str = "incoming-";
 const SCRATCH_PREFIX: &str = "scratch-";
 const TEMPORARY_SUFFIXES: [&str; 2] = [".db-wal", SHARED_SUFFIX];
-/// Earlier releases left one beside the database in force, too.
+/// Earlier releases also left such a file next to the active database.
 const SHARED_SUFFIX: &str = ".db-shm";
 
 /// The database of that number.
@@ -33,12 +32,12 @@ pub(super) fn state_path(directory: &Path, number: u64) -> PathBuf {
     directory.join(format!("{PREFIX}{number:08}{SUFFIX}"))
 }
 
-/// A database that is not yet in force.
+/// The path of a database that is not active yet.
 pub(super) fn incoming_path(directory: &Path, number: u64) -> PathBuf {
     directory.join(format!("{INCOMING_PREFIX}{number:08}{SUFFIX}"))
 }
 
-/// A new file that is read and written, and nowhere to be found.
+/// Creates an unlinked file for reading and writing.
 pub(crate) fn scratch(directory: &Path, number: u64) -> Result<fs::File, BackendError> {
     let path = directory.join(format!("{SCRATCH_PREFIX}{number:08}"));
     let file = fs::File::options().read(true).write(true).create_new(true).open(&path);
@@ -50,7 +49,7 @@ pub(crate) fn scratch(directory: &Path, number: u64) -> Result<fs::File, Backend
     Ok(file)
 }
 
-/// Finds the database in force, or makes an empty one, and removes what is left over.
+/// Finds the active database or creates an empty one, and removes leftover files.
 pub(super) fn open_directory(directory: &Path) -> Result<(u64, PathBuf), BackendError> {
     fs::create_dir_all(directory).map_err(|error| BackendError::io("making", directory, error))?;
     let names = list(directory)?;
@@ -66,7 +65,7 @@ pub(super) fn open_directory(directory: &Path) -> Result<(u64, PathBuf), Backend
     }
 }
 
-/// The database in force and its number, if there is one; changes nothing.
+/// The number and path of the active database, if any. Changes nothing.
 ///
 /// # Errors
 /// When the directory cannot be listed.
@@ -76,10 +75,10 @@ pub(super) fn in_force(directory: &Path) -> Result<Option<(u64, PathBuf)>, Backe
     Ok(number.map(|number| (number, state_path(directory, number))))
 }
 
-/// Whether the database in force is one at all, as far as its first bytes tell; changes nothing.
+/// Checks that the active database starts with a valid SQLite header. Changes nothing.
 ///
 /// # Errors
-/// When it is none, or cannot be read.
+/// If the header is invalid or cannot be read.
 pub(super) fn check(directory: &Path) -> Result<(), BackendError> {
     let Some((_, path)) = in_force(directory)? else { return Ok(()) };
     let mut start = Vec::new();
@@ -127,7 +126,7 @@ pub(super) fn remove(path: &Path) -> Result<(), BackendError> {
     }
 }
 
-/// Removes a database that is no longer in force, with the files beside it.
+/// Removes an inactive database and its auxiliary files.
 pub(super) fn remove_state(directory: &Path, number: u64) -> Result<(), BackendError> {
     let path = state_path(directory, number);
     let base = path.with_extension("");
@@ -147,7 +146,7 @@ fn make_empty(directory: &Path) -> Result<PathBuf, BackendError> {
     put_in_force(directory, &incoming, 1)
 }
 
-/// Syncs a complete database that nobody has open and gives it its name.
+/// Activates a complete, closed database: fsyncs it and renames it to its final name.
 pub(super) fn put_in_force(
     directory: &Path,
     incoming: &Path,

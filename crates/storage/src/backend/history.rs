@@ -1,4 +1,4 @@
-//! Reading rows: those on their way first, then those in the database.
+//! Reads rows: first from the overlay of uncommitted rows, then from the database.
 
 use std::ops::ControlFlow;
 
@@ -56,8 +56,8 @@ impl Backend {
         HistoryError::Io(self.corruption_report(generation).pass(error).to_string())
     }
 
-    /// The next rows with `after < revision` and `main <= to`; none at the end. Rows on their way
-    /// are looked up first: one that is committed in between is found twice, never missed.
+    /// The next rows with `after < revision` and `main <= to`; empty at the end. The overlay is read first, so a
+    /// row that is committed in between is found twice and never missed.
     fn step(&self, after: Revision, to: i64) -> Result<Vec<StoredRow>, HistoryError> {
         let (pending, newest, generation) = {
             let view = self.0.shared.view.read();
@@ -67,7 +67,7 @@ impl Backend {
         let (stored, complete) = generation
             .read(|connection| rows_after(connection, after, to))
             .map_err(|error| self.unreadable(&generation, error))?;
-        // What stands behind the last row of an incomplete step waits for the next one.
+        // If the step is incomplete, overlay rows after its last row are left for the next step.
         let end = if complete { None } else { stored.last().map(|(revision, ..)| *revision) };
         let newest_stored = stored.last().map_or(after, |(revision, ..)| *revision);
         let mut rows = stored;
@@ -115,7 +115,7 @@ fn load_row(connection: &Connection, revision: Revision) -> rusqlite::Result<Opt
     Ok(row.filter(|(found, ..)| *found == revision).map(|(.., record)| record))
 }
 
-/// One step, and whether it reached the end.
+/// Reads one step of rows and returns whether it reached the end.
 fn rows_after(
     connection: &Connection,
     after: Revision,

@@ -1,7 +1,7 @@
 //! Lease checkpoints: the lease clock in `meta`, and the table `lease_deadline`.
 //!
-//! Deadlines count only while there is a clock. Earlier releases apply renewals without clearing deadlines, so the
-//! clock counts only while the digests show that none of them has written to the database.
+//! Deadlines are valid only while there is a clock. Earlier releases apply renewals without clearing deadlines, so
+//! the clock is valid only while the digests show that no earlier release has written to the database.
 
 use rusqlite::Connection;
 use rusqlite::types::ValueRef::Integer;
@@ -55,7 +55,7 @@ pub(crate) fn has_table(connection: &Connection) -> rusqlite::Result<bool> {
     connection.table_exists(None, Table::LEASE_DEADLINE.name)
 }
 
-/// The clock, if there is one that counts.
+/// The stored clock, if there is a valid one.
 pub(crate) fn stored_clock(connection: &Connection) -> rusqlite::Result<Option<StoredClock>> {
     match schema::meta(connection, META_LEASE_CLOCK)? {
         Some(clock) if Digests::stored(connection)?.is_some() => Ok(Some(clock)),

@@ -1,7 +1,7 @@
-//! Brings what an earlier release wrote up to date: sums for all rows, and long records that share pages.
+//! Upgrades a database from an earlier release: adds checksums to all rows and repacks long records to share pages.
 //!
-//! The tables change in one small transaction. The rows follow in place, a step at a time and each step a
-//! transaction, so a kill leaves rows of both kinds, which read the same, and the next process goes on.
+//! The schema changes in one small transaction. The rows are then rewritten in place, one transaction per step. A
+//! crash leaves rows in both formats, which read the same, and the next process resumes.
 
 use rusqlite::types::{Value, ValueRef};
 use rusqlite::{Connection, OptionalExtension};
@@ -15,18 +15,18 @@ const STEP_ROWS: usize = 2_000;
 /// Bytes of values after which a step ends early.
 const STEP_BYTES: usize = 1 << 20;
 
-/// Comes before every key: numbers do before texts.
+/// Sorts before every key, because SQLite sorts numbers before text.
 const FIRST_KEY: Value = Value::Integer(i64::MIN);
 
-/// What is left to do.
+/// The remaining work of a migration.
 pub(super) struct Migration {
-    /// The tables with rows that lack a sum; the last one comes next, from `key` on.
+    /// The tables with rows that lack a checksum. The last one is processed next, starting at `key`.
     tables: Vec<Table>,
     key: Value,
     versions: Option<Versions>,
 }
 
-/// The versions of keys that may be old; what this process writes comes later.
+/// The revision range that may have old-format rows. This process writes only later revisions.
 #[derive(Clone, Copy)]
 struct Versions {
     first: i64,
@@ -35,7 +35,7 @@ struct Versions {
 }
 
 impl Migration {
-    /// Brings the tables up to date, after which rows can be written, and finds out what is left.
+    /// Upgrades the schema, after which rows can be written, and determines the remaining work.
     pub fn begin(connection: &Tables) -> rusqlite::Result<Self> {
         connection.begin()?;
         let mut tables = Vec::new();
@@ -56,14 +56,14 @@ impl Migration {
         self.tables.is_empty() && self.versions.is_none()
     }
 
-    /// How much of the revisions it has been through.
+    /// The percentage of revisions that have been processed.
     pub fn percent(&self) -> i64 {
         self.versions.map_or(100, |Versions { first, after, last }| {
             (after.main - first).max(0).saturating_mul(100) / (last - first + 1).max(1)
         })
     }
 
-    /// Does some of it, in one transaction; after an error nothing has moved.
+    /// Runs one step in a single transaction. After an error nothing has changed.
     pub fn step(&mut self, connection: &Tables) -> rusqlite::Result<()> {
         if let Some(&table) = self.tables.last() {
             let next = rewrite_pairs(connection, table, &self.key)?;
@@ -79,7 +79,7 @@ impl Migration {
     }
 }
 
-/// Gives a table the column for sums; false when it has it.
+/// Adds the checksum column to a table. Returns false if it already exists.
 fn add_column(connection: &Connection, table: &str) -> rusqlite::Result<bool> {
     if connection.column_exists(None, table, "sum")? {
         return Ok(false);
@@ -111,14 +111,14 @@ fn old_versions(connection: &Connection) -> rusqlite::Result<Option<Versions>> {
     Ok(Some(Versions { first: end("ASC")?, after, last: end("DESC")? }))
 }
 
-/// Gives some rows their sums; the key of the last one, `None` when there was none.
+/// Adds checksums to the next rows. Returns the last key, or `None` if no row was left.
 fn rewrite_pairs(
     connection: &Tables,
     table: Table,
     from: &Value,
 ) -> rusqlite::Result<Option<Value>> {
     let Table { name, key: column, .. } = table;
-    // Compared with a column of texts a number would become one: the first step has no bound.
+    // SQLite converts a number to text when it compares it with a text column, so the first step has no bound.
     let bound = if *from == FIRST_KEY { "?1".to_owned() } else { format!("{column} >= ?1") };
     let select = format!("SELECT * FROM {name} WHERE {bound} AND sum IS NULL ORDER BY {column}");
     let mut select = connection.prepare(&select)?;
@@ -140,7 +140,7 @@ fn rewrite_pairs(
     Ok(pairs.pop().map(|(key, _)| key))
 }
 
-/// Writes some of the old rows anew; the last one it looked at, `None` when there was none.
+/// Rewrites the next old-format rows. Returns the last revision examined, or `None` if no row was left.
 fn rewrite_versions(connection: &Tables, left: Versions) -> rusqlite::Result<Option<Revision>> {
     let mut select = connection.prepare_cached(
         "SELECT * FROM rev WHERE (main, sub) > (?1, ?2) AND main <= ?3 ORDER BY main, sub LIMIT ?4",
@@ -159,7 +159,7 @@ fn rewrite_versions(connection: &Tables, left: Versions) -> rusqlite::Result<Opt
     }
     drop(found);
     connection.begin()?;
-    // All go before any comes back: a row that grew in its place would split a full page.
+    // Delete all rows before reinserting any: a row that grew in place would split a full page.
     old.iter().try_for_each(|(revision, ..)| rows::remove(connection, *revision))?;
     for (revision, kind, record) in old {
         rows::insert(connection, revision, kind, &record)?;

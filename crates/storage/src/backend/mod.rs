@@ -1,4 +1,4 @@
-//! The database: rows of the store and the applied position, written behind the reply path.
+//! The database: the store's rows and the applied position, written asynchronously to client responses.
 
 pub(crate) mod auth;
 pub(crate) mod checksum;
@@ -55,10 +55,10 @@ use crate::snapshot::{SnapshotReader, SnapshotWriter};
 /// this is the position it reaches, `None` while nothing has been applied. Must be quick.
 pub type FlushDone = Box<dyn FnOnce(Result<Option<LogPosition>, BackendError>) + Send>;
 
-/// Told how long each transaction took, on the writer's thread; must be quick.
+/// Receives the duration of each transaction, on the writer's thread. Must be quick.
 pub type CommitObserver = Arc<dyn Fn(Duration) + Send + Sync>;
 
-/// Told why the database has stopped for good.
+/// Receives the error that has stopped the database permanently.
 pub type FailureObserver = Arc<dyn Fn(&BackendError) + Send + Sync>;
 
 /// How the database is opened.
@@ -66,13 +66,13 @@ pub type FailureObserver = Arc<dyn Fn(&BackendError) + Send + Sync>;
 pub struct BackendOptions {
     /// The directory of the database files; made when missing.
     pub path: PathBuf,
-    /// Called once, when the database failed for good or a reader found it damaged: end the process.
+    /// Called once when the database fails permanently or a reader finds damage. The process must then exit.
     pub on_fatal: Option<FailureObserver>,
-    /// Told of every transaction, with the sync and the checkpoint when one was due.
+    /// Called for every transaction, including its fsync and checkpoint if one was due.
     pub commit_observer: Option<CommitObserver>,
-    /// When what was handed over is committed.
+    /// When enqueued batches are committed.
     pub batching: Batching,
-    /// Told when the disk has too little room: give back what is not needed beside the database.
+    /// Called when disk space is low, so that the caller can free space outside the database.
     pub on_short: Option<ShortOfRoom>,
 }
 
@@ -89,16 +89,17 @@ impl BackendOptions {
     }
 }
 
-/// With more room than this the disk takes whatever waits, twice: write-ahead file and database.
+/// With more free space than this, the disk can hold the whole queue twice: in the write-ahead file and the
+/// database.
 const WAITING_MATTERS_BYTES: u64 = 128 << 20;
 
-/// How the writer is doing.
+/// The state of the writer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Health {
-    /// Writing.
+    /// Writes are succeeding.
     Good,
-    /// The disk has no room, or only what deletions need. What cannot be written is tried again twice
-    /// a second, and `enqueue` blocks once the queue is full. The log still holds everything.
+    /// The disk is full, or has only the space reserved for deletions. Failed writes are retried twice a second,
+    /// and `enqueue` blocks once the queue is full. The raft log still holds everything.
     DiskFull,
     /// Stopped for good, for this reason.
     Failed(String),
@@ -125,18 +126,18 @@ struct Shared {
     on_short: Option<ShortOfRoom>,
     /// Pages of the database, used and free, as of the last commit.
     allocated_bytes: AtomicU64,
-    /// What the disk had left when the writer looked last.
+    /// Free disk space at the writer's last check.
     room_bytes: AtomicU64,
     /// Numbers the files being made: databases being received, exports.
     incoming: AtomicU64,
-    /// Stands for a small disk.
+    /// Simulates a small disk in tests.
     #[cfg(test)]
     pages_max: AtomicU64,
     #[cfg(test)]
     free_bytes: AtomicU64,
 }
 
-/// What readers look at, under one lock: a snapshot replaces all of it at once.
+/// The state that readers use. One lock covers it, because a snapshot replaces all of it at once.
 struct View {
     overlay: Overlay,
     revisions: Revisions,
@@ -150,7 +151,7 @@ struct Known {
 }
 
 impl Shared {
-    /// False when it has failed before, which is for good.
+    /// Sets the health. Returns false if the database has already failed, which is permanent.
     fn set_health(&self, health: Health) -> bool {
         let mut state = self.state.lock();
         let is_open = !matches!(state.health, Health::Failed(_));
@@ -177,8 +178,8 @@ pub(crate) struct CorruptionReport {
 }
 
 impl CorruptionReport {
-    /// Reports `error` if it is damage, and returns it. Errors of a generation that a snapshot has replaced do
-    /// not count: its files are being removed, and say nothing about the database in force.
+    /// Reports `error` if it is damage, and returns it. Errors of a generation that a snapshot has replaced are not
+    /// reported: its files are being removed and say nothing about the active database.
     pub fn pass(&self, error: BackendError) -> BackendError {
         let is_in_force =
             |shared: &Arc<Shared>| shared.view.read().generation.number == self.generation;
@@ -192,7 +193,7 @@ impl CorruptionReport {
 }
 
 impl Backend {
-    /// Looks whether what is in a directory can be a database, and changes nothing.
+    /// Checks that the directory's database file, if any, has a valid header. Changes nothing.
     ///
     /// # Errors
     /// When it cannot be read, or is no database.
@@ -209,7 +210,7 @@ impl Backend {
         let (number, path) = files::open_directory(&options.path)?;
         let connection = schema::open_writer(&path)?;
         let at = |error| BackendError::sqlite_read("reading", &path, &error);
-        // Checks `meta`, before the position and the membership in it are believed.
+        // Verify `meta` before trusting the position and the membership in it.
         Digests::stored(&connection).map_err(at)?;
         let membership: Option<Vec<u8>> =
             schema::meta(&connection, schema::META_MEMBERSHIP).map_err(at)?;
@@ -250,7 +251,7 @@ impl Backend {
         })))
     }
 
-    /// The applied position as the disk holds it for certain; `None` while nothing was applied.
+    /// The durable applied position; `None` if nothing has been applied.
     pub fn position(&self) -> Option<LogPosition> {
         self.durable()
     }
@@ -260,13 +261,13 @@ impl Backend {
         self.0.shared.state.lock().membership.clone()
     }
 
-    /// Hands over what was applied, in order. Its rows are readable when this returns; they are
-    /// committed as [`Batching`] says, usually within about 100 ms, and durable some time later. Blocks while 40 000 rows or
-    /// 16 MiB wait. After the writer has stopped, what is handed over is dropped: the log holds it.
+    /// Queues an applied batch, in order. Its rows are readable when this returns. They are committed according to
+    /// [`Batching`], usually within about 100 ms, and become durable later. Blocks while 40 000 rows or 16 MiB are
+    /// queued. After the writer has stopped, batches are dropped: the raft log still holds them.
     ///
     /// # Panics
-    /// When removals of rows come with anything else: they are carried out in several commits, the
-    /// first of which would have the new rows and not yet their position.
+    /// If a batch mixes row removals with other changes. Removals may span several commits, and the first would
+    /// contain the new rows without their position.
     pub fn enqueue(&self, batch: Batch) {
         let removals = batch.changes.iter().filter(|it| matches!(it, Change::RowsRemoved(_)));
         let removals = removals.count();
@@ -280,8 +281,8 @@ impl Backend {
         self.0.shared.queue.has_room_for(batch)
     }
 
-    /// Up to here the disk holds everything for certain: the log may be purged up to this
-    /// position, never beyond. Advances after about 1 MiB of changes and with every flush.
+    /// The position up to which the database is durable. The log may be purged up to it, never beyond. Advances
+    /// after about 1 MiB of changes and with every flush.
     pub fn durable(&self) -> Option<LogPosition> {
         self.0.shared.state.lock().durable
     }
@@ -294,8 +295,8 @@ impl Backend {
         self.0.shared.queue.order(Order::Flush(done));
     }
 
-    /// Syncs what is committed, also while a full disk keeps the rest from it: enough for whoever only
-    /// wants to know what the log need not keep.
+    /// Syncs the committed transactions, even while a full disk blocks further commits. That is enough to learn how
+    /// far the log can be purged.
     ///
     /// # Errors
     /// `done` gets one when the writer has stopped.
@@ -303,18 +304,18 @@ impl Backend {
         self.0.shared.queue.sync(done);
     }
 
-    /// From now on a full disk ends the writer instead of being waited for: the process is about to
-    /// end, and the log holds what is missing.
+    /// Makes the writer stop on a full disk instead of waiting for space. Used when the process is about to exit;
+    /// the raft log holds any missing data.
     pub fn drain(&self) {
         self.0.shared.queue.drain();
     }
 
-    /// Gives every free page back to the file system and empties the write-ahead file, in steps
-    /// between commits; what was enqueued before is then committed and synced. Pages that are partly
-    /// used stay as they are. A snapshot that is being read keeps the write-ahead file as it is.
+    /// Returns all free pages to the file system and truncates the write-ahead file, in steps between commits.
+    /// Everything enqueued earlier is then committed and synced. Partly used pages are not repacked. An open
+    /// snapshot reader prevents the truncation.
     ///
     /// # Errors
-    /// `done` gets one when the disk has no room to move pages, and when the writer has stopped.
+    /// `done` gets one if there is no disk space for moving pages, or the writer has stopped.
     pub fn shrink(&self, done: FlushDone) {
         self.0.shared.queue.order(Order::Shrink(done));
     }
@@ -323,20 +324,20 @@ impl Backend {
     /// meanwhile, but the write-ahead file grows until the reader is dropped. Blocks for moments.
     ///
     /// # Errors
-    /// When the database cannot be opened once more.
+    /// If another connection to the database cannot be opened.
     pub fn snapshot(&self) -> Result<SnapshotReader, BackendError> {
         let generation = self.generation();
         let reader = SnapshotReader::open(&generation, self.corruption_report(&generation));
         if self.generation().number == generation.number {
             return reader;
         }
-        // An installation removed the files meanwhile, perhaps only one of them when this was opened.
+        // A snapshot installation has removed the files, possibly while they were being opened.
         drop(reader);
         let generation = self.generation();
         SnapshotReader::open(&generation, self.corruption_report(&generation))
     }
 
-    /// Starts to receive a snapshot into a new database beside the one in force.
+    /// Starts receiving a snapshot into a new database next to the active one.
     ///
     /// # Errors
     /// When the file cannot be made.
@@ -345,8 +346,8 @@ impl Backend {
         SnapshotWriter::create(files::incoming_path(self.directory(), number))
     }
 
-    /// Puts a finished snapshot in force: afterwards every read finds what it holds, and what was
-    /// enqueued before is forgotten. A crash leaves either the old database or the new one. Blocks.
+    /// Makes a finished snapshot the active database. All later reads see its content, and batches enqueued earlier
+    /// are discarded. A crash leaves either the old database or the new one. Blocks.
     ///
     /// # Errors
     /// When the snapshot was not finished; any other error is fatal.
@@ -361,12 +362,12 @@ impl Backend {
         receiver.recv().unwrap_or(Err(BackendError::Closed))
     }
 
-    /// How the writer is doing. The disk counts as full also when what waits would fill it.
+    /// The state of the writer. The disk also counts as full if the queued batches would fill it.
     pub fn health(&self) -> Health {
         let shared = &self.0.shared;
         let health = shared.state.lock().health.clone();
         let room = shared.room_bytes.load(Ordering::Relaxed);
-        // The queue is bounded, so that on all but small disks nobody has to look into it.
+        // The queue is bounded, so its size matters only when free space is low.
         if health == Health::Good
             && room < WAITING_MATTERS_BYTES
             && 2 * shared.queue.waiting().bytes as u64 + shared.room_kept_bytes() > room
@@ -376,14 +377,13 @@ impl Backend {
         health
     }
 
-    /// Rows that are handed over and not committed.
+    /// The number of rows that are enqueued and not committed.
     pub fn pending_rows(&self) -> usize {
         self.0.shared.queue.waiting().rows
     }
 
-    /// Bytes of the pages of the database as of the last commit, free ones included. What is on its
-    /// way to it in the write-ahead file does not count twice: that file's length says how the last
-    /// minutes went, not how much is stored.
+    /// The size of the database's pages as of the last commit, including free pages. The write-ahead file is not
+    /// added: its length reflects recent activity, not the amount of data.
     pub fn size_bytes(&self) -> u64 {
         self.0.shared.allocated_bytes.load(Ordering::Relaxed)
     }
@@ -406,7 +406,7 @@ impl Backend {
         &self.0.shared.directory
     }
 
-    /// A number no other file that is being made has.
+    /// Returns a unique number for a temporary file.
     pub(crate) fn next_number(&self) -> u64 {
         self.0.shared.incoming.fetch_add(1, Ordering::Relaxed)
     }
@@ -431,7 +431,7 @@ impl Inner {
         let verification = self.verification.lock().take();
         verification.into_iter().for_each(Verification::stop);
         let Some(thread) = self.thread.lock().take() else { return };
-        // A `FlushDone` may own the last handle, and then the writer's own thread is here.
+        // A `FlushDone` may own the last handle, in which case this runs on the writer's own thread.
         if thread.thread().id() != std::thread::current().id() {
             // A panic of the thread has been reported by the panic hook.
             let _ = thread.join();

@@ -1,5 +1,4 @@
-//! What was handed to the backend and is not committed yet: the queue of the writer, and the rows
-//! in it, which readers must find at once.
+//! Batches that are enqueued but not committed: the writer's queue, and an overlay that makes their rows readable.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -19,16 +18,16 @@ pub struct Batch {
     pub position: LogPosition,
     /// The membership, when an entry in the run changed it.
     pub membership: Option<Bytes>,
-    /// In order.
+    /// The changes, in order.
     pub changes: Vec<Change>,
 }
 
 /// When a transaction is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Batching {
-    /// When its first batch has waited this long.
+    /// A transaction is due when its first batch has waited this long.
     pub delay: Duration,
-    /// With this many rows; then it takes no further batch. At most [`COMMIT_ROWS`] count.
+    /// A transaction with this many rows is due and takes no further batch. Capped at [`COMMIT_ROWS`].
     pub rows: usize,
 }
 
@@ -38,24 +37,24 @@ impl Default for Batching {
     }
 }
 
-/// Most rows of a transaction that could be made shorter.
+/// Maximum rows in a transaction that can be split.
 pub(super) const COMMIT_ROWS: usize = 10_000;
 /// A transaction is due, and takes no further batch, with this many bytes of records.
 const COMMIT_BYTES: usize = 8 << 20;
-/// The same with this many rows to delete: each may change a page of its own, and the log waits while the disk
-/// writes those.
+/// A transaction is also due with this many rows to delete. Each may change a separate page, and raft log writes
+/// wait while the disk writes those.
 const COMMIT_REMOVALS: usize = 1_000;
 /// `enqueue` blocks when more rows than this would wait.
 const QUEUE_ROWS_MAX: usize = 4 * COMMIT_ROWS;
 /// `enqueue` blocks when more bytes of records than this would wait.
 const QUEUE_BYTES_MAX: usize = 2 * COMMIT_BYTES;
 
-/// Rows and bytes that wait.
+/// The size of queued batches, in rows and bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Weight {
     pub rows: usize,
     pub bytes: usize,
-    /// Of the rows, those to delete.
+    /// How many of the rows are deletions.
     removals: usize,
 }
 
@@ -99,7 +98,7 @@ impl Weight {
     }
 }
 
-/// Rows that readers must find although no transaction holds them, ascending by revision.
+/// Uncommitted rows that readers must already find, in ascending revision order.
 #[derive(Default)]
 pub(super) struct Overlay(VecDeque<(Revision, RowKind, Record)>);
 
@@ -174,13 +173,13 @@ pub(super) struct Queue {
 #[derive(Default)]
 struct State {
     batches: VecDeque<(Instant, Batch)>,
-    /// Of `batches` and of what the writer has taken and not committed.
+    /// The size of `batches`, plus the batches that the writer has taken but not committed.
     waiting: Weight,
     /// With the number of batches that were queued before each.
     orders: VecDeque<(u64, Order)>,
-    /// Who waits for a sync of what is committed.
+    /// Callbacks that wait for a sync of the committed transactions.
     syncs: Vec<FlushDone>,
-    /// Batches ever queued, and taken or forgotten.
+    /// How many batches were ever queued, and how many were taken or discarded.
     pushed: u64,
     taken: u64,
     closing: bool,
@@ -196,9 +195,9 @@ pub(super) enum Work {
     Commit(Vec<Batch>),
     /// Everything queued before the order is committed.
     Order(Order),
-    /// Sync what is committed, for these.
+    /// Sync the committed transactions, then call these callbacks.
     Sync(Vec<FlushDone>),
-    /// Nothing is due, and there is time for what can wait.
+    /// Nothing is due, so background work can run.
     Idle,
     Close,
 }
@@ -238,7 +237,7 @@ impl Queue {
         state.closed || !state.is_full(Weight::of(batch))
     }
 
-    /// Adds an order, which takes its turn after what is queued, now.
+    /// Queues an order. It runs after all batches that are queued now.
     pub fn order(&self, order: Order) {
         let mut state = self.state.lock();
         if state.closed {
@@ -263,12 +262,12 @@ impl Queue {
         self.filled.notify_one();
     }
 
-    /// Who has asked for a sync.
+    /// Takes the callbacks that wait for a sync.
     pub fn take_syncs(&self) -> Vec<FlushDone> {
         std::mem::take(&mut self.state.lock().syncs)
     }
 
-    /// Ends the waiting for room on a full disk.
+    /// Makes the writer stop waiting for space on a full disk.
     pub fn drain(&self) {
         self.state.lock().draining = true;
         self.filled.notify_one();
@@ -306,14 +305,14 @@ impl Queue {
         }
     }
 
-    /// What was taken is committed: there is room again.
+    /// Records that taken batches were committed, and wakes blocked callers.
     pub fn committed(&self, weight: Weight) {
         self.state.lock().waiting.remove(weight);
         self.drained.notify_all();
     }
 
-    /// Pauses after a failed attempt, until somebody asks for a sync at most; true when the attempt was
-    /// the last, as the process is about to end.
+    /// Pauses after a failed commit, ending early if a sync is requested. Returns true if there must be no further
+    /// attempt because the process is about to exit.
     pub fn pause(&self, pause: Duration) -> bool {
         let mut state = self.state.lock();
         let deadline = Instant::now() + pause;
@@ -334,7 +333,7 @@ impl Queue {
         self.drained.notify_all();
     }
 
-    /// The writer has ended: wakes who waits and refuses what is left.
+    /// Called when the writer has stopped: wakes blocked callers and fails all pending orders.
     pub fn end(&self, error: &BackendError) {
         let mut state = self.state.lock();
         state.closed = true;
@@ -348,7 +347,7 @@ impl Queue {
         }
     }
 
-    /// Rows and bytes that wait.
+    /// The size of all uncommitted batches.
     pub fn waiting(&self) -> Weight {
         self.state.lock().waiting
     }

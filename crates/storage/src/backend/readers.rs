@@ -13,9 +13,9 @@ use super::schema;
 /// Reads that run at the same time; more wait their turn.
 const READERS: usize = 2;
 
-/// One database file and its readers. A snapshot that is installed is a new generation; readers of
-/// the old one finish on the old file, whose names are never given to the new one: SQLite removes
-/// a write-ahead file by name when the last connection goes.
+/// One database file and its read connections. Installing a snapshot starts a new generation, and readers of the
+/// old one finish on the old file. File names are never reused, because SQLite deletes a write-ahead file by name
+/// when its last connection closes.
 pub(crate) struct Generation {
     pub number: u64,
     pub path: PathBuf,

@@ -1,12 +1,12 @@
 //! Versions of keys as rows, and how long records share pages.
 //!
-//! SQLite keeps about 1000 bytes of a row in a page of the table and moves the rest to overflow
-//! pages of the row's own, the last of which is mostly empty for records of 1 to 3 KB. The end of
-//! such a record is a row of the table `tail`, where two and more share a page. A larger page only
-//! moves the gap to longer records, and makes every commit write more.
+//! SQLite keeps about 1000 bytes of a row in a table page and moves the rest to the row's own overflow pages. For
+//! records of 1 to 3 KB the last of those is mostly empty. The end of such a record is therefore stored in the
+//! table `tail`, where two or more share a page. A larger page size would only move the waste to longer records,
+//! and make every commit write more.
 //!
-//! The view `rev` puts the two together. It was a table of its own once, with whole
-//! records; a release that knows only that reads and writes the view just as well.
+//! The view `rev` joins the two parts. It used to be a table with whole records, and a release that expects that
+//! table can read and write the view.
 
 #[cfg(test)]
 mod tests;
@@ -22,16 +22,16 @@ use super::transaction::kind_number;
 use super::whole::WholeRow;
 use super::{checksum, digest};
 
-/// Bytes of a record that stay with its row: with the numbers beside them they take no overflow page.
+/// Bytes of a record that stay in its row. Together with the integer columns they need no overflow page.
 const HEAD_BYTES: usize = 976;
 /// Bytes of a row that one overflow page takes.
 const OVERFLOW_BYTES: usize = 4092;
-/// A longer end fills a page of its own well enough.
+/// A longer remainder fills an overflow page well enough, so it is not moved to `tail`.
 const TAIL_BYTES_MAX: usize = 2000;
-/// Longer records lose little to the last of their pages.
+/// Longer records are not split, because they waste little in their last page.
 const CUT_BYTES_MAX: usize = 2 * OVERFLOW_BYTES;
 
-/// Rows that one statement writes when many are there.
+/// Rows per multi-row insert statement.
 const ROWS_TOGETHER: usize = 32;
 
 pub(super) const VERSIONS: &str = "
@@ -45,8 +45,8 @@ pub(super) const VERSIONS: &str = "
     ) WITHOUT ROWID;
 ";
 
-/// `kind` holds in its lowest two bits what the row is, and above them which row of `tail` has the
-/// end of the record, if there is one.
+/// The lowest two bits of `kind` hold the row's kind. The higher bits hold the ID of the `tail` row with the end of
+/// the record, if there is one.
 pub(super) const TAILS: &str = "
     CREATE TABLE tail(id INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
     CREATE TRIGGER version_removed AFTER DELETE ON version WHEN old.kind > 3 BEGIN
@@ -54,8 +54,8 @@ pub(super) const TAILS: &str = "
     END;
 ";
 
-/// The triggers are for the first release; it rewrites rows that are there, and what it writes is left to the
-/// migration.
+/// The triggers let the first release write to the view. It may rewrite existing rows, and the migration later
+/// upgrades the rows that it writes.
 pub(super) const VIEW: &str = "
     CREATE VIEW rev AS SELECT main, sub, kind & 3 AS kind,
         CASE WHEN kind <= 3 THEN record
@@ -72,7 +72,7 @@ pub(super) const VIEW: &str = "
     END;
 ";
 
-/// Does what the view does, for a reader of `version`.
+/// Joins records with their tails as the view does, for a direct reader of `version`.
 pub(super) struct Tails<'a> {
     select: Statement<'a>,
     joined: Vec<u8>,
@@ -84,7 +84,7 @@ impl<'a> Tails<'a> {
         Ok(Self { select, joined: Vec::new() })
     }
 
-    /// The kind by itself and the whole record, out of those two columns of a row.
+    /// Returns the row's kind and its whole record, given the columns `kind` and `record`.
     pub fn join<'b>(&'b mut self, kind: i64, head: &'b [u8]) -> rusqlite::Result<(i64, &'b [u8])> {
         if kind <= 3 {
             return Ok((kind, head));
@@ -129,7 +129,7 @@ pub(crate) fn insert(
     Ok(())
 }
 
-/// Of the row as `rev` shows it.
+/// The checksum of the row as the view `rev` shows it.
 fn sum(revision: Revision, kind: i64, record: &[u8]) -> i32 {
     checksum::of_version([revision.main, revision.sub, kind], record)
 }
@@ -169,7 +169,7 @@ fn insert_one(tables: &Tables, row: &WholeRow<impl AsRef<[u8]>>) -> rusqlite::Re
     insert(tables, row.revision, kind_number(row.kind), row.record.as_ref())
 }
 
-/// With one statement for all, SQLite looks for their place once.
+/// Inserts the rows with one statement, so that SQLite seeks their position only once.
 fn insert_together(
     tables: &Tables,
     rows: &[WholeRow<impl AsRef<[u8]>>; ROWS_TOGETHER],

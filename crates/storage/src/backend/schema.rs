@@ -16,7 +16,7 @@ use crate::position::{LogPosition, POSITION_BYTES};
 const APPLICATION_ID: i64 = 0x5152_5445;
 /// `user_version` of a new database.
 const FORMAT_VERSION: i64 = 1;
-/// The same once there have been keys of the v2 API: the newest this release reads.
+/// `user_version` once the database has held v2 keys. The newest format that this release reads.
 pub(crate) const FORMAT_WITH_V2: i64 = 2;
 
 /// Page cache of the writing connection, KiB.
@@ -25,12 +25,11 @@ const WRITER_CACHE_KIB: i64 = 4 << 10;
 const READER_CACHE_KIB: i64 = 2 << 10;
 /// Statements a connection keeps prepared.
 const STATEMENTS_MAX: usize = 64;
-/// Keeps what the connections of the process share about the write-ahead file in memory instead of in
-/// a file that is mapped: a disk without room for that ended the process. Other processes find the
-/// database locked.
+/// The SQLite VFS. It keeps the write-ahead file's index in process memory instead of a mapped file, which crashed
+/// the process on a full disk. Other processes find the database locked.
 const FILE_SYSTEM: &str = "unix-excl";
-/// Only our own connections lock the file, and only for moments. In tests longer than any of them
-/// waits, so that what should not wait for a lock and does shows on machines of every speed.
+/// Only our own connections lock the file, and only briefly. In tests the timeout is longer than any test waits, so
+/// that an unintended wait for a lock fails on machines of any speed.
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 60 } else { 5 });
 
 const TABLES: &str = "
@@ -45,7 +44,7 @@ const TABLES: &str = "
     CREATE TABLE meta(name TEXT PRIMARY KEY, value BLOB NOT NULL, sum INTEGER) WITHOUT ROWID;
 ";
 
-/// Made when missing: databases from before there were users are without them.
+/// Created if missing, because databases from before auth support lack them.
 const AUTH_TABLES: &str = "
     CREATE TABLE IF NOT EXISTS auth_user(name TEXT PRIMARY KEY NOT NULL, user BLOB NOT NULL, sum INTEGER);
     CREATE TABLE IF NOT EXISTS auth_role(name TEXT PRIMARY KEY NOT NULL, role BLOB NOT NULL, sum INTEGER);
@@ -85,7 +84,7 @@ fn connect(path: &Path, flags: OpenFlags) -> rusqlite::Result<Connection> {
 pub(crate) fn create(path: &Path) -> rusqlite::Result<Tables> {
     let connection =
         connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
-    // These three have to stand in the file before the first table.
+    // These three settings must be in the file before the first table is created.
     connection.pragma_update(None, "page_size", 4096)?;
     connection.pragma_update(None, "auto_vacuum", "incremental")?;
     connection.pragma_update(None, "application_id", APPLICATION_ID)?;
@@ -123,8 +122,8 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
         return Err(BackendError::Version { path: path.to_owned(), version });
     }
     connection.pragma_update(None, "journal_mode", "wal").map_err(at)?;
-    // Commits are not synced one by one; the writer syncs the write-ahead file itself before it
-    // calls anything durable, and a checkpoint syncs on its own.
+    // Commits are not fsynced individually. The writer fsyncs the write-ahead file itself before it reports
+    // anything as durable, and a checkpoint does its own fsync.
     connection.pragma_update(None, "synchronous", "normal").map_err(at)?;
     connection.pragma_update(None, "wal_autocheckpoint", 0).map_err(at)?;
     connection.pragma_update(None, "cache_size", -WRITER_CACHE_KIB).map_err(at)?;

@@ -1,4 +1,4 @@
-//! The database of a member that does not run: looked at, copied, and given a new revision.
+//! Inspects, copies and bumps the revision of a stopped member's database.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ use super::tables::{Table, Tables};
 use super::{Backend, BackendError, files, load, schema};
 use crate::position::LogPosition;
 
-/// What a database says of itself without its rows being read.
+/// A database's metadata, read without scanning its rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StoredState {
     /// The applied position; `None` when nothing was applied.
@@ -26,7 +26,7 @@ pub struct StoredState {
     pub revision: i64,
     /// What members had published.
     pub members: Vec<MemberAttributes>,
-    /// What its files take.
+    /// The size of the database files.
     pub bytes: u64,
 }
 
@@ -41,7 +41,7 @@ impl Backend {
         let Some((_, path)) = files::in_force(directory)? else { return Ok(None) };
         let at = |error| BackendError::sqlite_read("reading", &path, &error);
         let connection = schema::open_reader(&path)?;
-        // Closed in the usual way, it would move what is in the write-ahead file.
+        // A normal close would checkpoint the write-ahead file, which changes the database.
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(at)?;
         let bytes =
             [path.clone(), wal_path(&path)].into_iter().filter_map(|path| fs::metadata(path).ok());
@@ -49,8 +49,8 @@ impl Backend {
         read(&connection, bytes).map(Some).map_err(at)
     }
 
-    /// Copies the database in force, which no process uses, to a directory that is there and empty. The
-    /// copy is not synced.
+    /// Copies the active database, which no process may be using, to an existing empty directory. The copy is not
+    /// synced.
     ///
     /// # Errors
     /// When it cannot be read or written.
@@ -67,8 +67,8 @@ impl Backend {
         Ok(())
     }
 
-    /// Raises the revision of a database that no process uses, and gives up all history before it: who
-    /// has seen a revision up to there, also one that is not in this database, is told so.
+    /// Bumps the revision of a database that no process uses, and compacts all history before it. A client that
+    /// resumes from an earlier revision, even one that this database never had, gets a compaction error.
     ///
     /// # Errors
     /// When it cannot be written.

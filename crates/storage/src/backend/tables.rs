@@ -157,7 +157,7 @@ impl Tables {
         Ok(())
     }
 
-    /// Takes the rows that `select` finds out of the digest and returns their number.
+    /// Subtracts the rows that `select` finds from the digest and returns their number.
     fn subtract(
         &self,
         table: Table,

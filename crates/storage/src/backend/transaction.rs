@@ -13,11 +13,11 @@ use crate::position::LogPosition;
 /// An open transaction, which commits early when a long deletion makes it long.
 pub(super) struct Transaction<'a> {
     connection: &'a Tables,
-    /// After the last batch that is complete in it.
+    /// The position after the last complete batch in this transaction.
     position: Option<LogPosition>,
     /// Newest main revision written.
     current: Option<i64>,
-    /// Not written yet: many with one statement cost half as much.
+    /// Rows that are buffered because a multi-row insert costs half as much.
     versions: Vec<WholeRow<&'a [u8]>>,
     v2: v2::Changes,
     rows: usize,
@@ -78,11 +78,10 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    /// Deletes rows that nobody reaches any more. When they are many the transaction is committed
-    /// in between, with the position before this batch: a replay deletes what is left, and writes
-    /// once more what the batch had written.
+    /// Deletes compacted rows. If there are many, the transaction is committed in between with the position before
+    /// this batch. A replay then deletes the remaining rows and rewrites whatever the batch had written.
     fn remove_rows(&mut self, revisions: &[Revision]) -> rusqlite::Result<()> {
-        // Some of them may be among those that go.
+        // Some buffered rows may be among those to delete.
         self.write_versions()?;
         for revision in revisions {
             if self.rows >= COMMIT_ROWS {

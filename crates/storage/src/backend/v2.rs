@@ -1,5 +1,5 @@
-//! The keys of the v2 API as rows. The tables come with the first write to them, and with them a format
-//! that earlier releases refuse: they would go on without the keys, and hand out snapshots without them.
+//! Storage of v2 keys. The first v2 write creates the tables and raises the format version, so that earlier
+//! releases reject the database: they would otherwise run, and send snapshots, without the keys.
 
 #[cfg(test)]
 mod tests;
@@ -22,7 +22,7 @@ const TABLES: &str = "
     CREATE TABLE v2_event(idx INTEGER PRIMARY KEY, event BLOB NOT NULL, sum INTEGER);
 ";
 
-/// Whether there are tables.
+/// Whether the v2 tables exist.
 pub(crate) fn is_there(connection: &Connection) -> rusqlite::Result<bool> {
     let version: i64 =
         connection.prepare_cached("PRAGMA user_version")?.query_row([], |row| row.get(0))?;
@@ -38,8 +38,8 @@ fn upgrade(connection: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
-/// What a transaction changes in the tree. It is written at its end: each node once and in the order of
-/// the table, and of thousands of events only those that the history keeps.
+/// A transaction's changes to the v2 tree. They are written at its end: each node once and in table order, and only
+/// the events that the history still keeps.
 #[derive(Default)]
 pub(super) struct Changes {
     /// In the order of the writes; `None` removes the node.
@@ -67,7 +67,7 @@ impl Changes {
         }
         upgrade(connection)?;
         self.write_nodes(connection)?;
-        // First, so that the new ones take their pages.
+        // Delete old events first, so that the new ones reuse their pages.
         connection.remove_where(
             Table::V2_EVENT,
             "SELECT * FROM v2_event WHERE idx < ?1",
@@ -100,19 +100,19 @@ fn put_event(connection: &Tables, index: u64, event: &[u8]) -> rusqlite::Result<
     connection.put(Table::V2_EVENT, ValueRef::Integer(index.cast_signed()), event.into())
 }
 
-/// Takes a node out of a snapshot.
+/// Stores a node received in a snapshot.
 pub(crate) fn receive_node(connection: &Tables, path: &str, node: &[u8]) -> rusqlite::Result<()> {
     upgrade(connection)?;
     put_node(connection, path, node)
 }
 
-/// Takes an event out of a snapshot.
+/// Stores an event received in a snapshot.
 pub(crate) fn receive_event(connection: &Tables, index: u64, event: &[u8]) -> rusqlite::Result<()> {
     upgrade(connection)?;
     put_event(connection, index, event)
 }
 
-/// Gives the store back what was written. A damaged row is an error, never skipped: the members would differ.
+/// Loads the v2 tree into the store. A damaged row is an error: skipping it would make the members diverge.
 pub(super) fn load(
     connection: &Connection,
     loader: &mut Loader,

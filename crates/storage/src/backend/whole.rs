@@ -1,4 +1,4 @@
-//! A database that is made at one go, out of what another one held, before anybody opens it.
+//! Builds a complete database in one pass from imported or restored data, before any process opens it.
 
 use std::fs::{self, File};
 use std::io;
@@ -25,7 +25,7 @@ const COMMIT_BYTES: usize = 8 << 20;
 /// A version of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WholeRow<R = Vec<u8>> {
-    /// Its place in history.
+    /// The revision of this version.
     pub revision: Revision,
     /// Whether it is a write or a deletion.
     pub kind: RowKind,
@@ -33,13 +33,14 @@ pub struct WholeRow<R = Vec<u8>> {
     pub record: R,
 }
 
-/// A new database. It is in force once [`Self::finish`] returns; dropped before that, it is removed.
+/// A database under construction. It becomes active when [`Self::finish`] returns, and is removed if dropped
+/// earlier.
 pub struct WholeDatabase {
     directory: PathBuf,
     connection: Tables,
     uncommitted_bytes: usize,
     writing_back: WritingBack,
-    /// Behind the connection: it is closed before the file goes.
+    /// Declared after `connection`, so that the connection is closed before the file is removed.
     unfinished: Unfinished,
 }
 
@@ -48,17 +49,17 @@ struct Unfinished(PathBuf);
 
 impl Drop for Unfinished {
     fn drop(&mut self) {
-        // What stays behind is removed when the directory is opened or made anew.
+        // A leftover file is removed when the directory is next opened or rebuilt.
         let _ = fs::remove_file(&self.0);
     }
 }
 
-/// Has the disk write what is committed while more is made, so that little is left for the end.
+/// Fsyncs committed data in the background, so that the final fsync is short.
 #[derive(Default)]
 struct WritingBack(Option<JoinHandle<io::Result<()>>>);
 
 impl WritingBack {
-    /// Begins anew unless the disk is at it still.
+    /// Starts another background fsync unless one is still running.
     fn go_on(&mut self, path: &Path) -> io::Result<()> {
         if self.0.as_ref().is_some_and(|running| !running.is_finished()) {
             return Ok(());
@@ -69,31 +70,31 @@ impl WritingBack {
         Ok(())
     }
 
-    /// The system tells of a failed write once: whoever hears it must not keep it.
+    /// Waits for the background fsync. The kernel reports a write error only once, so it must be propagated.
     fn wait(&mut self) -> io::Result<()> {
         let outcome = self.0.take().map(|running| running.join().expect("it only syncs"));
         outcome.unwrap_or(Ok(()))
     }
 }
 
-/// What a database says beside its rows.
+/// The metadata stored with a database's rows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DatabaseStanding {
-    /// Where in the log the state stands.
+    /// The applied log position.
     pub position: LogPosition,
-    /// The membership there, in the words of the raft layer.
+    /// The membership at that position, as encoded by the raft layer.
     pub membership: Bytes,
     /// Reads below it are refused; `None` before the first compaction.
     pub compacted: Option<i64>,
-    /// Newest main revision there ever was.
+    /// The current main revision.
     pub current: i64,
 }
 
 impl WholeDatabase {
-    /// Begins one in a directory that has none; made when missing.
+    /// Starts a database in a directory that has none. The directory is created if missing.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn create(directory: &Path) -> Result<Self, BackendError> {
         fs::create_dir_all(directory)
             .map_err(|error| BackendError::io("making", directory, error))?;
@@ -109,7 +110,7 @@ impl WholeDatabase {
     /// Adds versions of keys, fastest in order of revision.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn rows(&mut self, versions: &[WholeRow]) -> Result<(), BackendError> {
         self.run(|connection| rows::insert_all(connection, versions))?;
         self.uncommitted_bytes += versions.iter().map(|row| row.record.len()).sum::<usize>();
@@ -126,7 +127,7 @@ impl WholeDatabase {
     /// Adds a lease and its time to live in seconds.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn lease(&self, id: LeaseId, ttl_s: i64) -> Result<(), BackendError> {
         self.run(|connection| insert_lease(connection, id.0, ttl_s))
     }
@@ -134,7 +135,7 @@ impl WholeDatabase {
     /// Adds a user.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn user(&self, user: &User) -> Result<(), BackendError> {
         let encoded = user.to_message().encode_to_vec();
         self.run(|connection| auth::insert_user(connection, &user.name, &encoded))
@@ -143,16 +144,16 @@ impl WholeDatabase {
     /// Adds a role.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn role(&self, role: &Role) -> Result<(), BackendError> {
         let encoded = role.to_message().encode_to_vec();
         self.run(|connection| auth::insert_role(connection, &role.name, &encoded))
     }
 
-    /// Says whether clients have to say who they are, and the auth revision.
+    /// Sets whether authentication is enabled, and the auth revision.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn auth(&self, is_enabled: bool, revision: u64) -> Result<(), BackendError> {
         self.run(|connection| {
             auth::set_enabled(connection, is_enabled)?;
@@ -160,27 +161,27 @@ impl WholeDatabase {
         })
     }
 
-    /// Adds an alarm that stands.
+    /// Adds an active alarm.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn alarm(&self, alarm: AlarmMember) -> Result<(), BackendError> {
         self.run(|connection| insert_alarm(connection, alarm.member_id, alarm.alarm))
     }
 
-    /// Adds what a member says of itself.
+    /// Adds a member's published name and client URLs.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn member(&self, attributes: &MemberAttributes) -> Result<(), BackendError> {
         let member = member_message(attributes);
         self.run(|connection| insert_member(connection, member.id, &member.encode_to_vec()))
     }
 
-    /// Completes the database and puts it in force, durably.
+    /// Completes the database and durably makes it the active one.
     ///
     /// # Errors
-    /// When the disk refuses; there is no database then.
+    /// On an I/O error. The directory then has no database.
     pub fn finish(self, standing: &DatabaseStanding) -> Result<(), BackendError> {
         self.run(|connection| {
             schema::set_meta(connection, schema::META_POSITION, standing.position.to_bytes())?;
@@ -224,7 +225,7 @@ mod tests {
     fn a_database_made_whole_opens_as_one_that_grew() {
         let place = tempfile::tempdir().expect("a directory");
         let mut database = WholeDatabase::create(place.path()).expect("made");
-        // Some records have an end of their own in the database, and some are written together.
+        // Some records use the `tail` table, and some are written with a multi-row insert.
         let value = |main: i64| vec![7; if main % 40 == 5 { 1500 } else { 10 }];
         let rows = (4..100).map(|main| {
             let value = value(main);

@@ -28,8 +28,8 @@ use crate::snapshot::Received;
 use room::Room;
 use shrink::Shrinking;
 
-/// The write-ahead file is synced and copied into the database when it holds this many bytes of pages. Few,
-/// because a write to the log waits for all that the disk has been given before it.
+/// The write-ahead file is fsynced and checkpointed when it holds this many bytes of pages. Kept small, because a
+/// raft log write waits for all earlier I/O on the same disk.
 const CHECKPOINT_BYTES: u64 = 1 << 20;
 /// Pause before the next attempt while the disk is full.
 const FULL_RETRY: Duration = Duration::from_millis(500);
@@ -38,13 +38,13 @@ const NICE: i32 = 5;
 
 const PAGE_BYTES: u64 = 4096;
 
-/// What the writer is asked for beside committing.
+/// A request to the writer other than a commit.
 pub(super) enum Order {
     /// Commit and sync.
     Flush(FlushDone),
-    /// Give all free pages back.
+    /// Return all free pages to the file system.
     Shrink(FlushDone),
-    /// Put a received database in force.
+    /// Make a received database the active one.
     Install(Box<Received>, Box<dyn FnOnce(Result<(), BackendError>) + Send>),
 }
 
@@ -64,12 +64,12 @@ pub(super) struct Writer {
     wal: File,
     /// Pages in the write-ahead file, as SQLite reports them after each commit on this thread.
     wal_pages: Arc<AtomicU64>,
-    /// In the last transaction.
+    /// The position of the last committed transaction.
     committed: Option<LogPosition>,
-    /// Pages in the write-ahead file when it was last copied, all of it or not.
+    /// Pages in the write-ahead file at the last checkpoint, complete or not.
     checkpointed_pages: u64,
     room: Room,
-    /// There may be rows to migrate, or pages to give back.
+    /// There may be rows to migrate or free pages to release.
     housekeeping: bool,
     vacuum: vacuum::Schedule,
     shrinking: Shrinking,
@@ -135,7 +135,7 @@ impl Writer {
 
     /// Works until the backend is closed or fails.
     pub fn run(mut self) {
-        // Best effort: without the right to it the thread competes like the others.
+        // Best effort: without permission the thread keeps its normal priority.
         let _ = rustix::process::setpriority_process(None, NICE);
         let outcome = self.work();
         if let Err(error) = &outcome {
@@ -179,7 +179,7 @@ impl Writer {
         }
     }
 
-    /// When there is something to do that can wait for a quiet moment.
+    /// When the next background work is due, if there is any.
     fn spare_time_wanted(&self) -> Option<Instant> {
         if !self.housekeeping && !self.shrinking.is_wanted() {
             return self.room.look_again_at;
@@ -188,10 +188,10 @@ impl Writer {
         Some(self.vacuum.due_at().filter(|_| !is_urgent).unwrap_or_else(Instant::now))
     }
 
-    /// Does some of what deleted rows make worth while; true when there may be more.
+    /// Runs one step of migration or vacuuming. Returns true if there may be more.
     fn tidy_step(&mut self) -> Result<bool, BackendError> {
         match self.migrate_step() {
-            // Both take room in the write-ahead file; the next deletion tries again.
+            // Both need space in the write-ahead file. The next deletion triggers another attempt.
             Err(BackendError::DiskFull { .. }) => Ok(false),
             Ok(false) => self.vacuum_step(),
             outcome => outcome,
@@ -215,7 +215,7 @@ impl Writer {
                 Err(Failure::Full) => {
                     self.refuse_growth();
                     if !is_log_short {
-                        // That may have been all it takes.
+                        // Truncating the write-ahead file may free enough space.
                         self.shorten_log()?;
                         is_log_short = true;
                         continue;
@@ -223,7 +223,7 @@ impl Writer {
                     if self.shared.queue.pause(FULL_RETRY) {
                         return Ok(false);
                     }
-                    // What they wait for may be what gives room back.
+                    // A waiting sync may let the caller purge the raft log and so free disk space.
                     let waiting = self.shared.queue.take_syncs();
                     self.sync_for(waiting)?;
                     is_log_short = false;
@@ -233,7 +233,7 @@ impl Writer {
         Ok(true)
     }
 
-    /// After a transaction that began at `begin`.
+    /// Updates the writer's state after a transaction that started at `begin`.
     fn after_commit(&mut self, batches: &[Batch], begin: Instant) -> Result<(), BackendError> {
         if let Some(last) = last_row(batches) {
             self.shared.view.write().overlay.drop_through(last);
@@ -242,7 +242,7 @@ impl Writer {
         self.sync_and_checkpoint()?;
         self.note_size()?;
         self.look_at_room();
-        // A long read or a full disk may have interrupted it.
+        // Resume a migration that a long read or a full disk has interrupted.
         self.housekeeping |= self.is_migrating() && !self.room.is_short() && !self.is_log_long();
         if self.housekeeping {
             self.vacuum.committed(Instant::now());
@@ -263,7 +263,7 @@ impl Writer {
         }
     }
 
-    /// Ends a transaction that failed.
+    /// Rolls back a failed transaction and classifies its error.
     fn undo(&self, error: &rusqlite::Error) -> BackendError {
         // Before the rollback, which may overwrite `errno`.
         let error = BackendError::sqlite("writing", &self.path, error);
@@ -299,7 +299,7 @@ impl Writer {
     fn sync_and_checkpoint(&mut self) -> Result<(), BackendError> {
         let pages = self.wal_pages.load(Ordering::Relaxed);
         if pages < self.checkpointed_pages {
-            // SQLite has begun the file anew.
+            // SQLite has restarted the write-ahead file.
             self.checkpointed_pages = 0;
         }
         if (pages - self.checkpointed_pages) * PAGE_BYTES >= CHECKPOINT_BYTES {
@@ -329,9 +329,9 @@ impl Writer {
         outcome
     }
 
-    /// Copies the write-ahead file into the database as far as readers allow. When all of it was
-    /// copied and nobody reads from it, the next transaction begins the file anew; a snapshot that
-    /// is being read holds that off, and the file grows until it ends.
+    /// Checkpoints the write-ahead file as far as readers allow. If all of it was copied and no reader uses it, the
+    /// next transaction restarts the file. An open snapshot reader prevents that, and the file grows until it is
+    /// closed.
     fn checkpoint(&mut self) -> Result<(), BackendError> {
         let is_all = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? == row.get::<_, i64>(2)?);
         let outcome = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], is_all);
@@ -350,7 +350,7 @@ impl Writer {
         }
     }
 
-    /// Lets others know how large the database is, wherever its pages are at the moment.
+    /// Publishes the size of the database, including pages that are still in the write-ahead file.
     fn note_size(&self) -> Result<(), BackendError> {
         let bytes = self.page_counts()?.all.unsigned_abs() * PAGE_BYTES;
         self.shared.allocated_bytes.store(bytes, Ordering::Relaxed);
@@ -365,7 +365,7 @@ impl Writer {
         Ok(PageCounts { all: pragma("page_count")?, free: pragma("freelist_count")? })
     }
 
-    /// Everything queued is committed, and older than what was received.
+    /// Activates a received database. All earlier batches are committed by now, and the snapshot supersedes them.
     fn install(&mut self, received: Received) -> Result<(), BackendError> {
         let directory = &self.shared.directory;
         let number = self.shared.view.read().generation.number + 1;
@@ -392,8 +392,8 @@ impl Writer {
     }
 }
 
-/// Opens the write-ahead file beside SQLite, to sync it, and makes its name durable. SQLite keeps
-/// its locks on the other files, so that closing this one releases none of them.
+/// Opens a separate handle on the write-ahead file for fsyncs, and makes its directory entry durable. SQLite holds
+/// its locks on other files, so closing this handle releases none.
 fn open_wal(connection: &Connection, path: &Path) -> Result<File, BackendError> {
     // The file comes into being with the first transaction.
     connection

@@ -1,4 +1,4 @@
-//! What a removed member leaves: kept beside the new one until that votes, or needs the disk space.
+//! Archives of removed members' data, kept until the new member is a voter or needs the disk space.
 //!
 //! An archive is the folder `member` under another name, `member.old-<unix seconds>-<member id>`,
 //! inside the data directory: a rename there works on a mount point as well.
@@ -18,7 +18,7 @@ pub const ARCHIVES_KEPT: usize = 2;
 
 const PREFIX: &str = "member.old-";
 
-/// Archives whose names are looked at; a directory has a handful.
+/// Maximum directory entries examined when listing archives. There are normally only a few.
 const ARCHIVES_MAX: usize = 10_000;
 
 /// Whether a name in the data directory is that of an archive.
@@ -33,17 +33,17 @@ fn age(name: &str) -> Option<u64> {
     seconds.parse().ok()
 }
 
-/// What a directory was before, or wanted to become.
+/// Evidence that a directory has held a member or sent a join request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Past {
-    /// The cluster of its last member; `None` when there only was a claim, or the archive does not
-    /// say.
+    /// The cluster of the last member. `None` if there was only a join request, or the archive's identity is
+    /// unreadable.
     pub cluster: Option<u64>,
 }
 
 impl DataDir {
-    /// Puts everything the member left aside and gives the directory up; opened again, it is a new
-    /// one. `now_s` is the time, seconds since 1970, for the archive's name.
+    /// Archives the member's data and releases the directory, which is new when it is next opened. `now_s` is the
+    /// time in Unix seconds, used in the archive's name.
     ///
     /// # Errors
     /// When it belongs to no member, or cannot be renamed; then nothing has changed.
@@ -51,12 +51,12 @@ impl DataDir {
         let Some(identity) = self.identity() else {
             return Err(DataDirError::NoIdentity { path: self.path.clone() });
         };
-        // Without a member beside it, it would be taken for one that only has to be put in its place.
+        // Without `member` next to it, an unfinished replacement would look complete and be swapped in.
         replacement::remove_unfinished(&self.path)?;
         let archive = self.path.join(format!("{PREFIX}{now_s}-{:016x}", identity.member_id.0));
         let member = self.path.join(MEMBER);
-        // A name is taken only when the same member was archived in the same second, which its own
-        // random id excludes; a rename onto a folder with contents fails anyway.
+        // The name can collide only if the same member is archived twice in one second, which its random ID rules
+        // out. A rename onto a non-empty directory fails anyway.
         fs::rename(&member, &archive)
             .map_err(|error| DataDirError::io("archiving", &member, &error))?;
         sealed::sync_directory(&self.path)?;
@@ -104,8 +104,8 @@ impl DataDir {
         listed(&self.path).map_err(|error| DataDirError::io("listing", &self.path, &error))
     }
 
-    /// What the directory was before: `None` when it has never been that of a member, and no claim
-    /// was made from it. Such a directory is not as good as new, so it must not found a cluster.
+    /// The directory's history: `None` if it has never held a member or sent a join request. A directory with a
+    /// history must not bootstrap a cluster.
     ///
     /// # Errors
     /// When the directory or the newest archive cannot be read.
@@ -114,7 +114,7 @@ impl DataDir {
             Some(newest) => {
                 let cluster = match identity_in(&newest) {
                     Ok(identity) => identity.map(|identity| identity.cluster_id),
-                    // That there is a past is what counts.
+                    // Only the existence of the archive matters.
                     Err(DataDirError::Damaged { .. } | DataDirError::Newer { .. }) => None,
                     Err(error) => return Err(error),
                 };
@@ -127,8 +127,7 @@ impl DataDir {
         }
     }
 
-    /// Deletes all archives but the newest [`ARCHIVES_KEPT`]. To be called only once the member
-    /// that came after them has its vote.
+    /// Deletes all archives but the newest [`ARCHIVES_KEPT`]. Call this only once the current member is a voter.
     ///
     /// # Errors
     /// When one cannot be deleted.

@@ -1,9 +1,8 @@
-//! The incarnation that a directory without an identity is known by to others: it claims membership
-//! with one, or offers itself as a founder with another.
+//! The incarnations of a directory that has no identity yet: one for join requests and another for bootstrapping.
 //!
-//! It is on disk before anybody hears of it. One that crashes and says the same again is thereby the
-//! same one to whoever has heard it before: a claimant gets the membership it was granted, a founder
-//! is let into the cluster that the others have begun meanwhile.
+//! An incarnation is durable before any peer sees it, so peers recognize the directory after a crash. A joining
+//! member gets the membership that it was already granted, and an initial member is admitted to the cluster that
+//! the others have started meanwhile.
 
 use std::path::Path;
 
@@ -13,12 +12,12 @@ use super::sealed;
 
 const INCARNATION: &str = "incarnation ";
 
-/// What the incarnation was drawn for.
+/// What the incarnation was generated for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// To claim membership of a cluster that exists.
+    /// Joining an existing cluster.
     Claim,
-    /// To found one.
+    /// Bootstrapping a new cluster.
     Founding,
 }
 
@@ -39,7 +38,7 @@ impl Purpose {
     }
 }
 
-/// The incarnation drawn before, in the directory `member`; `None` when none was.
+/// Reads the incarnation stored in the directory `member`, if any.
 pub(super) fn read(member: &Path, purpose: Purpose) -> Result<Option<Incarnation>, DataDirError> {
     let path = member.join(purpose.file());
     let Some(text) = sealed::read(&path)? else { return Ok(None) };
@@ -54,7 +53,7 @@ pub(super) fn read(member: &Path, purpose: Purpose) -> Result<Option<Incarnation
     })
 }
 
-/// Makes it durable.
+/// Stores the incarnation durably.
 pub(super) fn write(
     member: &Path,
     purpose: Purpose,

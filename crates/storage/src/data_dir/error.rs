@@ -14,14 +14,14 @@ use crate::position::LogPosition;
 /// The data directory cannot be used.
 #[derive(Debug, Error)]
 pub enum DataDirError {
-    /// The operating system refused.
+    /// The operating system returned an error.
     #[error("{doing} {}: {reason}", path.display())]
     Io {
-        /// What was tried, "reading" for instance.
+        /// The failed operation, for example "reading".
         doing: &'static str,
-        /// On which file.
+        /// The affected file.
         path: PathBuf,
-        /// Why not.
+        /// The underlying error.
         reason: String,
     },
     /// A running process has it locked.
@@ -67,7 +67,7 @@ pub enum DataDirError {
         /// The directory.
         path: PathBuf,
     },
-    /// The database lacks what the log has given up.
+    /// The database lacks entries that were purged from the log.
     #[error(
         "database in {} ends at {} but the log begins after {purged}: the database was lost or \
          replaced by an older copy; replace this member",
@@ -77,21 +77,21 @@ pub enum DataDirError {
     DatabaseBehind {
         /// The directory of the database.
         path: PathBuf,
-        /// What the log has given up.
+        /// The position up to which the log was purged.
         purged: LogPosition,
-        /// What the database holds.
+        /// The database's applied position.
         held: Option<LogPosition>,
     },
-    /// The log was begun somewhere else than it is wanted now.
+    /// The log exists in a different directory than the configured one.
     #[error(
         "the raft log of this member is in {} and not in {}: stop the member, move it there and \
          put a link in its place, or give --wal-dir as before",
         is.display(), wanted.display()
     )]
     LogElsewhere {
-        /// Where it is.
+        /// The log's actual directory.
         is: PathBuf,
-        /// Where it is wanted.
+        /// The configured directory.
         wanted: PathBuf,
     },
     /// The log cannot be opened.
@@ -119,9 +119,9 @@ pub enum PinMismatch {
     Different {
         /// The peer.
         member: MemberId,
-        /// What was met first.
+        /// The incarnation pinned at first contact.
         pinned: Incarnation,
-        /// What it says now.
+        /// The incarnation that the peer presents now.
         offered: Incarnation,
     },
     /// The pin could not be made durable, so it does not count.

@@ -173,7 +173,7 @@ pub(super) fn names(path: &Path) -> Result<Vec<String>, DataDirError> {
     }
 }
 
-/// No answer is not absence: only these say that the file does not exist.
+/// Whether the error proves that the file does not exist. Other errors say nothing about that.
 fn is_absence(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound)
 }

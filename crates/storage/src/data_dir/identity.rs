@@ -1,4 +1,4 @@
-//! Who a data directory is.
+//! The identity of a data directory: cluster ID, member ID and incarnation.
 
 use std::fmt;
 use std::io;
@@ -15,7 +15,7 @@ use super::DataDirError;
 pub struct Incarnation(pub [u8; 16]);
 
 impl Incarnation {
-    /// Draws one.
+    /// Generates a random incarnation.
     ///
     /// # Errors
     /// When the operating system has no random numbers.
@@ -46,14 +46,14 @@ impl FromStr for Incarnation {
     }
 }
 
-/// Whether the directory's member still is one, as far as this directory knows.
+/// Whether the directory's member still belongs to its cluster, as far as this directory knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
     /// It is a member, or about to become one.
     Member,
     /// It learnt that it was removed. It must not run again under this id.
     Removed,
-    /// It left by itself.
+    /// The member left at its own request.
     Left,
 }
 
@@ -71,18 +71,18 @@ impl Standing {
     }
 }
 
-/// Whose a data directory is.
+/// The member and cluster that a data directory belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// The cluster.
+    /// The cluster ID.
     pub cluster_id: u64,
-    /// The member.
+    /// The member ID.
     pub member_id: MemberId,
-    /// This directory.
+    /// The random ID of this data directory.
     pub incarnation: Incarnation,
-    /// A log was begun: from then on its absence is a loss.
+    /// A raft log was created, so a missing log means data loss.
     pub has_log: bool,
-    /// Whether it is still in use.
+    /// Whether the member still belongs to its cluster.
     pub standing: Standing,
 }
 

@@ -1,4 +1,4 @@
-//! Looking at a directory that a member may be started in, without making it one.
+//! Inspects a data directory without initializing it.
 
 use std::fs;
 use std::io;
@@ -10,8 +10,8 @@ use super::{DataDir, DataDirError, MEMBER, foreign, log_place};
 use crate::log::Log;
 
 impl DataDir {
-    /// As [`DataDir::open`], but nothing is made: `None` is a place where a member could begin.
-    /// `dedicated` is the directory of a log on a disk of its own.
+    /// Like [`DataDir::open`], but creates nothing. Returns `None` if a new member could start there. `dedicated`
+    /// is the directory for a raft log on a separate disk.
     ///
     /// # Errors
     /// Those of [`DataDir::open`] and [`DataDir::open_log`], as far as they show without the log.
@@ -52,7 +52,7 @@ impl DataDir {
 fn check_is_writable(path: &Path) -> Result<(), DataDirError> {
     let failed = |at: &Path, error: &io::Error| Err(DataDirError::io("writing in", at, error));
     for at in path.ancestors() {
-        // The last one of a relative path has no name.
+        // The last ancestor of a relative path is empty.
         let at = if at.as_os_str().is_empty() { Path::new(".") } else { at };
         match fs::metadata(at) {
             Ok(found) if !found.is_dir() => {

@@ -1,9 +1,9 @@
-//! Clusters that are related to the one a directory belongs to, because a majority had been lost:
+//! Records of the clusters that a recovery from quorum loss links to this directory's cluster:
 //!
-//! - its heir was recovered by another member and goes on in its place. What is here is no part of that; who
-//!   starts the directory again asks there for a new place;
-//! - from its parent this very member was recovered. Until its first start the others may come back and be a
-//!   majority without it.
+//! - The heir was recovered by another member and supersedes this cluster. This directory's data is not part of it,
+//!   and the next start sends it a join request.
+//! - The parent is the cluster that this member was recovered from. Until this member's first start, the parent's
+//!   other members may come back and form a quorum without it.
 
 use std::fs;
 use std::io;
@@ -14,7 +14,7 @@ use super::{DataDir, DataDirError, MEMBER, sealed};
 /// The heir's file.
 pub(super) const HEIR: &str = "heir";
 
-/// The parent's; gone with the first start.
+/// The parent's file, removed at the first start.
 pub(super) const PARENT: &str = "parent";
 
 /// Addresses that are kept; a cluster has a few.
@@ -60,7 +60,7 @@ pub(super) fn read(member: &Path, file: &str) -> Result<Option<KnownCluster>, Da
 }
 
 impl DataDir {
-    /// Notes durably that another cluster goes on for this directory's, or for the one it was to found.
+    /// Durably records that `heir` supersedes this directory's cluster, or the one that it was going to bootstrap.
     ///
     /// # Errors
     /// When that cannot be written.
@@ -69,8 +69,7 @@ impl DataDir {
         sealed::sync_directory(&self.path)
     }
 
-    /// The cluster to ask for a new place, when one goes on for this directory's and has not given it one
-    /// yet.
+    /// The cluster that supersedes this directory's, until that cluster has granted it a membership.
     ///
     /// # Errors
     /// When that cannot be read.
@@ -92,7 +91,7 @@ impl DataDir {
         read(&path.join(MEMBER), PARENT)
     }
 
-    /// From now on the recovered cluster counts, whoever of the old one comes back.
+    /// Deletes the parent record. The recovered cluster then prevails, even if members of the old one come back.
     ///
     /// # Errors
     /// When that cannot be written.
@@ -127,12 +126,12 @@ mod tests {
         open().leave_to(&heir).unwrap();
         open().retire(Standing::Removed).unwrap();
         assert_eq!(open().heir().unwrap(), Some(heir.clone()));
-        // What was there is put aside, and says it still.
+        // The archive still names the heir.
         open().archive(100).unwrap();
         assert_eq!(open().heir().unwrap(), Some(heir));
         open().create_identity(8, MemberId(2)).unwrap();
         assert_eq!(open().heir().unwrap(), None);
-        // Taken out there, it is not to come back by itself.
+        // A member that is removed from the heir must not rejoin automatically.
         open().retire(Standing::Removed).unwrap();
         assert_eq!(open().heir().unwrap(), None);
     }

@@ -1,9 +1,8 @@
 //! A raft log on a disk of its own.
 //!
-//! The log is then in a folder named after the incarnation below the directory the operator chose,
-//! and `member/wal` is a link to it. The name keeps several members, and a member and the one that
-//! was there before it, apart in one directory; the link says where the log is to whoever starts the
-//! member, looks for it or deletes it.
+//! The log is in a subdirectory, named after the incarnation, of the directory that the operator chose, and
+//! `member/wal` is a symlink to it. The name separates several members, or successive ones, that share that
+//! directory. The symlink locates the log for starting, inspecting and deleting the member.
 
 use std::fs;
 use std::io;
@@ -29,7 +28,7 @@ pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<()
             let is = if found.is_symlink() { target(link)? } else { link.to_owned() };
             if is == place { Ok(()) } else { Err(DataDirError::LogElsewhere { is, wanted: place }) }
         }
-        // Gone although it was begun: opening the log says so.
+        // The log was created and is now missing. Opening the log reports that.
         Err(error) if error.kind() == io::ErrorKind::NotFound && identity.has_log => Ok(()),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             make_durably(&place)?;
@@ -43,7 +42,7 @@ pub(super) fn settle(link: &Path, root: &Path, identity: &Identity) -> Result<()
     }
 }
 
-/// The directory that the operator chose for logs, when this one is there.
+/// The operator's directory for logs, if this log is outside the data directory.
 pub(super) fn root(link: &Path) -> Result<Option<PathBuf>, DataDirError> {
     match is_elsewhere(link) {
         true => Ok(target(link)?.parent().map(Path::to_owned)),
@@ -57,7 +56,7 @@ pub(super) fn delete(link: &Path, identity: &Identity) -> Result<(), DataDirErro
         return Ok(());
     }
     let place = target(link)?;
-    // Only what was made here: a link of somebody else's may lead anywhere.
+    // Delete only a directory that this member created: a symlink made by someone else may point anywhere.
     let is_ours = place.file_name().is_some_and(|name| *name == *identity.incarnation.to_string());
     match if is_ours { fs::remove_dir_all(&place) } else { Ok(()) } {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {

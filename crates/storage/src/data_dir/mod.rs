@@ -1,4 +1,4 @@
-//! The data directory: who may use it, whose it is, and which disks of peers it has met.
+//! The data directory: its lock, its identity and the pinned incarnations of peers.
 //!
 //! ```text
 //! member/lock         locked while a process uses the directory
@@ -67,7 +67,7 @@ const PINS: &str = "pins";
 const LOG: &str = "wal";
 const DATABASE: &str = "snap";
 
-/// Mode of directories made here: keys and values are nobody else's business.
+/// Mode of the directories created here. Keys and values must not be readable by other users.
 const PRIVATE: u32 = 0o700;
 
 /// A locked data directory. Dropped, it is free for another process.
@@ -82,11 +82,11 @@ pub struct DataDir {
 }
 
 impl DataDir {
-    /// Locks the directory, made when missing, and reads what it says of itself.
+    /// Locks the directory, creating it if missing, and reads its identity and pins.
     ///
     /// # Errors
-    /// When it belongs to something else or to nobody known, is in use, or cannot be used; one
-    /// line says what to do. Nothing in it is changed then.
+    /// If the directory is foreign, has data without an identity, is in use or is inaccessible. The error gives the
+    /// remedy in one line, and nothing in the directory is changed.
     pub fn open(path: impl Into<PathBuf>) -> Result<Self, DataDirError> {
         let path = path.into();
         let member = path.join(MEMBER);
@@ -115,14 +115,13 @@ impl DataDir {
         &self.path
     }
 
-    /// Whose it is; `None` in a new directory.
+    /// The directory's identity; `None` if it is new.
     pub fn identity(&self) -> Option<Identity> {
         *self.identity.lock()
     }
 
-    /// Makes a new directory that of a member, durably: nothing that names the member may be
-    /// written or sent before. Its incarnation is the one a claim was made with, else the one it was
-    /// offered as a founder with, else a fresh one.
+    /// Durably assigns a new directory to a member. Nothing that names the member may be written or sent earlier.
+    /// The incarnation is that of the join request, else the one offered for bootstrapping, else a new one.
     ///
     /// # Errors
     /// When it has an identity already, or cannot be written.
@@ -151,8 +150,8 @@ impl DataDir {
         Ok(identity)
     }
 
-    /// The incarnation that claims membership from this directory: drawn and made durable at the
-    /// first call, the same one ever after, until [`Self::create_identity`] makes it the member's.
+    /// The incarnation for join requests from this directory. It is generated and persisted at the first call, and
+    /// stays the same until [`Self::create_identity`] makes it the member's.
     ///
     /// # Errors
     /// When the directory has an identity, or the file cannot be read or written.
@@ -160,8 +159,8 @@ impl DataDir {
         self.drawn_for(Purpose::Claim)
     }
 
-    /// As [`Self::claimant`], of a directory that offers itself as a founder: the others know it again
-    /// by that. Unlike a claim it is no past that forbids founding.
+    /// Like [`Self::claimant`], for a directory that offers to bootstrap a cluster. Peers recognize it by this
+    /// incarnation. Unlike a join request, the offer does not prevent a later bootstrap.
     ///
     /// # Errors
     /// As [`Self::claimant`].
@@ -169,8 +168,8 @@ impl DataDir {
         self.drawn_for(Purpose::Founding)
     }
 
-    /// Whether this directory has offered itself as a founder. One that has not, and has an identity, came
-    /// to a cluster that existed.
+    /// Whether this directory has offered to bootstrap a cluster. If it has an identity but has not, it joined an
+    /// existing cluster.
     ///
     /// # Errors
     /// When that cannot be read.
@@ -233,10 +232,9 @@ impl DataDir {
         self.path.join(MEMBER).join(DATABASE)
     }
 
-    /// Opens the raft log; `options.directory` and `options.must_exist` are set here. From the
-    /// first time on the log must be there: a member that lost its log lost votes and entries it
-    /// has acknowledged, and must not go on as if it had never had them. `dedicated` is a directory
-    /// on a disk of its own; a log that was begun elsewhere is not moved.
+    /// Opens the raft log, setting `options.directory` and `options.must_exist`. After the first call the log must
+    /// exist: a member without it has lost acknowledged votes and entries, and must not continue as if it never had
+    /// them. `dedicated` is a directory on a separate disk; an existing log elsewhere is not moved.
     ///
     /// # Errors
     /// When the directory has no identity yet, the log was begun in another place, or cannot be
@@ -270,11 +268,10 @@ impl DataDir {
         Ok((log, state))
     }
 
-    /// Checks that database and log belong together: what the log no longer has, the database has.
+    /// Checks that the database contains every entry that was purged from the log.
     ///
     /// # Errors
-    /// When the database is behind what was purged from the log: it was lost or put back from a
-    /// copy.
+    /// If the database is behind the purged position, because it was lost or restored from an older copy.
     pub fn check_agreement(&self, log: &LogState, backend: &Backend) -> Result<(), DataDirError> {
         let held = backend.position();
         match log.purged.filter(|purged| held.is_none_or(|held| held.index < purged.index)) {
@@ -285,9 +282,8 @@ impl DataDir {
         }
     }
 
-    /// Accepts a peer's incarnation: the first one met is pinned durably before this returns, any
-    /// other one afterwards is refused, because a disk that was lost must not vote in the name of
-    /// the member that had it.
+    /// Checks a peer's incarnation. The first one seen is pinned durably before this returns, and any other is
+    /// rejected afterwards: a member that has lost its disk must not vote under its old ID.
     ///
     /// # Errors
     /// When another incarnation is pinned, or the pin cannot be made durable.
@@ -331,8 +327,8 @@ fn take_lock(file: fs::File, directory: &Path, path: &Path) -> Result<fs::File, 
         Err(rustix::io::Errno::WOULDBLOCK) => return Err(in_use()),
         Err(error) => return Err(DataDirError::io("locking", path, &error.into())),
     }
-    // Whoever had it may have archived the member in between, and the lock with it: then this one
-    // keeps nobody away.
+    // The previous holder may have archived the member, including the lock file, in the meantime. A lock on the
+    // archived file excludes no other process.
     let at = |error: io::Error| DataDirError::io("locking", path, &error);
     let locked = file.metadata().map_err(at)?;
     match fs::metadata(path) {

@@ -2,7 +2,7 @@
 
 use super::{DataDir, DataDirError, MEMBER, sealed};
 
-/// A file of lines that a member can do without.
+/// A line-based file whose loss a member can tolerate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Note {
     /// How much of the log each member has acknowledged.
@@ -31,8 +31,7 @@ impl Note {
 }
 
 impl DataDir {
-    /// The lines of a note; none when there is no such file. A directory without a member has those of its
-    /// newest archive.
+    /// The lines of a note; empty if the file does not exist. A directory without a member uses its newest archive.
     ///
     /// # Errors
     /// When it cannot be read, is damaged, or is of a later release.

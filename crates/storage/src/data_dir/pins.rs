@@ -64,7 +64,7 @@ impl Pins {
         self.pins.iter().map(|(member, incarnation)| (*member, *incarnation)).collect()
     }
 
-    /// The file first: a pin that is not durable does not count.
+    /// Writes the file before updating memory: a pin takes effect only once it is durable.
     fn replace(&mut self, pins: BTreeMap<MemberId, Incarnation>) -> Result<(), DataDirError> {
         let mut text = format!("{TITLE}\n");
         for (member, incarnation) in &pins {

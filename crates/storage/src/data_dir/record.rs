@@ -1,4 +1,4 @@
-//! What a member that operates itself writes down about how it came to be; the texts are its own business.
+//! Boot records: one-line files in which a self-healing member records its state. Their content is opaque here.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -6,7 +6,7 @@ use std::{fs, io};
 use super::claim::{self, Purpose};
 use super::{DATABASE, DataDir, DataDirError, Incarnation, MEMBER, sealed};
 
-/// Where a backup is unpacked. By its ending it does not keep a directory from being empty.
+/// Where a backup is unpacked. Because of its suffix, the data directory still counts as empty.
 const SCRATCH: &str = "backup.new";
 
 /// A small file beside the identity.
@@ -14,7 +14,7 @@ const SCRATCH: &str = "backup.new";
 pub enum BootRecord {
     /// The name and the token that the member ran with.
     Owner,
-    /// The founders that a witness has agreed to.
+    /// The initial members that were agreed through a witness.
     Genesis,
     /// The directory is being made into the first member of a cluster that lost all disks.
     Reseed,
@@ -80,7 +80,7 @@ impl DataDir {
         sealed::sync_directory(&member)
     }
 
-    /// Takes the incarnation that was claimed with while the damaged member before was still here.
+    /// Stores the incarnation of a join request that was sent while the damaged previous member was still here.
     ///
     /// # Errors
     /// When that cannot be written.

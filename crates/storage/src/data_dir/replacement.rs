@@ -1,14 +1,14 @@
-//! Another folder `member` in the place of the one that is there: made beside it, from a copy of its
-//! database, and put in its place as a whole.
+//! Replaces the `member` directory for a recovery. The new one is built next to it from a copy of its database, and
+//! swapped in as a whole.
 //!
 //! ```text
 //! member.recovering                  while it is made; complete when there is no member
 //! member.before-recovery-<seconds>   what was there before, kept for ever
 //! ```
 //!
-//! Whatever interrupts it leaves the old folder as it was, or both folders complete and under other names:
-//! then [`DataDir::finish_replacement`] does the rest. An unfinished one is removed before `member` gets
-//! another name in any other way.
+//! An interruption leaves either the old directory unchanged, or both directories complete under other names, which
+//! [`DataDir::finish_replacement`] resolves. An unfinished replacement is removed before `member` is renamed for
+//! any other reason.
 
 use std::fs;
 use std::io;
@@ -32,7 +32,7 @@ pub(super) const UNFINISHED: &str = "member.recovering";
 
 const KEPT_PREFIX: &str = "member.before-recovery-";
 
-/// What the new log takes at first, and the database while the end of the old log is added to it.
+/// Disk space for the new log, and for the database's growth while the rest of the old log is applied.
 const ROOM_BESIDE_COPY_BYTES: u64 = 64 << 20;
 
 /// Whether a name in the data directory is that of a folder that was replaced.
@@ -40,21 +40,21 @@ pub(super) fn is_kept(name: &str) -> bool {
     name.strip_prefix(KEPT_PREFIX).is_some_and(|seconds| seconds.parse::<u64>().is_ok())
 }
 
-/// A folder that is being made.
+/// A replacement `member` directory under construction.
 pub struct Replacement {
     path: PathBuf,
     identity: Identity,
-    /// Locked as the member's that it becomes.
+    /// The lock file, which becomes the member's lock.
     lock: fs::File,
 }
 
 impl Replacement {
-    /// Who it belongs to.
+    /// The identity of the recovered member.
     pub fn identity(&self) -> Identity {
         self.identity
     }
 
-    /// Records a line that comes into force together with the folder.
+    /// Writes a boot record that takes effect together with the replacement.
     ///
     /// # Errors
     /// When that cannot be written.
@@ -62,7 +62,7 @@ impl Replacement {
         record.write(&self.path, line)
     }
 
-    /// Where its log is to be begun.
+    /// The options for creating the replacement's raft log.
     pub fn log_options(&self) -> LogOptions {
         LogOptions::new(self.path.join(LOG))
     }
@@ -74,13 +74,13 @@ impl Replacement {
 }
 
 impl DataDir {
-    /// Bytes that are missing on the disk to make another folder beside this one, if any are.
+    /// How many more bytes of disk space a replacement needs; 0 if there is enough.
     pub fn room_missing(&self, database_bytes: u64) -> u64 {
         (database_bytes + ROOM_BESIDE_COPY_BYTES).saturating_sub(free_bytes(&self.path))
     }
 
-    /// Begins a folder for the same member in another cluster, with a copy of its database and without a
-    /// log; `peer_urls` has an address of each other member that there was. What an interrupted attempt has left is removed.
+    /// Starts a replacement for the same member in another cluster, with a copy of its database and no log.
+    /// `peer_urls` has one address of each former peer. Removes any leftovers of an interrupted attempt.
     ///
     /// # Errors
     /// When this directory belongs to no member, or the copy cannot be made.
@@ -102,12 +102,12 @@ impl DataDir {
             .map_err(|error| DataDirError::io("making", &database, &error))?;
         let lock = lock(&self.path, &path.join(LOCK))?;
         let identity = identity(cluster_id, own.member_id, self.draw()?);
-        // Before the log has a place elsewhere, which is found again by it.
+        // Write the identity before creating an external log directory, because cleanup finds that through it.
         sealed::write(&path.join(IDENTITY), &identity.to_text())?;
         let parent = KnownCluster { cluster: own.cluster_id, peer_urls };
         kin::write(&path, kin::PARENT, &parent)?;
         if let Some(root) = log_place::root(&self.log_directory())? {
-            // Its link is missing because it is yet to be begun.
+            // The symlink is missing because the log has not been created yet.
             let begins = Identity { has_log: false, ..identity };
             log_place::settle(&path.join(LOG), &root, &begins)?;
         }
@@ -115,9 +115,9 @@ impl DataDir {
         Ok(Replacement { path, identity, lock })
     }
 
-    /// Puts the folder, which nobody uses any more, in the place of this directory's; returns where that
-    /// one is kept. `now_s` is the time, seconds since 1970, for its name. Afterwards `self` describes the
-    /// old folder and must only be dropped.
+    /// Swaps in the replacement, whose log and database must be closed, and returns the path of the old directory.
+    /// `now_s` is the time in Unix seconds, used in that name. Afterwards `self` describes the old directory and
+    /// must only be dropped.
     ///
     /// # Errors
     /// When something cannot be written or renamed; see [`Self::finish_replacement`].
@@ -180,8 +180,8 @@ pub(super) fn remove_unfinished(data_dir: &Path) -> Result<(), DataDirError> {
     }
 }
 
-/// Makes all that is below a path durable, and gives it to who owned what was there: a person who
-/// recovers is often another user than the service.
+/// Fsyncs everything under `path` and gives it to the old directory's owner, because the operator who runs a
+/// recovery is often a different user than the service.
 fn settle(path: &Path, owner: (u32, u32)) -> Result<(), DataDirError> {
     let at = |error: io::Error| DataDirError::io("syncing", path, &error);
     let found = fs::symlink_metadata(path).map_err(at)?;
@@ -189,7 +189,7 @@ fn settle(path: &Path, owner: (u32, u32)) -> Result<(), DataDirError> {
         lchown(path, Some(owner.0), Some(owner.1)).map_err(at)?;
     }
     if found.is_symlink() {
-        // To the folder of the log, whose files are synced by whoever wrote them.
+        // The symlink points to the log directory, whose files were fsynced by their writer.
         return settle(&fs::read_link(path).map_err(at)?, owner);
     }
     if found.is_dir() {
@@ -240,7 +240,7 @@ mod tests {
         let (place, disk) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let data = member(place.path(), Some(disk.path()));
         let old = data.identity().unwrap();
-        // Given up, and begun anew.
+        // An abandoned attempt, followed by a new one.
         drop(replacement(&data));
         let made = replacement(&data);
         assert_eq!(names(disk.path()).len(), 2, "the log of the first attempt is gone");
@@ -263,7 +263,7 @@ mod tests {
         DataDir::forget_parent(place.path()).unwrap();
         assert_eq!(parent(), None);
         data.open_log(Some(disk.path()), LogOptions::new("")).unwrap().0.close();
-        // Neither an archive nor a stranger's: a member that comes after it begins beside it.
+        // The kept directory counts as neither an archive nor foreign data: a later member starts next to it.
         data.archive(200).unwrap();
         assert_eq!(DataDir::open(place.path()).unwrap().past().unwrap().unwrap().cluster, Some(8));
     }

@@ -14,8 +14,8 @@ const CHECKSUM: &str = "checksum ";
 /// The longest of these files has one short line for each member that was ever met.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// Replaces the file by `text` and its checksum: durable when this returns, and old or new as a
-/// whole whenever the power goes.
+/// Atomically replaces the file with `text` and its checksum. The file is durable on return, and a power failure
+/// leaves either the old or the new content.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), DataDirError> {
     let mut unfinished = path.as_os_str().to_owned();
     unfinished.push(UNFINISHED_SUFFIX);

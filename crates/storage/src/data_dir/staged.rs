@@ -1,4 +1,4 @@
-//! A data directory that is made out of other data: whole, by one rename, or not at all.
+//! Builds a data directory from imported or restored data, and activates it atomically with one rename.
 //!
 //! ```text
 //! unfinished/member/    the member while it is made: a data directory of its own
@@ -6,8 +6,8 @@
 //! member.etcd-<s>/      what etcd had there; <s> is the time, seconds since 1970
 //! ```
 //!
-//! The identity is written last, so `unfinished/member` with one is complete. Etcd's member is put
-//! aside only then: whoever finds none, and a complete one waiting, has nothing to do but the rename.
+//! The identity is written last, so an `unfinished/member` that has one is complete. etcd's `member` is archived
+//! only after that. If `member` is missing and a complete one is waiting, only the final rename remains.
 
 use std::fs;
 use std::io;
@@ -25,7 +25,7 @@ pub(super) const UNFINISHED: &str = "unfinished";
 const SCRATCH: &str = "scratch";
 const OF_ETCD_PREFIX: &str = "member.etcd-";
 
-/// A data directory in the making. Dropped before [`Self::put_in_place`], it leaves nothing behind.
+/// A data directory under construction. If it is dropped before [`Self::put_in_place`], it is removed.
 pub struct StagedDir {
     path: PathBuf,
     /// The directory was not there before.
@@ -34,8 +34,7 @@ pub struct StagedDir {
 }
 
 impl StagedDir {
-    /// Whether one can be made at a place: it is missing or empty, but for what an interrupted attempt
-    /// has left. Changes nothing.
+    /// Checks that `path` is missing or empty, apart from the leftovers of an interrupted attempt. Changes nothing.
     ///
     /// # Errors
     /// When it holds anything, is in use, or cannot be read.
@@ -53,10 +52,10 @@ impl StagedDir {
         }
     }
 
-    /// Begins one, in place of what an interrupted attempt has left.
+    /// Starts building a data directory, removing any leftovers of an interrupted attempt.
     ///
     /// # Errors
-    /// When another process makes one there, or the disk refuses.
+    /// If another process is building one there, or on an I/O error.
     pub fn begin(path: &Path) -> Result<Self, DataDirError> {
         let is_new = !foreign::is_there(path)?;
         fs::DirBuilder::new()
@@ -75,7 +74,8 @@ impl StagedDir {
         self.directory().database_directory()
     }
 
-    /// Makes a directory for temporary files on the same disk. It is removed with whatever ends this attempt.
+    /// Creates a directory for temporary files on the same disk. It is removed when this attempt ends, however it
+    /// ends.
     ///
     /// # Errors
     /// When it cannot be made, or was made before.
@@ -93,11 +93,11 @@ impl StagedDir {
         self.directory().founder()
     }
 
-    /// Makes it that of a member. Everything else must be on disk by now. With `dedicated`, a directory
-    /// on a disk of its own, the log goes there.
+    /// Writes the member's identity. Everything else must be durable by now. With `dedicated`, a directory on a
+    /// separate disk, the log is placed there.
     ///
     /// # Errors
-    /// When the disk refuses.
+    /// On an I/O error.
     pub fn identify(
         &self,
         cluster_id: u64,
@@ -112,27 +112,27 @@ impl StagedDir {
         Ok(identity)
     }
 
-    /// Puts it where it belongs, durably.
+    /// Durably activates the directory.
     ///
     /// # Errors
-    /// When somebody else has put something there meanwhile, or the disk refuses.
+    /// If another process has created a member there meanwhile, or on an I/O error.
     pub fn put_in_place(mut self) -> Result<(), DataDirError> {
-        // It stays locked until nothing is left to do; its lock moves with it.
+        // Keep the lock until the end. The lock file moves with the directory.
         let directory = self.directory.take();
         settle(&self.path)?;
         drop(directory);
         Ok(())
     }
 
-    /// As [`Self::put_in_place`], where an etcd member is: that goes aside, and where to is returned.
-    /// `now_s` is the time, seconds since 1970, for its name.
+    /// Like [`Self::put_in_place`], but first archives the existing etcd member and returns the archive's path.
+    /// `now_s` is the time in Unix seconds, used in that name.
     ///
     /// # Errors
-    /// When the disk refuses. An etcd member that is aside by then is found again by [`Self::resume`].
+    /// On an I/O error. If the etcd member was already archived, [`Self::resume`] completes the operation.
     pub fn put_in_place_of_etcd(mut self, now_s: u64) -> Result<PathBuf, DataDirError> {
         let aside = self.path.join(format!("{OF_ETCD_PREFIX}{now_s}"));
         rename(&self.path.join(MEMBER), &aside)?;
-        // From here on the next start ends what this one does not.
+        // From here on, the next start completes the operation if this process does not.
         let directory = self.directory.take();
         sealed::sync_directory(&self.path)?;
         settle(&self.path)?;
@@ -140,8 +140,8 @@ impl StagedDir {
         Ok(aside)
     }
 
-    /// Ends what was interrupted between the two renames of [`Self::put_in_place_of_etcd`]. Whether there
-    /// was anything to do.
+    /// Completes a [`Self::put_in_place_of_etcd`] that was interrupted between its two renames. Returns whether
+    /// there was one.
     ///
     /// # Errors
     /// When the directory cannot be read or changed.
@@ -183,12 +183,12 @@ impl Drop for StagedDir {
     }
 }
 
-/// The last step: the member gets its name, durably.
+/// The last step: durably renames the new directory to `member`.
 fn settle(path: &Path) -> Result<(), DataDirError> {
     let unfinished = path.join(UNFINISHED);
     rename(&unfinished.join(MEMBER), &path.join(MEMBER))?;
     sealed::sync_directory(path)?;
-    // What stays behind here is in nobody's way.
+    // Leftovers here are harmless.
     let _ = fs::remove_dir_all(unfinished.join(SCRATCH));
     let _ = fs::remove_dir(&unfinished);
     let parent = std::path::absolute(path).ok().and_then(|path| path.parent().map(Path::to_owned));

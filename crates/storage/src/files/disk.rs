@@ -53,7 +53,7 @@ impl Fs for Disk {
     }
 }
 
-/// Bytes that files in the directory may grow by; as many as there are when nobody can tell.
+/// Free disk space for the directory, in bytes; `u64::MAX` if it is unknown.
 pub(crate) fn free_bytes(directory: &Path) -> u64 {
     rustix::fs::statvfs(directory)
         .map_or(u64::MAX, |found| found.f_bavail.saturating_mul(found.f_frsize))
@@ -103,7 +103,7 @@ impl File for DiskFile {
         match durable.write_at(blocks, offset) {
             Ok(count) => Ok(count == blocks.len()),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(false),
-            // The disk's blocks are larger than ours, or the file system has changed its mind.
+            // The disk's blocks are larger than ours, or the file system no longer supports direct I/O.
             Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
                 self.durable_works.store(false, Ordering::Relaxed);
                 Ok(false)
@@ -138,7 +138,7 @@ mod tests {
         (memory, begin..begin + count * BLOCK_BYTES)
     }
 
-    /// Who reads through the page cache sees what went past it, and the other way round.
+    /// Direct writes and writes through the page cache must be visible to each other.
     #[test]
     fn both_ways_of_writing_see_each_other() {
         let directory = tempfile::tempdir().expect("a directory");

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use super::{BLOCK_BYTES, File, Fs};
 
-/// What reaches the disk in one piece.
+/// The unit of an atomic disk write.
 const SECTOR_BYTES: usize = 512;
 
 /// The file system; cloning shares it.
@@ -21,12 +21,12 @@ struct State {
     inodes: Vec<Inode>,
     names: BTreeMap<PathBuf, usize>,
     durable_names: BTreeMap<PathBuf, usize>,
-    /// Steps taken that change something.
+    /// The number of mutating operations so far.
     steps: u64,
     /// From this step on nothing works: the machine is off.
     crash_at: Option<u64>,
     fail_syncs: bool,
-    /// As a file system that knows nothing but its page cache.
+    /// Simulates a file system without direct I/O.
     refuse_durable_writes: bool,
     /// Bytes by which files may still grow.
     room: Option<u64>,
@@ -71,7 +71,7 @@ impl Faulty {
         self.0.lock().room = bytes;
     }
 
-    /// What is found after the power is back.
+    /// The file system as it is found after a power failure.
     pub fn after_crash(&self, unsynced: Unsynced) -> Self {
         let state = self.0.lock();
         let names = match unsynced {
@@ -88,7 +88,7 @@ impl Faulty {
         })))
     }
 
-    /// The files whose names end so, in order.
+    /// The paths that end with `suffix`, sorted.
     pub fn paths(&self, suffix: &str) -> Vec<PathBuf> {
         let state = self.0.lock();
         state

@@ -34,7 +34,7 @@ pub(crate) trait Fs: Send + Sync {
     fn free_bytes(&self, directory: &Path) -> u64;
 }
 
-/// Whether an operation failed because there is no room, or no more for this user.
+/// Whether an operation failed because the disk is full or the user's disk quota is exceeded.
 pub(crate) fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
@@ -45,13 +45,13 @@ pub(crate) trait File: Send + Sync {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
     /// Writes all bytes.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
-    /// Writes whole blocks over existing ones and makes them durable, in one step; this says nothing
-    /// of what was written before and not synced. `false` when this file cannot do that: nothing is
-    /// known of the blocks then, and they are to be written and synced as usual.
+    /// Overwrites whole blocks and makes them durable in one step. Earlier unsynced writes are not covered. Returns
+    /// `false` if the file does not support this; the blocks are then undefined and must be written and synced
+    /// normally.
     fn write_durably(&self, blocks: &[u8], offset: u64) -> io::Result<bool>;
     /// Makes what was written durable, the length included.
     fn sync(&self) -> io::Result<()>;
-    /// Lets the page cache forget what is synced: a direct write would have to, page by page.
+    /// Evicts the file's synced pages from the page cache, which direct writes would otherwise do page by page.
     fn drop_cache(&self) {}
     /// Length, bytes.
     fn len(&self) -> io::Result<u64>;

@@ -1,9 +1,8 @@
 //! The end of a segment as whole blocks, so that a small write reaches the disk in one step.
 //!
-//! A write that bypasses the page cache must begin and end at block boundaries of memory and file.
-//! The last block of the segment is therefore kept here and written again with what follows it:
-//! the page cache would do the same, page by page. What comes after the records in their last block
-//! is written as zeros; nothing there is ever valid.
+//! A direct write must be block-aligned both in memory and in the file. The segment's last partial block is
+//! therefore kept here and rewritten with the following records, as the page cache would do. The rest of the
+//! records' last block is written as zeros; it never holds valid data.
 
 use std::io;
 
@@ -12,13 +11,13 @@ use crate::files::{BLOCK_BYTES, File};
 /// Longest run of records that is written this way, bytes. Longer ones profit from the page cache.
 const RECORDS_BYTES_MAX: usize = 64 << 10;
 
-/// Room for the block that is begun, the records, and the rest of their last block.
+/// Buffer size: the partial block, the records, and the padding of their last block.
 const ROOM_BYTES: usize = RECORDS_BYTES_MAX + 2 * BLOCK_BYTES;
 
 /// The block at the end of the active segment, with room for the records that follow.
 pub(super) struct Blocks {
-    /// Longer than the room by what it takes to begin at a block boundary of memory; its length
-    /// never changes, so that it stays where it is.
+    /// One block longer than needed, so that the buffer can start at an aligned address. It is never resized, so it
+    /// never moves.
     memory: Vec<u8>,
     begin: usize,
     /// Bytes of the last block that are on disk.
@@ -32,12 +31,12 @@ impl Blocks {
         Self { memory, begin, held: 0 }
     }
 
-    /// A segment without any record.
+    /// Resets to an empty segment.
     pub fn clear(&mut self) {
         self.held = 0;
     }
 
-    /// A segment that ends at `end`.
+    /// Loads the last partial block of a segment that ends at `end`.
     pub fn load(&mut self, file: &dyn File, end: u64) -> io::Result<()> {
         let held = Self::in_block(end);
         let kept = &mut self.memory[self.begin..self.begin + held];
@@ -48,8 +47,8 @@ impl Blocks {
         Ok(())
     }
 
-    /// The blocks to write when the records follow what is held; they go to where the last block
-    /// begins. `None` when the records are too long for this.
+    /// Returns the partial block followed by `records` and padding, to be written at the start of that block.
+    /// `None` if the records are too long for a direct write.
     pub fn with(&mut self, records: &[u8]) -> Option<&[u8]> {
         if records.len() > RECORDS_BYTES_MAX {
             return None;
@@ -62,7 +61,7 @@ impl Blocks {
         Some(room)
     }
 
-    /// The records are on disk behind what was held, however they got there.
+    /// Updates the partial block after `records` were written, directly or through the page cache.
     pub fn advance(&mut self, records: &[u8]) {
         let end = self.held + records.len();
         let held = end % BLOCK_BYTES;
@@ -74,7 +73,7 @@ impl Blocks {
         self.held = held;
     }
 
-    /// Where the block begins that `end` lies in.
+    /// The start offset of the block that contains `end`.
     pub fn begin_of(end: u64) -> u64 {
         end - Self::in_block(end) as u64
     }

@@ -8,14 +8,14 @@ use thiserror::Error;
 /// The log cannot be opened or read.
 #[derive(Debug, Error)]
 pub enum LogError {
-    /// The operating system refused.
+    /// The operating system returned an error.
     #[error("{doing} {}: {source}", path.display())]
     Io {
-        /// What was tried, "reading" for instance.
+        /// The failed operation, for example "reading".
         doing: &'static str,
-        /// On which file.
+        /// The affected file.
         path: PathBuf,
-        /// Why not.
+        /// The underlying error.
         source: io::Error,
     },
     /// A record that had been synced is damaged or gone. Nothing was changed on disk.

@@ -30,10 +30,10 @@ const _: () =
     assert!(BATCH_AT + 4 == TERM_AT && TERM_AT + 8 == INDEX_AT && INDEX_AT + 8 == KIND_AT);
 const _: () = assert!(ZERO_AT + 6 == HEADER_BYTES);
 
-/// What a seal record takes; every segment keeps this much room for it.
+/// The size of a seal record. Every segment reserves this much for it.
 pub(super) const SEAL_BYTES: usize = HEADER_BYTES;
 
-/// What a record says. Numbers are never reused.
+/// The kind of a record. Numbers are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Kind {
@@ -74,12 +74,12 @@ pub(super) struct Header {
     pub checksum: u32,
     /// `checksum` of the record before, across segments; 0 for the first one ever.
     pub previous: u32,
-    /// Where in this segment the write began that this record was part of. What stands before it
-    /// had been synced: damage there is corruption, damage after it a torn write.
+    /// The offset in this segment at which the write containing this record began. Everything before it had been
+    /// synced, so damage there is corruption, while damage after it is a torn write.
     pub batch: u32,
     pub position: LogPosition,
     pub kind: Kind,
-    /// The caller's own mark on an entry; "none" as 1 in the truncation that keeps nothing.
+    /// For an entry, the caller's entry kind. For a truncation, 1 if it keeps no entry.
     pub tag: u8,
 }
 
@@ -115,8 +115,8 @@ pub(super) fn record_bytes(payload_bytes: usize) -> usize {
     (HEADER_BYTES + payload_bytes).next_multiple_of(ALIGNMENT)
 }
 
-/// Whether header and payload belong together and to the segment with this sequence number. The
-/// number makes records of a recycled file's earlier life invalid.
+/// Whether the checksum matches the header, the payload and the segment's sequence number. The sequence number
+/// invalidates old records in a recycled file.
 pub(super) fn is_intact(sequence: u64, header: &[u8; HEADER_BYTES], payload: &[u8]) -> bool {
     let stored =
         u32::from_le_bytes(header[CHECKSUM_AT..CHECKSUM_AT + 4].try_into().expect("four bytes"));
@@ -165,8 +165,8 @@ pub(super) fn encode(
     crc
 }
 
-/// What the log says besides its entries; every segment header repeats it, so that any run of
-/// segments can be read without the ones before.
+/// The log's state apart from its entries. Every segment header repeats it, so that any run of segments can be read
+/// without the earlier ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Summary {
     pub vote: Option<Bytes>,
@@ -198,7 +198,7 @@ pub(super) enum SummaryError {
 }
 
 impl Summary {
-    /// Entries after `keep` are no longer in force.
+    /// Records that the entries after `keep` were truncated.
     pub fn truncate_after(&mut self, keep: Option<LogPosition>) {
         self.last = self.last.min(keep.max(self.purged));
     }
@@ -275,7 +275,7 @@ pub(super) fn segment_sequence(name: &str) -> Option<u64> {
 }
 
 const SEGMENT_SUFFIX: &str = "wal";
-/// A file that waits to become a segment.
+/// The suffix of a preallocated file that will become a segment.
 pub(super) const SPARE_SUFFIX: &str = ".spare";
 
 #[cfg(test)]

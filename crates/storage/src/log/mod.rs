@@ -40,10 +40,10 @@ use crate::position::LogPosition;
 /// caller of [`Log::append_here`]; must be quick, and must not drop the last handle on the log.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 
-/// Told how long each sync took, on the thread that did it; must be quick.
+/// Receives the duration of each fsync, on the thread that ran it. Must be quick.
 pub type SyncObserver = Arc<dyn Fn(Duration) + Send + Sync>;
 
-/// Told that the disk has less room than wanted, as often as that is found; must be quick.
+/// Called whenever disk space is found to be low. Must be quick.
 pub type ShortOfRoom = Arc<dyn Fn() + Send + Sync>;
 
 /// Size of a full segment, bytes.
@@ -62,7 +62,7 @@ const VOTE_BYTES_MAX: usize = 4 << 10;
 pub struct LogRecord {
     /// Its term and index; indices are consecutive.
     pub position: LogPosition,
-    /// The caller's own mark; not looked at.
+    /// The caller's entry kind, opaque to the log.
     pub kind: u8,
     /// The caller's bytes, at most [`ENTRY_BYTES_MAX`].
     pub payload: Bytes,
@@ -79,9 +79,9 @@ pub struct LogOptions {
     pub tail_cache_bytes_max: usize,
     /// Refuse a directory without a log: this member had one, an empty disk is a lost disk.
     pub must_exist: bool,
-    /// Told of every sync.
+    /// Called for every fsync.
     pub sync_observer: Option<SyncObserver>,
-    /// Told when a segment has to be shorter than it would be: purge what is not needed.
+    /// Called when low disk space forces a shorter segment, so that the caller can purge the log.
     pub on_short: Option<ShortOfRoom>,
 }
 
@@ -227,10 +227,10 @@ impl Log {
         self.submit(|view| Job::Append { job: view.append(&records), records, done });
     }
 
-    /// As [`Self::append`], but the calling thread writes and syncs, and calls `done`, when the
-    /// log's thread is idle, the last sync took at most 5 ms and the segment has room: for a caller
-    /// that has nothing better to do than to wait, this saves two changes of thread, which cost
-    /// about as much as the sync. Otherwise, and for more than 64 KiB, the log's thread does it.
+    /// Like [`Self::append`], but writes, syncs and calls `done` on the calling thread if the log's thread is idle,
+    /// the last sync took at most 5 ms and the records fit in the segment. For a caller that would only wait, this
+    /// saves two thread switches, which cost about as much as the sync. Otherwise, and above 64 KiB, the log's
+    /// thread does the write.
     ///
     /// # Errors
     /// As [`Self::append`].
@@ -248,7 +248,7 @@ impl Log {
             let job = view.append(&records);
             shared.queue.push_unseen(Job::Append { job, records, done });
         }
-        // Unless somebody else has just queued something: then the log's thread takes both.
+        // If another caller has just queued a job, the log's thread takes both.
         if let Some(taken) = shared.queue.take_only() {
             writer.batch(taken);
         }
@@ -341,7 +341,7 @@ impl Log {
         drop(view);
         match read::read_span(&span, from, to.min(tail_first), bytes_left, records) {
             Ok(()) => Ok(false),
-            // The file was recycled under the reader's hands.
+            // The segment was purged and its file recycled during the read.
             Err(_) if self.state().0.is_some_and(|purged| purged.index >= from) => Ok(true),
             Err(error) => Err(error),
         }
@@ -360,7 +360,7 @@ impl Log {
         self.0.shared.damage.get().cloned()
     }
 
-    /// The last purged position, and the last entry or that.
+    /// The last purged position, and the last entry (or the purged position if there is no entry).
     pub fn state(&self) -> (Option<LogPosition>, Option<LogPosition>) {
         let view = self.0.shared.view.read();
         (view.purged, view.last)
@@ -381,14 +381,13 @@ impl Log {
         Ok(self.read(index, index + 1, 0)?.first().map(|record| record.position))
     }
 
-    /// Whether the next segment is there or can be made. While it is not, the disk is full: refuse
-    /// client writes, which the rest of the active segment still takes if they are under way. Turns
-    /// true by itself once there is room.
+    /// Whether the next segment exists or can be created. If not, the disk is full and new client writes should be
+    /// rejected; those in flight still fit in the active segment. Becomes true again once there is disk space.
     pub fn has_room(&self) -> bool {
         self.0.shared.spares.has_room()
     }
 
-    /// Whether the disk has less room than the log would take: keep nothing that is not needed.
+    /// Whether disk space is too low for full-size segments. The caller should then purge all that it can.
     pub fn is_short_of_room(&self) -> bool {
         self.0.shared.spares.is_short()
     }
@@ -398,7 +397,7 @@ impl Log {
         Disk.free_bytes(self.directory())
     }
 
-    /// Bytes taken on disk, what is set aside included.
+    /// Bytes used on disk, including preallocated space and spare files.
     pub fn bytes_on_disk(&self) -> u64 {
         let segments: u64 =
             self.0.shared.view.read().segments.values().map(|segment| segment.capacity).sum();
@@ -422,7 +421,7 @@ impl Inner {
         self.shared.spares.drain();
         let threads = std::mem::take(&mut *self.threads.lock());
         for thread in threads.into_iter().rev() {
-            // A `Done` may own the last handle on the log, and then the log's own thread is here.
+            // A `Done` may own the last handle on the log, in which case this runs on the log's own thread.
             if thread.thread().id() != std::thread::current().id() {
                 // A panic of the thread has been reported by the panic hook.
                 let _ = thread.join();

@@ -1,4 +1,4 @@
-//! What waits for the log's thread.
+//! The queue of jobs for the log's thread.
 
 use std::io;
 
@@ -29,7 +29,7 @@ pub(super) enum Job {
         upto: LogPosition,
         done: Done,
     },
-    /// Not written; fails in its turn.
+    /// A rejected call. Nothing is written, and its callback gets the error in queue order.
     Refused(io::Error, Done),
 }
 
@@ -42,7 +42,7 @@ impl Job {
     }
 }
 
-/// What the thread takes at once, payload bytes; a single longer call is taken whole.
+/// Maximum payload bytes per batch. A single larger job is not split.
 const BATCH_BYTES_MAX: usize = 8 << 20;
 
 /// Calls that wait. Bounded by the proposals and replication requests in flight, which the raft
@@ -70,7 +70,7 @@ pub(super) struct Taken {
 }
 
 impl Taken {
-    /// Somebody else has taken it all.
+    /// Whether the batch is empty because another thread has taken all jobs.
     pub fn is_empty(&self) -> bool {
         self.jobs.is_empty() && self.committed.is_none()
     }
@@ -123,8 +123,8 @@ impl Queue {
         self.state.lock().jobs.is_empty()
     }
 
-    /// Takes the call that waits if there is exactly one, else leaves them all to the thread. For
-    /// the holder of the writer, as [`Self::take`].
+    /// Takes the queued job if there is exactly one; otherwise leaves all jobs to the log's thread. As with
+    /// [`Self::take`], the caller must hold the writer's lock.
     pub fn take_only(&self) -> Option<Taken> {
         let mut state = self.state.lock();
         if state.jobs.len() == 1 {
@@ -136,8 +136,8 @@ impl Queue {
         None
     }
 
-    /// Takes what waits, which may be nothing. Only whoever holds the writer calls this: that
-    /// keeps the order of the calls.
+    /// Takes the next batch, which may be empty. The caller must hold the writer's lock, which preserves the job
+    /// order.
     pub fn take(&self) -> Taken {
         let mut state = self.state.lock();
         let mut taken = Taken { jobs: Vec::with_capacity(state.jobs.len()), committed: None };
@@ -161,7 +161,7 @@ impl Queue {
 }
 
 impl Job {
-    /// Tells the caller.
+    /// Calls the job's callback with the outcome.
     pub fn finish(self, outcome: io::Result<()>) {
         match self {
             Self::Append { done, .. }

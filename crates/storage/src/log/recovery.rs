@@ -1,5 +1,5 @@
-//! Reading a log back: what is in force, where writing goes on, and whether what is missing at the
-//! end was torn or damaged.
+//! Log recovery: rebuilds the log's state, finds where writing resumes, and tells a torn last write from
+//! corruption.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::position::LogPosition;
 
 /// A log as it was found.
 pub(super) struct Recovered {
-    /// Votes and positions in force.
+    /// The current vote and positions.
     pub summary: Summary,
     /// Segments and marks.
     pub view: View,
@@ -32,9 +32,9 @@ pub(super) struct Recovered {
 /// How the last segment ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// Room for more.
+    /// The segment has space for more records.
     Open,
-    /// A seal: the next segment had not come into being.
+    /// The segment is sealed, and the next one was never created.
     Sealed,
     /// Not even its header was synced: it is to be written again.
     Empty,
@@ -54,7 +54,7 @@ pub(super) fn segment_files(
     Ok(files)
 }
 
-/// Reads the segments, which are not none.
+/// Reads the segments in `files`, which must not be empty.
 ///
 /// # Errors
 /// When a record that had been synced is damaged, or a segment that is needed is gone. Nothing on
@@ -71,8 +71,8 @@ pub(super) fn recover(
         last_mark: 0,
         first_header: None,
     };
-    // Segments before a gap are left over from a purge that was interrupted, or the segments in
-    // the gap are lost; `check_start` tells.
+    // Segments before a gap are either left over from an interrupted purge, or the missing segments were lost.
+    // `check_start` tells which.
     let run = files.windows(2).rposition(|pair| pair[0].0 + 1 != pair[1].0).map_or(0, |at| at + 1);
     let mut end = End::Empty;
     let mut before = None;
@@ -100,7 +100,7 @@ struct Scan {
     /// Checksum of the record before; `None` at the start of the first segment that is left.
     chain: Option<u32>,
     last_mark: u64,
-    /// `last` of the first header: what stood in segments that are gone.
+    /// `last` from the first segment's header: the last entry of the segments that no longer exist.
     first_header: Option<Option<LogPosition>>,
 }
 
@@ -153,7 +153,7 @@ impl Scan {
             && u64::from(found.header.batch) <= found.offset
     }
 
-    /// Decides what it means that no record stands at `offset`.
+    /// Decides whether the lack of a valid record at `offset` is the end of the log or corruption.
     fn ending(
         &self,
         sequence: u64,
@@ -253,7 +253,7 @@ impl Scan {
         Ok(())
     }
 
-    /// Entries that stood before the first segment must all have been purged.
+    /// Checks that all entries before the first segment have been purged.
     fn check_start(&self, path: &Path, before: Option<LogPosition>) -> Result<(), LogError> {
         let Some(before) = before.filter(|before| Some(before.index) > self.purged_index()) else {
             return Ok(());
@@ -296,20 +296,20 @@ fn keep(kind: Kind, payload: &[u8]) -> Bytes {
     }
 }
 
-/// Whether a record that was written after `offset` had been synced stands behind it.
+/// The result of searching for a record that was written after `offset` had been synced.
 #[derive(Debug, PartialEq, Eq)]
 enum Later {
     None,
     At(u64),
-    /// Too much looks like records to find out in reasonable time.
+    /// There are too many record-like byte sequences to check in reasonable time.
     Unsure,
 }
 
 /// Checksums are computed over at most this many times the segment's size.
 const CANDIDATE_ROUNDS_MAX: u64 = 8;
 
-/// Looks for a record whose write began after `offset`. Records of the torn write itself began
-/// before it, records of the file's earlier lives fail their checksum.
+/// Searches for a record whose write began after `offset`. Records of the torn write itself began before it, and
+/// old records in a recycled file fail their checksum.
 fn synced_record_after(
     window: &mut Window<'_>,
     sequence: u64,

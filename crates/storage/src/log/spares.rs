@@ -1,6 +1,5 @@
-//! Files made ready before they are needed: zero-written and synced, so that a sync of the log
-//! never has to record a new file size or extent, and so that a full disk is noticed while there
-//! is still room in the active segment.
+//! Spares: preallocated segment files, filled with zeros and synced in advance. An fsync of the log then never has
+//! to record a new file size or extent, and a full disk is noticed while the active segment still has space.
 
 use std::collections::VecDeque;
 use std::io;
@@ -17,8 +16,8 @@ use crate::files::{File, Fs, is_full};
 
 /// Spares are kept up to the bytes of this many full segments; purged ones beyond that are deleted.
 const SPARES_MAX: u64 = 2;
-/// A spare takes at most this part of the room that is left, unless it would be shorter than a first
-/// segment: the database beside the log needs some too.
+/// A spare takes at most this fraction of the free disk space, because the database needs space too. It is never
+/// shortened below the size of a first segment.
 const ROOM_PART: u64 = 4;
 /// One step of zero-writing, bytes.
 const FILL_STEP_BYTES: usize = 256 << 10;
@@ -27,7 +26,7 @@ const FULL_RETRY: Duration = Duration::from_millis(500);
 /// A spare that is still being filled.
 const UNFINISHED_SUFFIX: &str = ".filling";
 
-/// A file of zeros, or of records of an earlier life, that waits to become a segment.
+/// A file that will become a segment. It contains zeros, or stale records if it was recycled.
 pub(super) struct Spare {
     pub file: Arc<dyn File>,
     pub path: PathBuf,
@@ -52,11 +51,12 @@ struct State {
     ready: Vec<Spare>,
     /// Files of purged segments, to be kept or deleted.
     retired: VecDeque<Spare>,
-    /// Capacity of a new spare, made when less than half of it is ready, bytes; 0 before the first request.
+    /// Capacity of a new spare, in bytes. One is created when less than half of this is ready. 0 before the first
+    /// request.
     wanted: u64,
     /// Capacity that the writer waits for, bytes; 0 while it does not.
     needed: u64,
-    /// The same for the last one that it asked for: shorter files may be of no use to it.
+    /// Capacity that the writer last asked for, in bytes. Shorter files may be useless to it.
     useful: u64,
     /// The writer has taken a spare and not yet said how long the next one must be. A spare begun now
     /// would have the outdated size, and would hide that the disk is too small for the new size.
@@ -66,7 +66,7 @@ struct State {
     /// The last spare had to be shorter than wanted, or could not be made.
     is_short: bool,
     failed: Option<(io::ErrorKind, String)>,
-    /// The writer is to end: it no longer waits for room on a full disk.
+    /// The writer is shutting down and no longer waits for space on a full disk.
     draining: bool,
     closing: bool,
 }
@@ -76,7 +76,7 @@ struct State {
 pub(super) enum Pace {
     /// Each step is synced: a write to the log waits for one of them at most.
     Stepwise,
-    /// The log waits for the whole file.
+    /// The log is waiting for this file, so it is synced only once, at the end.
     Hurried,
     Stop,
 }
@@ -184,7 +184,7 @@ impl Spares {
         !self.state.lock().disk_full
     }
 
-    /// Whether the log had to make do with less than it wanted.
+    /// Whether low disk space made the last spare shorter than wanted, or prevented it.
     pub fn is_short(&self) -> bool {
         self.state.lock().is_short
     }
@@ -194,7 +194,7 @@ impl Spares {
         self.state.lock().ready.iter().map(|spare| spare.capacity).sum()
     }
 
-    /// Ends waiting for room on a full disk; other waits go on.
+    /// Makes [`Self::take`] stop waiting for space on a full disk. Other waits continue.
     pub fn drain(&self) {
         self.state.lock().draining = true;
         self.ready.notify_all();
@@ -233,15 +233,15 @@ impl Spares {
                 return Work::Retire(file);
             }
             let wanted = state.wanted;
-            // Shorter ones that are there cost nothing, a new one all of its bytes.
+            // Reusing shorter existing spares is free, while a new one has to be written in full.
             let least = state.needed.max(state.useful.min(wanted / 2));
             let ready = state.ready.iter().map(|spare| spare.capacity).filter(|it| *it >= least);
-            // Only a spare that was made shows that a full disk has room again.
+            // Only creating a spare shows that a full disk has space again.
             let is_due = state.disk_full || ready.sum::<u64>() < state.needed.max(wanted / 2);
             if is_due && !state.is_rolling {
                 state.next_number += 1;
                 let number = state.next_number - 1;
-                // An entry that fits none of them waits for no more than it needs.
+                // If an entry fits in no existing spare, make it wait only for a spare of the size that it needs.
                 let wanted = if state.needed > 0 && !state.ready.is_empty() {
                     state.needed.next_power_of_two()
                 } else {
@@ -259,7 +259,7 @@ impl Spares {
             let mut state = self.state.lock();
             let kept: u64 = state.ready.iter().map(|spare| spare.capacity).sum();
             let bytes_max = SPARES_MAX * self.segment_bytes;
-            // Short ones too: a disk that discards the blocks of a deleted file holds up the log.
+            // Keep short files too: discarding the blocks of a deleted file can stall the log's disk.
             let least = state.useful.min(state.wanted / 2);
             let keep = (least..=self.segment_bytes).contains(&file.capacity)
                 && kept + file.capacity <= bytes_max.min(room)
@@ -278,7 +278,7 @@ impl Spares {
         Ok(())
     }
 
-    /// How long the next spare may be.
+    /// The capacity of the next spare, reduced to fit the free disk space.
     fn affordable(&self, wanted: u64, needed: u64) -> u64 {
         let room = self.fs.free_bytes(&self.directory) / ROOM_PART;
         let least = needed.max(FIRST_SEGMENT_BYTES);
@@ -315,14 +315,14 @@ impl Spares {
         }
     }
 
-    /// Gives the bytes back, so that the database beside the log can use what is left, and pauses.
+    /// Deletes the unfinished spare, so that the database can use the remaining disk space, and pauses.
     fn wait_for_room(&self, unfinished: &Path) {
         // The file may not even have been made; another attempt empties it anyway.
         let _ = self.fs.remove(unfinished);
         self.note_shortage(true);
         let mut state = self.state.lock();
         state.disk_full = true;
-        // A writer that goes on waiting would ask again, and so end the pause.
+        // Wake the writer only when draining. Otherwise it would ask again and so cut this pause short.
         if state.draining {
             self.ready.notify_all();
         }
@@ -361,7 +361,7 @@ impl Spares {
 /// Makes a file of `capacity` zero bytes and syncs it.
 ///
 /// # Errors
-/// When the disk refuses; `Interrupted` when `pace` says so.
+/// On an I/O error; `Interrupted` if `pace` returns `Stop`.
 pub(super) fn write_zeros(
     fs: &dyn Fs,
     path: &Path,

@@ -1,4 +1,4 @@
-//! A log that is only looked at: nothing is written, not even that it was opened.
+//! Read-only access to a raft log. Nothing is written, not even an `Opened` record.
 
 use std::fs;
 use std::path::PathBuf;
@@ -32,7 +32,7 @@ impl StoredLog {
         Ok(Self { directory, view: recovered.view, state })
     }
 
-    /// What it holds.
+    /// The log's vote and positions.
     pub fn state(&self) -> &LogState {
         &self.state
     }
@@ -71,8 +71,7 @@ impl StoredLog {
         }
     }
 
-    /// When something was written to it last, by the clock of the file system; `None` when that does not
-    /// say.
+    /// The last modification time of the log's files; `None` if it is unavailable.
     pub fn written_at(&self) -> Option<SystemTime> {
         let segments = self.view.segments.values();
         segments.filter_map(|segment| fs::metadata(&segment.path).ok()?.modified().ok()).max()
@@ -97,7 +96,7 @@ mod tests {
         let written: Vec<_> =
             (0..2_000).map(|index| record(index, "an entry like others")).collect();
         log.append(written.clone(), Box::new(|done| done.unwrap()));
-        // What was superseded stands in the file still.
+        // The truncated entries are still in the file.
         log.truncate_after(Some(LogPosition::new(1, 1_989)), Box::new(|done| done.unwrap()));
         let newer: Vec<_> = (1_990..1_995).map(|index| record(index, "another one")).collect();
         log.append(newer.clone(), Box::new(|done| done.unwrap()));

@@ -1,5 +1,4 @@
-//! What the log holds, as readers see it: positions, the recent entries, and where older ones
-//! stand on disk.
+//! The readers' view of the log: its positions, the recent entries, and the location of older entries on disk.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
@@ -13,7 +12,7 @@ use crate::position::LogPosition;
 /// disk skips at most this much, and a segment of 64 MiB needs 4096 marks (96 KiB of memory).
 pub(super) const MARK_DISTANCE_BYTES: u64 = 16 << 10;
 
-/// Where an entry stands; entries up to the next mark follow it.
+/// The location of an entry on disk. The entries up to the next mark follow it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Mark {
     pub index: u64,
@@ -26,7 +25,7 @@ pub(super) struct Mark {
 pub(super) struct Segment {
     pub file: Arc<dyn File>,
     pub path: PathBuf,
-    /// Bytes set aside on disk.
+    /// The preallocated size of the file, in bytes.
     pub capacity: u64,
     /// End of what is synced, bytes.
     pub end: u64,
@@ -41,7 +40,7 @@ pub(super) struct Span {
     pub sequence: u64,
     pub start: u64,
     pub end: u64,
-    /// Entries from this index on were truncated away later and stand here no longer in force.
+    /// The first index beyond this span. Any entries here from this index on were truncated and are invalid.
     pub index_end: u64,
 }
 
@@ -61,7 +60,7 @@ pub(super) struct View {
     tail_bytes_max: usize,
     synced_job: u64,
     jobs: u64,
-    /// Ascending by index and by place.
+    /// Ascending by index and by position on disk.
     pub marks: VecDeque<Mark>,
     /// By sequence number, the active one included.
     pub segments: BTreeMap<u64, Segment>,
@@ -200,7 +199,7 @@ impl View {
         self.tail.get(usize::try_from(skip).ok()?).map(|held| &held.record)
     }
 
-    /// Where entry `index` stands on disk.
+    /// The part of a segment that contains entry `index`.
     pub fn span(&self, index: u64) -> Option<Span> {
         let after = self.marks.partition_point(|mark| mark.index <= index);
         let mark = self.marks.get(after.checked_sub(1)?)?;
@@ -225,7 +224,7 @@ impl View {
         }
     }
 
-    /// Takes out the leading segments that hold no entry after `upto`; the active one stays.
+    /// Removes and returns the leading segments that hold no entry after `upto`. The active segment stays.
     pub fn take_purged(&mut self, upto: u64) -> Vec<Segment> {
         let mut taken = Vec::new();
         while self.segments.len() > 1 {

@@ -1,7 +1,7 @@
-//! Takes what is queued, writes it with one write, syncs once, tells the callers in order.
+//! Writes the queued jobs with one write and one fsync, then calls their callbacks in order.
 //!
-//! The log's thread does that. A caller that has nothing else to do may do it in the thread's place
-//! ([`Writer::can_append_here`]): whoever holds the writer is the one who takes from the queue.
+//! Normally the log's thread does this. An otherwise idle caller may do it instead ([`Writer::can_append_here`]).
+//! Only the thread that holds the writer's lock takes jobs from the queue.
 
 use std::io;
 use std::path::PathBuf;
@@ -23,11 +23,11 @@ use crate::position::LogPosition;
 /// The buffer is given back to the allocator when a batch made it longer than this, bytes.
 const BUFFER_BYTES_KEPT: usize = 1 << 20;
 
-/// A caller waits for a sync itself only while they are quicker than this: its thread has other
-/// work, which must not stand still with a disk that does.
+/// A caller does its own fsync only while fsyncs are faster than this, because its thread has other work that must
+/// not stall with the disk.
 const SYNC_MAX_HERE: Duration = Duration::from_millis(5);
 
-/// Largest write of a caller that does it itself, bytes.
+/// Maximum bytes that a caller writes on its own thread.
 const WRITE_BYTES_MAX_HERE: usize = 64 << 10;
 
 /// A write of this many bytes is padded to the end of its last block. Shorter ones would fill segments with padding.
@@ -73,7 +73,7 @@ pub(super) struct Writer {
     mark_changes: Vec<MarkChange>,
     /// How long the last sync took.
     last_sync: Duration,
-    /// Set for ever by the first failed write or sync: the state of the file is unknown then.
+    /// Set permanently by the first failed write or sync, after which the state of the file is unknown.
     poison: Option<(io::ErrorKind, String)>,
 }
 
@@ -94,7 +94,7 @@ impl Writer {
                 index_max: segment.index_max,
                 last_mark: 0,
             },
-            // Stands for the segment before the first one; `start` replaces it.
+            // A placeholder for the segment before the first one; `start` replaces it.
             None => Active {
                 file: Arc::new(NoFile),
                 path: PathBuf::new(),
@@ -142,7 +142,7 @@ impl Writer {
             ),
             payload: &[],
         };
-        // When there is no room for it the chain goes on in a new segment, which is as good.
+        // If the record does not fit, the checksum chain continues in a new segment, which has the same effect.
         if self.fits(record_bytes(0)) {
             self.put(&draft)?;
         }
@@ -165,11 +165,10 @@ impl Writer {
         }
     }
 
-    /// Whether a caller may append these itself: it waits for one sync of a quick disk, and for
-    /// nothing else.
+    /// Whether a caller may append these records on its own thread, blocking only for one fsync of a fast disk.
     pub fn can_append_here(&self, records: &[super::LogRecord]) -> bool {
         let sizes = records.iter().map(|record| record_bytes(record.payload.len()));
-        // A committed position may come along.
+        // The batch may also include a commit position record.
         let size = sizes.sum::<usize>() + record_bytes(0);
         self.poison.is_none()
             && self.last_sync <= SYNC_MAX_HERE
@@ -178,7 +177,7 @@ impl Writer {
             && self.shared.queue.is_empty()
     }
 
-    /// Writes, syncs and tells.
+    /// Writes and syncs a batch, then calls its callbacks.
     pub fn batch(&mut self, taken: Taken) {
         if taken.is_empty() {
             return;
@@ -319,8 +318,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Seals the active segment and goes on in a spare that has room for the record. Without a spare
-    /// nothing is sealed: a process that ends while the disk is full can begin again in the segment.
+    /// Seals the active segment and continues in a spare that fits the record. Nothing is sealed until there is a
+    /// spare, so a process that exits on a full disk can resume in the same segment.
     fn roll(&mut self, record: usize) -> io::Result<()> {
         let header = record_bytes(self.summary.encode(0).len());
         let needed = (header + record + SEAL_BYTES) as u64;
@@ -368,7 +367,8 @@ impl Writer {
         self.put_header()
     }
 
-    /// Segments grow with the log: a short one goes round in a few short files, and a long one has not many.
+    /// Requests the next spare. Segment size grows with the log, so a short log cycles through a few small files
+    /// and a long one does not need many.
     fn want_spare(&self) {
         let bytes: u64 = self.shared.view.read().segments.values().map(|it| it.capacity).sum();
         let capacity = (bytes / SEGMENTS_BEFORE_GROWTH).next_power_of_two();
@@ -392,7 +392,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes what is short in one durable step; `false` when that is not possible here.
+    /// Writes a short buffer with one durable direct write. Returns `false` if that is not possible.
     fn write_blocks(&mut self) -> io::Result<bool> {
         let begin = Blocks::begin_of(self.active.written);
         match self.blocks.with(&self.buffer) {
@@ -403,7 +403,7 @@ impl Writer {
         }
     }
 
-    /// Lets readers find on disk what was synced, and lets it leave memory.
+    /// Makes the synced entries readable from disk, and lets them be evicted from memory.
     fn publish(&mut self, last_job: Option<u64>) {
         let mut view = self.shared.view.write();
         let segment = Segment {
@@ -436,7 +436,7 @@ impl Writer {
     }
 }
 
-/// Stands where no segment exists yet; it is never written to.
+/// A placeholder until the first segment exists. It is never written to.
 struct NoFile;
 
 impl File for NoFile {

@@ -43,7 +43,7 @@ pub(super) fn damaged(reason: impl Into<String>) -> BackendError {
     BackendError::Snapshot(reason.into())
 }
 
-/// Where in the log the snapshot stands.
+/// The snapshot's applied position and membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Header {
     pub position: Option<LogPosition>,

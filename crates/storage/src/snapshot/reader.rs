@@ -32,7 +32,7 @@ pub struct SnapshotReader {
     header: Header,
     expected: Digests,
     cursor: Cursor,
-    /// Where each chunk that was handed out began, to hand it out again.
+    /// The start of each chunk returned so far, for [`Self::rewind`].
     starts: Vec<Cursor>,
 }
 
@@ -117,8 +117,8 @@ impl SnapshotReader {
         Ok(Some(chunk.into()))
     }
 
-    /// Goes back so that chunk `number` comes next, as often as a connection breaks; with the same
-    /// `bytes_max` it is the same chunk. Returns false when it has not been handed out yet.
+    /// Rewinds so that chunk `number` comes next, for example after a broken connection. With the same `bytes_max`
+    /// the chunk is identical. Returns false if `number` is beyond the next chunk.
     pub fn rewind(&mut self, number: u64) -> bool {
         let start = usize::try_from(number).ok().and_then(|at| self.starts.get(at).cloned());
         let Some(start) = start else { return number == self.next_number() };
@@ -182,7 +182,7 @@ impl SnapshotReader {
         self.expected.check_partial(&self.cursor.found)
     }
 
-    /// What is small and comes first: header, meta, auth, alarms, members.
+    /// Adds the small records that come first: header, meta, auth, alarms and members.
     fn put_small(&mut self, chunk: &mut Vec<u8>) -> rusqlite::Result<(Stage, u64)> {
         put_record(chunk, RECORD_HEADER, &[&self.header.encode()]);
         let number = |name| Ok(schema::meta::<i64>(&self.connection, name)?.unwrap_or(0));
@@ -222,7 +222,7 @@ impl SnapshotReader {
     }
 }
 
-/// Begins the read transaction, which the first read fixes in time.
+/// Begins the read transaction. Its first read fixes the view.
 fn freeze(connection: &Connection, generation: &Generation) -> rusqlite::Result<(Header, Digests)> {
     connection.execute_batch("BEGIN")?;
     let expected = generation.baseline.expected(connection)?;

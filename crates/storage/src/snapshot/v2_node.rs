@@ -11,8 +11,8 @@ use crate::backend::BackendError;
 use crate::backend::digest::Digests;
 use crate::backend::tables::Table;
 
-/// Adds records to a chunk up to about `end`: the nodes behind the path `after`. Returns the path to go on
-/// after, `None` at the end, and the number of records.
+/// Adds records for the nodes after the path `after`, until the chunk reaches about `end`. Returns the path to
+/// continue after (`None` at the end) and the number of records.
 pub(super) fn put(
     connection: &Connection,
     after: &str,

@@ -20,7 +20,7 @@ use crate::position::LogPosition;
 /// A database that is being received. Dropped before it is installed, it leaves nothing behind.
 pub struct SnapshotWriter {
     path: PathBuf,
-    /// Gone once finished.
+    /// `None` once the snapshot is finished.
     connection: Option<Tables>,
     header: Option<Header>,
     next_number: u64,
@@ -31,7 +31,7 @@ pub struct SnapshotWriter {
     handed_over: bool,
 }
 
-/// A complete database, closed and synced, that waits to be put in force.
+/// A complete database, closed and synced, that is ready to be activated.
 pub(crate) struct Received {
     pub path: PathBuf,
     pub position: Option<LogPosition>,
@@ -59,12 +59,12 @@ impl SnapshotWriter {
         })
     }
 
-    /// Number of the chunk that is due.
+    /// The number of the next expected chunk.
     pub fn next_number(&self) -> u64 {
         self.next_number
     }
 
-    /// Where in the log the snapshot stands; known after the first chunk.
+    /// The snapshot's applied position; known after the first chunk.
     pub fn position(&self) -> Option<LogPosition> {
         self.header.as_ref()?.position
     }
@@ -77,8 +77,8 @@ impl SnapshotWriter {
     /// Takes the next chunk. Blocks on writes.
     ///
     /// # Errors
-    /// When the chunk is damaged or not the one due, which changes nothing: send the right one.
-    /// When a record in it makes no sense or the disk refuses: give this snapshot up.
+    /// If the chunk is damaged or out of order, nothing changes and the right chunk can be sent. If a record is
+    /// invalid or a write fails, the snapshot must be abandoned.
     pub fn write(&mut self, chunk: &[u8]) -> Result<(), BackendError> {
         let mut body = open_chunk(chunk, self.next_number)?;
         while !body.is_empty() {

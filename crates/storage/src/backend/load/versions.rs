@@ -1,9 +1,10 @@
-//! All versions of all keys: one thread reads them, another indexes them.
+//! Loads all versions of all keys: one thread reads them and another indexes them.
 //!
-//! In between each is checked and gets memory of its own. What that costs differs by several times with the size of
-//! the values and the machine's page faults, so it falls to whichever thread is ahead.
+//! In between, each record is verified and copied into its own allocation. The cost of that varies severalfold with
+//! the value size and the machine's page faults, so whichever thread is ahead does it.
 //!
-//! This scan alone goes to the tables behind the view `rev`, which costs SQLite more steps for each row.
+//! Only this scan reads the tables behind the view `rev` directly, because the view costs SQLite extra steps per
+//! row.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -21,9 +22,9 @@ use crate::backend::{rows, schema};
 
 /// Bytes of records that go from the reading thread to the indexing one together.
 const BATCH_BYTES: usize = 128 << 10;
-/// Batches on their way between the two.
+/// Maximum batches queued between the two threads.
 const BATCHES_MAX: usize = 16;
-/// No page is read twice, and so few stay in the processor's cache.
+/// No page is read twice, and a cache this small stays in the CPU cache.
 const CACHE_PAGES: i64 = 32;
 
 enum Batch {
@@ -32,7 +33,7 @@ enum Batch {
 }
 
 struct ReadRows {
-    /// Each with the place of its record.
+    /// Each row, with the range of its record in `records`.
     rows: Vec<(UncheckedVersion, Range<usize>)>,
     records: Vec<u8>,
 }
@@ -66,7 +67,7 @@ impl ReadRows {
     }
 }
 
-/// Gives all rows to `loader` and adds them to `found`. Returns the revisions that compaction has left whole.
+/// Passes all rows to `loader` and adds them to `found`. Returns the revisions at or after the compacted revision.
 pub(super) fn load(
     connection: Connection,
     loader: &mut Loader,
@@ -91,7 +92,7 @@ pub(super) fn load(
     })
 }
 
-/// Ends early when the other thread has an error of its own, and takes no more.
+/// Reads all rows. Stops early if the indexing thread has failed.
 fn read(connection: &Connection, sender: &SyncSender<Batch>) -> rusqlite::Result<()> {
     connection.pragma_update(None, "cache_size", CACHE_PAGES)?;
     // In the first release `rev` is the table, with whole records.
@@ -116,7 +117,7 @@ fn read(connection: &Connection, sender: &SyncSender<Batch>) -> rusqlite::Result
     hand_over(batch, sender).map(drop)
 }
 
-/// False when nobody takes it.
+/// Sends a batch, verifying it here if the channel is full. Returns false if the receiver is gone.
 fn hand_over(rows: ReadRows, sender: &SyncSender<Batch>) -> rusqlite::Result<bool> {
     match sender.try_send(Batch::Read(rows)) {
         Err(TrySendError::Full(batch)) => Ok(sender.send(Batch::Checked(batch.checked()?)).is_ok()),

@@ -1,15 +1,14 @@
-//! Runs the migration between commits, from the first one on, and says how far it is.
+//! Runs the migration between commits, starting with the first, and logs its progress.
 
 use super::Writer;
 use crate::backend::BackendError;
 use crate::backend::migration::Migration;
 
-/// The log has a line for each such part of the way.
+/// Progress is logged in steps of this many percent.
 const PERCENT_PER_LINE: i64 = 10;
 
 impl Writer {
-    /// Brings the tables up to date. Not when the database is opened: it takes room, which a full disk does
-    /// not have.
+    /// Upgrades the schema. This is not done when the database is opened, because it would fail on a full disk.
     pub(super) fn upgrade(&mut self) -> rusqlite::Result<()> {
         if self.migration.is_none() {
             self.migration = Some(Migration::begin(&self.connection)?);
@@ -17,7 +16,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Does some of it; true when there may be more.
+    /// Runs one migration step. Returns true if there may be more.
     pub(super) fn migrate_step(&mut self) -> Result<bool, BackendError> {
         self.upgrade().map_err(|error| self.undo(&error))?;
         if !self.is_migrating() || self.is_log_held()? {

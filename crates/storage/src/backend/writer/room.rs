@@ -1,4 +1,5 @@
-//! What the disk has left. The last of it is for what makes room: deletions and compactions write too.
+//! Tracks free disk space. Some is reserved for operations that free space, because deletions and compactions write
+//! too.
 
 #[cfg(test)]
 mod tests;
@@ -11,21 +12,22 @@ use crate::backend::pending::{Batch, weight_of};
 use crate::backend::{BackendError, Health, Shared};
 use crate::files::free_bytes;
 
-/// Room that is kept beside any database, bytes. Once there was too little, as much again makes it enough: the
-/// next writes must not be refused again.
+/// Minimum reserved free space, in bytes. After a shortage, this much again must be free before writes resume, so
+/// that the next ones are not rejected again.
 const ROOM_KEPT_BYTES_MIN: u64 = 4 << 20;
-/// A deletion writes a row for each key: this part of the database's size is kept too, up to this many bytes.
+/// A deletion writes a row per key, so this fraction of the database's size is also reserved. The total is capped
+/// at `ROOM_KEPT_BYTES_MAX`.
 const DATABASE_PART: u64 = 8;
 const ROOM_KEPT_BYTES_MAX: u64 = 64 << 20;
-/// A transaction takes at most this part of the room that is left.
+/// A transaction uses at most this fraction of the free space.
 const LOG_PART: u64 = 8;
-/// While there is no room, others are asked this often for what they do not need.
+/// How often `on_short` is called while disk space is low.
 const ASK_EVERY: Duration = Duration::from_secs(5);
 
-/// What the last look found.
+/// The result of the last check of free disk space.
 pub(super) struct Room {
     free_bytes: u64,
-    /// While there is too little: when the disk is looked at the next time.
+    /// The time of the next check. Set only while disk space is low.
     pub look_again_at: Option<Instant>,
     asked_at: Option<Instant>,
 }
@@ -37,13 +39,13 @@ impl Default for Room {
 }
 
 impl Room {
-    /// Whether only what makes room is welcome.
+    /// Whether disk space is so low that only writes that free space should be accepted.
     pub fn is_short(&self) -> bool {
         self.look_again_at.is_some()
     }
 
-    /// How many of the batches go into one transaction, so that the next look at the disk does not come
-    /// too late; with little room one, as the write-ahead file is emptied in between.
+    /// How many batches go into one transaction, so that free space is checked again in time. Only one if space is
+    /// low, because the write-ahead file is truncated in between.
     pub fn fitting(&self, batches: &[Batch]) -> usize {
         let mut bytes_left = if self.is_short() { 0 } else { self.free_bytes / LOG_PART };
         let fits = |batch: &&Batch| {
@@ -57,7 +59,7 @@ impl Room {
 }
 
 impl Shared {
-    /// With less room than this the database takes nothing that makes it grow.
+    /// The reserved free space. Below it, writes that grow the database are rejected.
     pub(in crate::backend) fn room_kept_bytes(&self) -> u64 {
         let part = self.allocated_bytes.load(Ordering::Relaxed) / DATABASE_PART;
         (ROOM_KEPT_BYTES_MIN + part).min(ROOM_KEPT_BYTES_MAX)
@@ -65,8 +67,7 @@ impl Shared {
 }
 
 impl Writer {
-    /// After a transaction, which has found room: is there any left? While free pages are given back,
-    /// there is too little as before.
+    /// Checks free disk space after a successful transaction. A shortage lasts while free pages are being released.
     pub(super) fn look_at_room(&mut self) {
         self.room.free_bytes = self.free_bytes();
         self.shared.room_bytes.store(self.room.free_bytes, Ordering::Relaxed);
@@ -94,7 +95,7 @@ impl Writer {
         told.min(free_bytes(&self.shared.directory))
     }
 
-    /// There is too little room.
+    /// Marks the disk as full and asks the caller to free space.
     pub(super) fn refuse_growth(&mut self) {
         let now = Instant::now();
         self.room.look_again_at = Some(now + FULL_RETRY);
@@ -107,10 +108,10 @@ impl Writer {
         }
     }
 
-    /// Gives back what the database itself does not need, and looks again.
+    /// Frees the disk space that the database does not need, and checks again.
     pub(super) fn make_room(&mut self) -> Result<(), BackendError> {
         if self.vacuum_step()? {
-            // The rest between commits, as after a deletion; then this is tried again.
+            // Release the remaining pages between commits, as after a deletion, then try this again.
             self.housekeeping = true;
             return Ok(());
         }
@@ -119,8 +120,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Empties the write-ahead file as far as the database has room for what is in it; the rest stays
-    /// there.
+    /// Checkpoints and truncates the write-ahead file. If the database cannot grow, the remaining pages stay there.
     pub(super) fn shorten_log(&mut self) -> Result<(), BackendError> {
         match self.end_write_ahead_file() {
             Err(BackendError::DiskFull { .. }) => Ok(()),

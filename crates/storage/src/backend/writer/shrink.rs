@@ -1,7 +1,7 @@
-//! Making the database as small as what is in it, when somebody asks for that.
+//! Shrinks the database file to the size of its data, on request.
 //!
-//! Pages are given back some at a time and between commits: whoever reads or writes does not wait
-//! for the whole. A crash in between leaves a file that is larger, and nothing else.
+//! Free pages are released in steps between commits, so readers and writers never wait for the whole operation. A
+//! crash in between only leaves a larger file.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -11,30 +11,30 @@ use super::{PAGE_BYTES, Writer};
 use crate::backend::{BackendError, FlushDone, schema};
 use crate::position::LogPosition;
 
-/// How long reads that are under way may hold off the end of the write-ahead file. A snapshot that
-/// is being read takes longer: then that file shrinks the next time.
+/// How long running reads may delay truncating the write-ahead file. A snapshot reader takes longer, in which case
+/// the file is truncated next time.
 const READS_WAIT: Duration = Duration::from_millis(100);
 
-/// A write-ahead file that is longer is held by somebody who reads for long: then it ends here, as
-/// every page that is given back makes it longer, on a disk that may be short of room.
+/// A longer write-ahead file is held by a long-running reader. Shrinking then stops, because each released page
+/// would make that file longer on a disk that may be nearly full.
 const LOG_PAGES_MAX: u64 = (32 << 20) / PAGE_BYTES;
 
-/// Who waits, and for how much.
+/// The pending shrink requests and their remaining work.
 #[derive(Default)]
 pub(super) struct Shrinking {
     waiting: Vec<FlushDone>,
-    /// For the pages that were free when the rows had been migrated after the last one asked; what is
-    /// freed meanwhile is left for the next time, so that this ends. `None` until they are counted.
+    /// Steps needed for the pages that were free after the latest request and the migration. Pages freed later are
+    /// left for the next request, so that this one ends. `None` until the pages are counted.
     steps_left: Option<i64>,
 }
 
 impl Shrinking {
-    /// Whether somebody waits.
+    /// Whether a shrink request is pending.
     pub fn is_wanted(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Tells everybody who waits what it came to.
+    /// Completes all pending requests with `outcome`.
     pub fn end(&mut self, outcome: &Result<Option<LogPosition>, BackendError>) {
         for done in self.waiting.drain(..) {
             done(outcome.clone());
@@ -43,13 +43,13 @@ impl Shrinking {
 }
 
 impl Writer {
-    /// Somebody wants the database to be small.
+    /// Registers a shrink request.
     pub(super) fn begin_to_shrink(&mut self, done: FlushDone) {
         self.shrinking.waiting.push(done);
         self.shrinking.steps_left = None;
     }
 
-    /// Does a piece of it, when it is wanted.
+    /// Runs one shrink step if a request is pending.
     pub(super) fn shrink_step(&mut self) -> Result<(), BackendError> {
         if !self.shrinking.is_wanted() {
             return Ok(());
@@ -57,14 +57,14 @@ impl Writer {
         match self.shrink_by_some_pages() {
             Ok(false) => {}
             Ok(true) => self.shrinking.end(&Ok(self.committed)),
-            // Giving pages back takes room in the write-ahead file, and nothing has changed.
+            // Releasing pages needs space in the write-ahead file. Nothing has changed.
             Err(error @ BackendError::DiskFull { .. }) => self.shrinking.end(&Err(error)),
             Err(error) => return Err(error),
         }
         Ok(())
     }
 
-    /// Whether that was all there is to do.
+    /// Releases some free pages. Returns true when shrinking is finished.
     fn shrink_by_some_pages(&mut self) -> Result<bool, BackendError> {
         if self.is_log_held()? {
             return Ok(true);
@@ -81,10 +81,10 @@ impl Writer {
         self.give_back().map(|()| false)
     }
 
-    /// Whether the write-ahead file is long and somebody who reads keeps it so.
+    /// Whether the write-ahead file is long and a reader prevents truncating it.
     pub(super) fn is_log_held(&mut self) -> Result<bool, BackendError> {
         if self.is_log_long() {
-            // Whoever made it long may have read to the end since; then it is short now.
+            // The reader that made the file grow may have finished, in which case this truncates it.
             self.end_write_ahead_file()?;
         }
         Ok(self.is_log_long())
@@ -94,8 +94,8 @@ impl Writer {
         self.wal_pages.load(Ordering::Relaxed) > LOG_PAGES_MAX
     }
 
-    /// Copies all of the write-ahead file into the database, which gets its new length with that,
-    /// and empties it, unless somebody reads from it for long.
+    /// Checkpoints the whole write-ahead file, which also truncates the database, and then empties it. A
+    /// long-running reader prevents that.
     pub(super) fn end_write_ahead_file(&mut self) -> Result<(), BackendError> {
         self.sync()?;
         let at = |error| BackendError::sqlite("shrinking", &self.path, &error);

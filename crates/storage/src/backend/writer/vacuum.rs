@@ -1,7 +1,8 @@
-//! Giving free pages back unasked.
+//! Automatic release of free pages to the file system.
 //!
-//! That moves pages and shortens the file, and a disk that discards blocks then holds up the log for hundreds of
-//! milliseconds. So while writes go on they get time to use the pages, and the rest goes slowly.
+//! Releasing moves pages and truncates the file, and a disk that discards blocks then stalls the raft log for
+//! hundreds of milliseconds. Under write load, the writes therefore get time to reuse the pages, and the rest is
+//! released slowly.
 
 use std::time::{Duration, Instant};
 
@@ -14,9 +15,9 @@ use crate::backend::BackendError;
 pub(super) const VACUUM_PAGES: i64 = 128;
 /// Free pages are kept for reuse up to this many, or a quarter of the file if that is more.
 const FREE_PAGES_KEPT: i64 = 256;
-/// Without a commit for this long, nobody is in the way.
+/// The database counts as idle after this long without a commit.
 const QUIET: Duration = Duration::from_millis(500);
-/// Otherwise it begins this long after a deletion, and takes a step this often.
+/// Under load, vacuuming starts `REUSE_TIME` after a deletion and takes one step per `STEP_PAUSE`.
 const REUSE_TIME: Duration = Duration::from_secs(60);
 const STEP_PAUSE: Duration = Duration::from_millis(100);
 
@@ -34,12 +35,12 @@ impl Schedule {
         self.latest_at.get_or_insert(now + REUSE_TIME);
     }
 
-    /// After a step.
+    /// Schedules the next step, if `goes_on`.
     pub fn stepped(&mut self, goes_on: bool, now: Instant) {
         self.latest_at = goes_on.then_some(now + STEP_PAUSE);
     }
 
-    /// `None` is at once.
+    /// When the next step is due. `None` means immediately.
     pub fn due_at(&self) -> Option<Instant> {
         self.quiet_at.min(self.latest_at)
     }
@@ -54,7 +55,7 @@ impl Writer {
             return Ok(false);
         }
         match self.give_back() {
-            // Giving pages back takes room in the write-ahead file; the next deletion tries again.
+            // Releasing pages needs space in the write-ahead file. The next deletion triggers another attempt.
             Err(BackendError::DiskFull { .. }) => Ok(false),
             outcome => outcome.map(|()| true),
         }
@@ -68,8 +69,7 @@ impl Writer {
     }
 }
 
-/// SQLite gives one page back for each row that is asked of this statement, so all of them have to be
-/// asked for.
+/// SQLite releases one page per result row of this statement, so all rows must be fetched.
 fn give_back(connection: &Connection) -> rusqlite::Result<()> {
     let pragma = format!("PRAGMA incremental_vacuum({VACUUM_PAGES})");
     let mut statement = connection.prepare(&pragma)?;
