@@ -6,7 +6,8 @@ use super::is_for_the_next;
 use crate::harness::{cluster, introduce, leader, until};
 use crate::peer::LinkError;
 
-/// Who held a lease lost it with the leader: the member it renewed through said so at once.
+/// Regression test: a client lost its lease when the leader failed, because the member that forwarded the renewal
+/// returned an error immediately.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_question_is_answered_by_the_next_leader() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
@@ -28,7 +29,7 @@ async fn a_leader_is_disputed_from_the_moment_it_gives_leadership_away() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let leading = members.remove(leader(&members).await);
-    // Given to one that is gone, so that nobody else leads for a while.
+    // Leadership goes to a dead member, so that no other member leads for a while.
     let gone = members.pop().expect("a follower");
     gone.node.kill().await;
     until("a majority that has just answered", || leading.node.leads_undisputed()).await;
@@ -37,7 +38,7 @@ async fn a_leader_is_disputed_from_the_moment_it_gives_leadership_away() {
     assert!(!leading.node.leads_undisputed());
 }
 
-/// Its client was told of a lost connection, and had nobody to ask again: the member ended.
+/// Regression test: the client got a lost-connection error and could not retry, because the member had exited.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_that_removes_itself_says_so_although_the_answer_is_lost() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
@@ -48,7 +49,7 @@ async fn a_member_that_removes_itself_says_so_although_the_answer_is_lost() {
     round_trip().await;
     let _never_answered = shared.changing.lock().await;
     let removing = async {
-        // Behind the request, on the same connection.
+        // This follows the removal request on the same connection.
         round_trip().await;
         shared.take_out(asked.member_id().0).await.expect("a majority");
         until("the farewell", || asked.shared().local.is_removed()).await;

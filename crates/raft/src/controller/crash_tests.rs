@@ -1,4 +1,4 @@
-//! A leader that ends between two steps of an operation: the next one finishes it or rolls it back.
+//! The leader crashes between two steps of an operation, and the next leader completes it or rolls it back.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,7 +16,7 @@ use crate::harness::{cluster, introduce, leader, listen_at, listeners, publish, 
 use crate::node::{Node, Shared};
 use crate::types::Peer;
 
-/// Where the leader ends.
+/// The step after which the leader crashes.
 #[derive(Clone, Copy, Debug)]
 enum After {
     Recording,
@@ -24,7 +24,7 @@ enum After {
     Adding,
 }
 
-/// Three members, of whom one follower is lost for good, and a newcomer's address.
+/// Three members, of which one follower is permanently lost, and an address for a joining member.
 struct Scene {
     leading: Member,
     other: Member,
@@ -61,12 +61,12 @@ impl Scene {
         }
     }
 
-    /// The leader begins and ends; a new one is elected of the one that is left and itself,
-    /// started again.
+    /// The leader starts the operation and crashes. It is restarted, and it and the remaining member elect a new
+    /// leader.
     async fn crash(self, operation: OpenOperation, after: After) -> (Vec<Member>, Member) {
         let shared = shared(&self.leading.node).clone();
         let (id, lost) = (operation.member, self.lost);
-        // Nobody else drives it meanwhile.
+        // Hold the lock so that no background task drives the operation.
         let alone = shared.changing.lock().await;
         shared.begin(operation.clone()).await.expect("a majority");
         if !matches!(after, After::Recording) {
@@ -113,7 +113,7 @@ fn shared_cluster(member: &Member) -> u64 {
     member.node.cluster_id()
 }
 
-/// Ends like a process that is killed: nothing is handed over.
+/// Stops like a killed process, without a leadership transfer.
 async fn end(node: &Node) {
     let shared = shared(node);
     shared.stop_being_fatal();
@@ -123,7 +123,7 @@ async fn end(node: &Node) {
     shared.local.machine.backend.close();
 }
 
-/// The newcomer's process, with the identity it was promised.
+/// Starts the joining member with the identity that it was granted.
 async fn claimed(listener: TcpListener, url: String, cluster: u64, id: u64) -> Member {
     let directory = tempfile::tempdir().expect("a temporary directory");
     std::fs::create_dir(directory.path().join("member")).expect("an empty directory");
@@ -146,7 +146,7 @@ async fn claimed(listener: TcpListener, url: String, cluster: u64, id: u64) -> M
 
 const CLAIMANT: Incarnation = Incarnation([8; 16]);
 
-/// Never more than one learner or vacancy, whoever looks, whenever.
+/// Checks that there is at most one learner or vacancy. This must hold on every member at all times.
 fn check_invariants(node: &Node) {
     let membership = shared(node).membership();
     let voters: Vec<u64> = membership.voter_ids().collect();
@@ -215,7 +215,7 @@ async fn a_newcomer_that_never_comes_is_taken_out_by_the_next_leader_at_the_dead
         assert!(matches!(step, Step::Add(..)), "{step:?}");
         shared.take(&operation, step).await.expect("alone");
         until("the learner", || shared.next_step(&operation) == Step::CatchUp).await;
-        // The time has passed.
+        // Move the deadline into the past.
         let late = OpenOperation { deadline_s: operation.started_s, ..operation.clone() };
         shared.record(Some(operation.id), Some(late.clone())).await.expect("alone");
         assert_eq!(shared.next_step(&late), Step::RollBack(id));
@@ -247,8 +247,8 @@ async fn a_record_of_a_leader_that_was_overtaken_changes_nothing() {
     assert!(!shared.local.leaving.load(Ordering::Acquire));
 }
 
-/// Three members that are alive; an operation that takes a follower out is recorded, and the leader
-/// that found this harmless ends for good.
+/// With three live members, records an operation that removes a follower. The leader that judged it safe then stops
+/// permanently.
 async fn is_given_up(kind: OperationKind) {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
@@ -310,7 +310,7 @@ async fn a_newcomer_that_caught_up_and_is_gone_gets_no_vote() {
     let shared = shared(&member.node).clone();
     let (listener, url) = listeners(1).await.pop().expect("an address");
     let id = shared.unused_id(std::slice::from_ref(&url));
-    // The newcomer is given its vote by nobody while this is held.
+    // The joining member is not promoted while this lock is held.
     let alone = shared.changing.lock().await;
     let peer =
         Peer { peer_urls: vec![url.clone()], becomes_voter: true, incarnation: Some(CLAIMANT.0) };
@@ -335,7 +335,7 @@ async fn a_newcomer_that_caught_up_and_is_gone_gets_no_vote() {
     member.node.shutdown().await;
 }
 
-/// The whole machine stood still, as when it is moved: nobody was heard of, and nobody is gone.
+/// The whole machine is suspended, as in a live migration: the leader hears from no member, although none is dead.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_stood_still_takes_nobody_for_dead() {
     let (_, members) = cluster(3, 100_000, 100_000).await;
@@ -352,7 +352,7 @@ async fn a_leader_that_stood_still_takes_nobody_for_dead() {
     })
     .await;
     let leading = leading.expect("one can tell");
-    // Both threads of the members.
+    // Block both worker threads of the runtime.
     let still = || std::thread::sleep(Duration::from_secs(4));
     let standing: Vec<_> = (0..2).map(|_| tokio::spawn(async move { still() })).collect();
     std::thread::sleep(Duration::from_millis(2_500));
@@ -380,12 +380,12 @@ async fn a_removal_that_came_to_its_turn_too_late_is_not_carried_out() {
     let leading = &members[leader(&members).await];
     let other = members[(leader(&members).await + 1) % 3].node.member_id();
     let alone = shared(&leading.node).changing.lock().await;
-    // A request that a peer passed on goes on after the peer has given up, and must give up too.
+    // A forwarded request outlives the peer that gave up on it, so it must time out too.
     let asked = tokio::time::timeout(common::PATIENCE, leading.node.member_remove(other));
     let answer = asked.await.expect("it waits for its turn no longer than anybody waits for it");
     assert!(answer.is_err(), "{answer:?}");
     drop(alone);
-    // Whatever had come to its turn now is done before this.
+    // Any request that has acquired the lock by now completes before this.
     drop(shared(&leading.node).changing.lock().await);
     put(&leading.node, "after", "v").await;
     assert_eq!(leading.node.members().len(), 3);
@@ -394,8 +394,8 @@ async fn a_removal_that_came_to_its_turn_too_late_is_not_carried_out() {
     }
 }
 
-/// The directory was archived by a process that ended before it claimed anything; the next one is
-/// told to found a cluster and hears of nobody.
+/// A process archived the directory and exited before it sent a join request. The next process is configured to
+/// bootstrap and finds no peer.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_founder_that_was_removed_and_restarted_founds_no_second_cluster() {
     let first = common::found("m0").await;
@@ -426,7 +426,7 @@ async fn a_founder_that_was_removed_and_restarted_founds_no_second_cluster() {
             }
         }
     }
-    // Nor by etcd's flags alone.
+    // It does not bootstrap with etcd's flags alone either.
     let config = common::config(&plan, directory.path(), listen_at(&url).await, &url);
     match Node::start(config, Arc::<common::Recorder>::default()).await {
         Err(error) => assert!(matches!(error, crate::StartError::HasPast { .. }), "{error}"),
@@ -435,13 +435,13 @@ async fn a_founder_that_was_removed_and_restarted_founds_no_second_cluster() {
     assert!(!identity.exists());
 }
 
-/// It is out, and cannot go on as the member it was; to say "it stays" would leave it idle for ever.
+/// The member has been removed and cannot continue. Reporting that it stays would leave it idle forever.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_that_left_and_cannot_write_it_down_ends() {
     let (_, members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let leaver = &members[(leader(&members).await + 1) % 3];
-    // Where the new identity is written before it takes the place of the old one.
+    // The new identity is written to this path before it replaces the old one.
     let unwritable = leaver.directory.path().join("member/identity.new");
     std::fs::create_dir(unwritable).expect("a temporary directory");
     let left = leaver.node.leave().await;
@@ -452,10 +452,10 @@ async fn a_member_that_left_and_cannot_write_it_down_ends() {
     }
 }
 
-/// All units were removed at once. Of the last two each handed leadership to the other before it asked
-/// to be let go, was told that the new leader had only just been elected, and had leadership back when
-/// it asked again: four hundred terms later both were still members. Here the other one gives it back
-/// as long as the leaver wants to be rid of it, and answers nothing in between.
+/// Regression test: all units were removed at once. Each of the last two transferred leadership to the other before
+/// requesting its removal, was told that the new leader had only just been elected, and was the leader again when
+/// it retried. After 400 terms both were still members. Here the other member returns leadership whenever it
+/// receives it, and handles no requests in between.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_that_leave_do_not_pass_leadership_to_and_fro() {
     let (_, mut members) = cluster(2, 100_000, 100_000).await;

@@ -1,4 +1,4 @@
-//! Newcomers that the leader does not hear of: when they are given up, and when not.
+//! When the leader removes an unresponsive joining member, and when it does not.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,7 +37,7 @@ async fn leader_for_long() -> (Member, Arc<Shared>) {
     (member, shared)
 }
 
-/// Records the join of a newcomer and adds it; nothing is heard of it for long. The caller holds
+/// Records a join operation and adds the member, simulating a long time without contact. The caller holds
 /// `changing`.
 async fn added(shared: &Shared, url: &str) -> u64 {
     let urls = vec![url.to_owned()];
@@ -58,8 +58,8 @@ fn is_member(shared: &Shared, id: u64) -> bool {
     shared.membership().get_node(&id).is_some()
 }
 
-/// Whoever had led for longer than a newcomer may be silent gave it up in the moment it was added:
-/// nobody could join before the next election.
+/// Regression test: a leader that had led for longer than the silence limit removed a joining member as soon as it
+/// was added, so no member could join until the next election.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_newcomer_is_not_silent_since_before_it_came() {
     let (member, shared) = leader_for_long().await;
@@ -90,7 +90,7 @@ async fn a_newcomer_whose_machine_died_is_taken_out() {
     let deadline = Instant::now() + common::PATIENCE;
     while shared.drive().await != Ok(Driven::Closed) {
         assert!(Instant::now() < deadline, "it is still there");
-        // A leader that stood still for a moment begins anew.
+        // A brief suspension of the process restarts the leader's time in office.
         shared.pretend_to_lead_for(LONG);
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
@@ -127,7 +127,7 @@ impl Hooks for Slow {
     }
 }
 
-/// The newcomer's process, with the identity it was promised.
+/// Starts the joining member with the identity that it was granted.
 async fn start(
     directory: &std::path::Path,
     listener: TcpListener,
@@ -153,8 +153,8 @@ async fn start(
     Node::start(config, hooks).await.expect("its own directory")
 }
 
-/// While a member installs a snapshot it acknowledges nothing, not even heartbeats; a big one on a
-/// slow disk takes minutes. Given up for that, it would begin anew, and would never get further.
+/// A member that is installing a snapshot acknowledges nothing, not even heartbeats, and a large snapshot on a slow
+/// disk takes minutes. If it were removed for that, it would start over and never finish.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn a_newcomer_that_installs_a_big_snapshot_is_not_given_up() {
     let (member, shared) = leader_for_long().await;
@@ -173,7 +173,7 @@ async fn a_newcomer_that_installs_a_big_snapshot_is_not_given_up() {
     let cluster = member.node.cluster_id();
     let newcomer = start(directory.path(), listener, &url, cluster, id, hooks.clone()).await;
     until("an installation", || hooks.has_begun.load(Ordering::Acquire)).await;
-    // What it sent before may still be on its way.
+    // Its earlier messages may still be in flight.
     while shared.local.silence_of(id) < LEARNER_SILENCE_MAX {
         shared.local.pretend_silence(id, LONG);
         tokio::time::sleep(3 * Duration::from_millis(100)).await;

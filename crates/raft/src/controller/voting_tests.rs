@@ -1,4 +1,4 @@
-//! Newcomers among an even number of voters: whoever is lost meanwhile, two of three go on.
+//! Adding a member to an even number of voters: whichever member is lost meanwhile, two of three keep a quorum.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -42,20 +42,20 @@ async fn start_added(members: &[Member], listener: TcpListener, url: String) -> 
 /// More entries than any test here writes.
 const LONG_LOG: u64 = 100_000;
 
-/// Few enough that a newcomer gets a snapshot.
+/// Few enough entries that a joining member needs a snapshot.
 const SHORT_LOG: u64 = 10;
 
 fn votes(node: &Node, id: MemberId) -> bool {
     node.members().iter().any(|member| member.id == id && member.votes)
 }
 
-/// One of two members dies for good between the addition of a third one and its first start.
+/// One of two members dies permanently between the addition of a third member and that member's first start.
 async fn go_on_without(is_leader_lost: bool) {
     let (mut members, listener, url) = two_and_an_address(LONG_LOG).await;
     let leading = leader(&members).await;
     let added = members[leading].node.member_add(vec![url.clone()], false).await;
     let added = added.expect("a new member").id;
-    // Nobody waits for one that never starts.
+    // Writes do not wait for a member that never starts.
     for member in &members {
         until("its vote", || votes(&member.node, added)).await;
         put(&member.node, "before", "v").await;
@@ -77,7 +77,8 @@ async fn go_on_without(is_leader_lost: bool) {
     }
 }
 
-/// The newcomer was a learner until it had caught up, and to give it its vote took the one that was gone.
+/// Regression test: the new member stayed a learner until it had caught up, and promoting it needed the lost
+/// member.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_of_three_go_on_when_a_follower_is_lost_before_the_newcomer_starts() {
     go_on_without(false).await;
@@ -88,8 +89,8 @@ async fn two_of_three_go_on_when_the_leader_is_lost_before_the_newcomer_starts()
     go_on_without(true).await;
 }
 
-/// One of two is lost while the newcomer takes over a snapshot. The other one has no majority until that is
-/// done, and must not begin anew for it.
+/// One of two members is lost while the new member installs a snapshot. The other has no quorum until that
+/// finishes, and must not restart the transfer.
 async fn go_on_after_a_snapshot(is_leader_lost: bool) {
     let (mut members, listener, url) = two_and_an_address(SHORT_LOG).await;
     for _ in 0..3 * SHORT_LOG {
@@ -155,7 +156,7 @@ async fn two_of_three_go_on_when_one_is_lost_before_a_claimant_has_caught_up() {
     }
 }
 
-/// Two members that have admitted a claimant, and its id. It never comes.
+/// Two members that have granted a join request, and the ID of the new member, which never starts.
 async fn two_and_a_claimant() -> (Vec<Member>, MemberId) {
     let (members, listener, url) = two_and_an_address(LONG_LOG).await;
     let seeds = [members[0].url.clone(), members[1].url.clone()];
@@ -168,7 +169,7 @@ async fn two_and_a_claimant() -> (Vec<Member>, MemberId) {
     (members, id)
 }
 
-/// It has a vote from its admission on, and must not keep it when it never comes.
+/// The new member votes from its admission, and must be removed if it never starts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_claimant_with_a_vote_that_never_comes_is_taken_out() {
     let (members, id) = two_and_a_claimant().await;
@@ -190,7 +191,8 @@ async fn a_claimant_with_a_vote_that_never_comes_is_taken_out() {
     }
 }
 
-/// Nobody could decide it, and the newcomer that came after all would have been of no use.
+/// The removal could not be committed, and the new member could no longer restore the quorum if it started after
+/// all.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_claimant_that_is_late_is_not_taken_out_when_the_other_member_has_died() {
     let (mut members, id) = two_and_a_claimant().await;
@@ -212,15 +214,15 @@ async fn a_claimant_that_is_late_is_not_taken_out_when_the_other_member_has_died
 /// Adds a member that never starts.
 async fn add(node: &Node, url: &str, is_learner: bool) -> Result<(), Error> {
     common::answered(async || match node.member_add(vec![url.to_owned()], is_learner).await {
-        // By an attempt whose answer was lost.
+        // An earlier attempt, whose response was lost, added the member.
         Err(Error::PeerUrlExist) => Ok(()),
         answer => answer.map(drop),
     })
     .await
 }
 
-/// etcd's rule: those that are alive must be a majority also with the newcomer, and those that have ever
-/// started too. Everybody had to be alive, so a dead member had to be removed before its successor came.
+/// etcd's rule: the live members, and those that have ever started, must each form a quorum of the cluster
+/// including the new member. Regression test: all members had to be alive, so a dead one had to be removed first.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replacement_is_added_while_the_dead_member_is_still_one_of_five() {
     let (_, mut members) = cluster(5, LONG_LOG, 1).await;
@@ -237,7 +239,7 @@ async fn a_replacement_is_added_while_the_dead_member_is_still_one_of_five() {
     assert_eq!(add(node, &urls[2], false).await, Ok(()), "a voter: four of six");
     assert_eq!(add(node, &urls[3], false).await, Ok(()), "four of seven, five have started");
     assert_eq!(add(node, &urls[4], false).await, Err(Error::Unhealthy), "four of eight");
-    // None of them has a vote: with five voters, one more would have to agree.
+    // None of the added members votes: a sixth voter would increase the quorum size.
     assert_eq!(node.voters(), 5);
     lost(&mut members).await;
     for member in &members {
@@ -248,7 +250,7 @@ async fn a_replacement_is_added_while_the_dead_member_is_still_one_of_five() {
     }
 }
 
-/// A member that has died since it caught up would be waited for by everybody.
+/// Promoting a learner that died after catching up would make every write wait for it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_learner_that_is_gone_is_not_promoted_at_the_price_of_the_majority() {
     let (_, mut members) = cluster(1, LONG_LOG, 1).await;

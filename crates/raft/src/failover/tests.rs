@@ -16,7 +16,7 @@ async fn a_leader_that_has_ended_is_succeeded_without_a_timeout_by_one_that_stan
     members.iter().for_each(|member| member.node.shared().raft.runtime_config().elect(false));
     let first = members.remove(leader(&members).await);
     put(&first.node, "a", "1").await;
-    // The one whose turn comes first abstains.
+    // The follower whose turn comes first does not start elections.
     members.sort_by_key(|member| member.node.member_id());
     members[0].node.stand_for_election(false);
     assert_eq!(get(&members[1].node, "a").await.as_deref(), Some("1"));
@@ -46,7 +46,7 @@ async fn a_follower_that_gave_up_a_living_leader_is_bound_again() {
     follower.succeed(vote).await;
     until("a heartbeat", || follower.is_bound_again()).await;
     assert!(leading.node.status().is_leader);
-    // A pre-vote, as it changes nothing where a heartbeat was late.
+    // Use a pre-vote, because it has no effect even if a late heartbeat lets it succeed.
     let rival = members[1].node.shared();
     let peer = rival.membership().get_node(&follower.local.member).cloned().expect("a member");
     let mut network =

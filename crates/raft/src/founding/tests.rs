@@ -1,4 +1,4 @@
-//! Founders in one process, some of them stopped at the worst moment.
+//! Bootstrap tests with all initial members in one process, some stopped at critical moments.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::node::Node;
 use crate::peer::{Founder, Reception};
 use crate::start::{StartError, founder_identity};
 
-/// Founders of one cluster, none of them started.
+/// The initial members of one cluster, none of them started.
 async fn founders(count: usize) -> Vec<(Config, TempDir)> {
     let sockets = listeners(count).await;
     let named = sockets.iter().enumerate();
@@ -30,7 +30,7 @@ async fn founders(count: usize) -> Vec<(Config, TempDir)> {
     with_directory.collect()
 }
 
-/// What an empty directory comes to.
+/// Runs the join procedure for an empty directory and returns its result.
 async fn joined(config: &Config) -> Result<(), StartError> {
     let (progress, seen) = watch::channel(JoinProgress::Inspecting);
     let joining = tokio::time::timeout(PATIENCE, join(config, &progress)).await;
@@ -41,7 +41,7 @@ async fn started(config: Config) -> Node {
     Node::start(config, Arc::<Recorder>::default()).await.expect("a founder starts")
 }
 
-/// Answers as a founder that has nothing, and never asks.
+/// Responds as an empty initial member, without ever querying the others.
 async fn only_answers(config: &Config) {
     let directory = DataDir::open(&config.data_dir).expect("an empty directory");
     let incarnation = directory.founder().expect("a disk");
@@ -51,7 +51,7 @@ async fn only_answers(config: &Config) {
     match reception.serve(&config.peer_listeners).await {}
 }
 
-/// As the agent starts a founder.
+/// Starts an initial member as the agent does.
 async fn begun((config, directory): (Config, TempDir)) -> (Node, TempDir) {
     joined(&config).await.expect("an empty disk among empty disks");
     (started(config).await, directory)
@@ -62,7 +62,7 @@ async fn a_founder_that_missed_the_beginning_is_let_in_with_its_own_directory_al
     let mut founders = founders(3).await;
     let (mut late, own) = founders.pop().expect("three");
     let others = join_all(founders.into_iter().map(begun));
-    // It was heard, and ended before it had heard the others.
+    // The late member responded to the others, but stopped before it had their responses.
     let mut running = tokio::select! {
         running = others => running,
         () = only_answers(&late) => unreachable!("it answers for ever"),
@@ -100,7 +100,7 @@ async fn a_founder_that_crashed_before_its_first_entry_goes_on_and_the_others_fo
     }
 }
 
-/// It waited for itself: the listed address led back to it, under another id.
+/// Regression test: the member waited for itself, because its listed address led back to it under another ID.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_founder_may_spell_its_own_address_otherwise_than_it_is_listed() {
     let (mut config, directory) = founders(1).await.pop().expect("one");

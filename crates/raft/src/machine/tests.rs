@@ -1,4 +1,4 @@
-//! What the state machine must not do to the database and the log, each case a fault that was there.
+//! Regression tests for the state machine's effects on the database and the log.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -47,7 +47,7 @@ pub(super) async fn apply(machine: &MachineState, entries: impl IntoIterator<Ite
     machine.apply_all(stream::iter(entries)).await.expect("valid entries");
 }
 
-/// Compacts a step at a time, one after the other, beside whatever else is done.
+/// Runs compaction steps continuously on a background thread.
 pub(super) struct Compactor {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<()>,
@@ -73,8 +73,8 @@ impl Compactor {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn compaction_never_moves_the_applied_position_back() {
-    // It did, to the position that was synced last: after a crash the commands behind it would
-    // have been applied again, onto their own rows.
+    // Regression test: the position fell back to the last synced one. After a crash the later commands would have
+    // been applied again, on top of their own rows.
     let directory = tempfile::tempdir().expect("a temporary directory");
     let machine = machine(directory.path());
     apply(&machine, (1..5).map(put)).await;
@@ -115,8 +115,7 @@ async fn rows_removed_while_commands_are_applied_do_not_come_back() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_member_published_just_before_it_left_is_forgotten_on_every_member() {
-    // Members take commands from the log in slices of their own size; the outcome was not the same
-    // for all of them.
+    // Regression test: members apply the log in batches of different sizes, and the outcome differed between them.
     let attributes = MemberAttributes { member: MemberId(2), ..MemberAttributes::default() };
     let entries =
         [members(1, &[1, 2]), entry(2, Op::MemberAttributes(attributes)), members(3, &[1])];
@@ -135,7 +134,7 @@ async fn what_a_member_published_just_before_it_left_is_forgotten_on_every_membe
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_log_may_be_purged_up_to_a_snapshot_because_all_of_it_is_synced() {
-    // A commit between the sync and the opening of the snapshot was in it and not synced.
+    // Regression test: a commit between the sync and opening the snapshot was included in it but not synced.
     let directory = tempfile::tempdir().expect("a temporary directory");
     let machine = machine(directory.path());
     apply(&machine, [put(1)]).await;
@@ -147,7 +146,7 @@ async fn the_log_may_be_purged_up_to_a_snapshot_because_all_of_it_is_synced() {
             while !stop.load(Ordering::Relaxed) {
                 index += 1;
                 apply(&machine, [put(index)]).await;
-                // The database's thread commits at once when somebody waits for it.
+                // The database's thread commits immediately when a flush is waiting.
                 machine.flush().await.expect("on disk");
             }
         }
@@ -163,8 +162,8 @@ async fn the_log_may_be_purged_up_to_a_snapshot_because_all_of_it_is_synced() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_whose_database_is_ahead_of_its_log_goes_on_from_the_database() {
-    // The others were a majority: they committed what this member had not synced to its log yet,
-    // it applied that, the database happened to be synced, and the power went.
+    // The other members committed entries that this member had not yet synced to its log. It applied them, the
+    // database happened to be synced, and then the power failed.
     let directory = tempfile::tempdir().expect("a temporary directory");
     let vote = Vote::new_committed(3, 1);
     let (log, _) = Log::open(LogOptions::new(directory.path().join("wal"))).expect("a log");
@@ -205,12 +204,12 @@ async fn a_member_whose_database_is_ahead_of_its_log_goes_on_from_the_database()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_database_that_stands_still_holds_up_applying_and_nothing_else() {
-    // Raft's own thread is the one that applies: blocked, it would send no heartbeats.
+    // Applying runs on raft's own thread, which would send no heartbeats while blocked.
     let directory = tempfile::tempdir().expect("a temporary directory");
     let machine = machine(directory.path());
     let (go_on, held) = mpsc::channel::<()>();
     machine.backend.flush(Box::new(move |_| {
-        // Dropped, it lets go.
+        // Dropping the sender unblocks this.
         let _ = held.recv();
     }));
     let big = |index| {
@@ -247,7 +246,7 @@ fn stored_revisions(machine: &MachineState) -> Vec<i64> {
     rows
 }
 
-/// In the order of their keys, each had a page of the database written.
+/// Regression test: rows were deleted in key order, which wrote one database page per row.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rows_go_oldest_first_and_no_restart_or_backup_in_between_brings_a_key_back() {
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -292,7 +291,7 @@ async fn a_compaction_applied_while_rows_are_removed_is_finished_too() {
     assert_eq!(stored_revisions(&machine), [9, 10]);
 }
 
-/// They went with those of the first, before they were hashed.
+/// Regression test: they were deleted together with the first compaction's rows, before they were hashed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rows_of_a_second_compaction_stay_until_it_has_its_turn() {
     let directory = tempfile::tempdir().expect("a temporary directory");

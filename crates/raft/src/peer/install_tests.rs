@@ -1,4 +1,4 @@
-//! openraft issue 2116, provoked on purpose, and the gate that keeps a member from it.
+//! Reproduces openraft issue 2116, and tests the gate that protects a member from it.
 //!
 //! A follower is installing a snapshot, slowly. Meanwhile it is sent entries, a new leader is
 //! elected and sends the same entries in two runs, and, because its log is purged fast, a second
@@ -38,7 +38,7 @@ struct Slow {
 impl Hooks for Slow {
     fn applied(&self, _: &[store::Change], _: i64) {}
     fn replaced(&self) {
-        // Nobody listens to the second one.
+        // The receiver is gone by the second installation.
         let _ = self.begun.send(());
         let _ = self.go_on.lock().recv();
     }
@@ -143,7 +143,7 @@ impl Follower {
         });
         let vote = || self.raft.with_raft_state(|state| *state.vote_ref());
         until(async || vote().await == Ok(new_leader())).await;
-        // The last run was sent before this question.
+        // The last run of entries was sent before this query.
         assert_eq!(vote().await, Ok(new_leader()));
     }
 
@@ -160,7 +160,7 @@ impl Follower {
     }
 }
 
-/// What a leader has at a position.
+/// A leader's snapshot up to `last`.
 fn snapshot_at(directory: &Path, last: LogId) -> Snapshot {
     let stored = StoredMembership::new(Some(log_id(1, 0)), membership());
     let blob = ClusterMembership { stored: stored.clone(), ..ClusterMembership::default() };

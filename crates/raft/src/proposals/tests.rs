@@ -4,14 +4,13 @@ use tokio::task::JoinSet;
 
 use crate::harness::{Member, answered, cluster, get, introduce, leader, put, until};
 
-/// Writes at once.
+/// The number of concurrent writes.
 const WRITES: i64 = 200;
 
-/// Clusters that may need longer for an election than a client waits, on a machine that is short of
-/// processors.
+/// Maximum attempts. On a CPU-starved machine an election may take longer than the request timeout.
 const ATTEMPTS_MAX: usize = 3;
 
-/// They were waited for until their clients' time was over.
+/// Regression test: such writes waited until their clients timed out.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_on_their_way_to_a_leader_that_dies_are_made_once_by_the_next() {
     for _ in 0..ATTEMPTS_MAX {
@@ -48,7 +47,7 @@ async fn write_while_it_dies(asked: &Member, leading: &Member) -> i64 {
     outcomes.iter().filter(|outcome| outcome.is_ok()).count() as i64
 }
 
-/// After each burst the leader expects as many again, and they do not come.
+/// After each burst the leader expects as many proposals again, and they do not arrive.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bursts_of_every_size_are_written() {
     let (_, members) = cluster(3, 100_000, 100_000).await;

@@ -1,4 +1,4 @@
-//! Who is chosen, from what is known, and in a cluster where one is gone or corrupt.
+//! Tests of choosing a leadership transfer target, including clusters with a dead or corrupt member.
 
 use std::time::{Duration, Instant};
 
@@ -9,10 +9,10 @@ use store::{MemberId, Op};
 use super::{Candidate, best};
 use crate::harness::{Member, PATIENCE, cluster, leader, put, until};
 
-/// Draws that would all have to hit by chance.
+/// Enough repetitions that a random choice cannot pass by chance.
 const DRAWS: usize = 32;
 
-/// Attempts, of which one is not spoilt by an election because the machine is busy.
+/// Maximum attempts. On a busy machine an unplanned election can invalidate one.
 const ATTEMPTS_MAX: usize = 5;
 
 fn of(known: &[(u64, Option<u64>, u64)], draws: &[u32]) -> Option<u64> {
@@ -44,7 +44,7 @@ fn the_silent_are_not_chosen_however_long_their_log_is() {
 #[test]
 fn who_was_heard_of_before_this_member_led_comes_last() {
     assert_eq!(of(&[(1, Some(900), 9), (2, Some(400), 1)], &[]), Some(2));
-    // A leader that gives leadership away at once has heard of them when they voted.
+    // A leader that transfers leadership right after its election last heard from the voters when they voted.
     assert_eq!(of(&[(1, Some(900), 9), (2, Some(800), 1)], &[]), Some(1));
 }
 
@@ -68,8 +68,8 @@ async fn alarm(leading: &Member, action: AlarmAction, member: MemberId) {
     }
 }
 
-/// A follower that had just died has the longest log as often as the one that lives: half of the
-/// leaders that were stopped gave leadership to it, and nobody led for seconds.
+/// Regression test: a follower that has just died has the longest log as often as a live one. Half of the stopping
+/// leaders transferred leadership to it, leaving the cluster without a leader for seconds.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leadership_is_not_given_to_a_member_that_is_gone_or_corrupt() {
     for _ in 0..ATTEMPTS_MAX {
@@ -80,7 +80,7 @@ async fn leadership_is_not_given_to_a_member_that_is_gone_or_corrupt() {
     panic!("leadership was given to nobody in any of {ATTEMPTS_MAX} attempts");
 }
 
-/// False when another one was elected meanwhile, as on a busy machine: then nothing was seen.
+/// Returns false if an unplanned election, as on a busy machine, made the attempt inconclusive.
 async fn is_given_to_the_living() -> bool {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     put(&members[0].node, "k", "v").await;

@@ -1,4 +1,4 @@
-//! More is decided than the state machine takes.
+//! Back pressure when entries are committed faster than the state machine applies them.
 
 use std::sync::{Arc, Condvar, Mutex};
 
@@ -8,11 +8,11 @@ use api::etcdserverpb::PutRequest;
 use quorate_raft::{Answer, Hooks, Node};
 use store::{Change, MemberId, Op};
 
-/// The gap at which etcd turns requests away, and what a test proposes to reach it.
+/// The gap between commit and applied index at which etcd rejects requests, and the proposals sent to reach it.
 const GAP: usize = 5_000;
 const PROPOSED: usize = GAP + 2_000;
 
-/// A member whose applying can be held.
+/// Hooks that can block a member's apply task.
 #[derive(Default)]
 struct Slow {
     is_held: Mutex<bool>,
@@ -70,7 +70,7 @@ async fn a_member_that_cannot_keep_up_with_what_is_decided_turns_commands_away()
     assert_eq!(refused, Err(Error::TooManyRequests));
 
     hooks.hold(false);
-    // What was taken is answered, and then there is room again.
+    // The accepted proposals complete, after which new ones are accepted again.
     while let Some(outcome) = waiting.join_next().await {
         let outcome = outcome.expect("no panic");
         assert!(matches!(outcome, Ok(_) | Err(Error::TooManyRequests)), "{outcome:?}");

@@ -120,7 +120,7 @@ async fn traffic_with_peers_is_counted_on_both_sides() {
     members[0].node.shutdown().await;
 }
 
-/// How many other members' disks a member has pinned: the lines between title and checksum.
+/// How many peers' incarnations a member has pinned: the lines between the title and the checksum.
 fn disks_known(directory: &Path) -> usize {
     let pins = std::fs::read_to_string(directory.join("member/pins")).unwrap_or_default();
     pins.lines().count().saturating_sub(2)
@@ -128,9 +128,9 @@ fn disks_known(directory: &Path) -> usize {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_wiped_disk_does_not_count_as_the_member_that_had_it() {
-    // One follower loses its disk and the leader goes: the empty disk must not count in place of the
-    // lost one, which held acknowledged writes. Members meet early for that, whether or not they
-    // have anything to say to each other.
+    // One follower loses its disk and the leader stops. The empty disk must not vote in place of the lost one,
+    // which held acknowledged writes. To ensure that, members connect to each other early even if they have no
+    // traffic.
     let (plan, mut members) = cluster(3, 100_000, 100_000).await;
     for member in &members {
         put(&member.node, "k", "v").await;
@@ -144,7 +144,7 @@ async fn a_wiped_disk_does_not_count_as_the_member_that_had_it() {
     let url = wiped.url.clone();
     drop((wiped, leading));
     let empty = start(&plan, listen_at(&url).await, url).await;
-    // Leadership was handed to the other one. The empty disk would be the second of three.
+    // Leadership was transferred to the other member. The empty disk must not count as the second vote of three.
     let request = PutRequest { key: "after".into(), ..PutRequest::default() };
     assert!(other.node.propose_op(Op::Put(request)).await.is_err(), "no majority is left");
     assert_eq!(empty.node.status().leader, None);
@@ -157,7 +157,7 @@ async fn a_lone_member_still_writes_after_its_clock_stood_still() {
     let (_, members) = cluster(1, 100_000, 100_000).await;
     put(&members[0].node, "before", "v").await;
     let written = Instant::now();
-    // Longer than the lease of a leader that hears from nobody.
+    // Wait longer than the lease of a leader that gets no responses.
     until("the lease's end", || written.elapsed() > Duration::from_secs(4)).await;
     let request = PutRequest { key: "after".into(), ..PutRequest::default() };
     let quick =

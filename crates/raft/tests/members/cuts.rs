@@ -1,4 +1,4 @@
-//! Packets that are lost in one direction: to the port of a member, while it reaches the others.
+//! One-way partitions: packets to a member's port are dropped, while that member still reaches the others.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// Writes at once.
+/// The number of concurrent writes.
 const WRITES: i64 = 200;
 
-/// Stands before a member's port. While it is cut nothing comes through, and nobody is told.
+/// A proxy in front of a member's port. While it is cut, it silently drops all traffic.
 struct Relay {
     is_cut: watch::Sender<bool>,
     _serving: JoinSet<()>,
@@ -33,8 +33,7 @@ impl Relay {
     }
 }
 
-/// What has met the cut is lost for good, as on a connection that sends its packets again ever more
-/// seldom.
+/// A connection that was cut never recovers, like a TCP connection whose retransmissions back off.
 async fn pass_on(mut from: TcpStream, to: String, mut cut: watch::Receiver<bool>) {
     let passing = async {
         let mut to = TcpStream::connect(to).await?;
@@ -44,7 +43,7 @@ async fn pass_on(mut from: TcpStream, to: String, mut cut: watch::Receiver<bool>
         _ = passing => return,
         _ = cut.wait_for(|is_cut| *is_cut) => {}
     }
-    // Both ends stay open, and hear nothing more.
+    // Both ends stay open and receive nothing more.
     std::future::pending().await
 }
 
@@ -74,7 +73,7 @@ fn cut_all(relays: &[Relay], is_cut: bool) {
     }
 }
 
-/// Its own heartbeats kept such a leader in office, and nobody else could write.
+/// Regression test: such a leader kept its leadership through its own heartbeats, and no other member could write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_members_write_while_the_leaders_port_is_closed() {
     let (members, relays) = relayed().await;
@@ -86,8 +85,8 @@ async fn all_members_write_while_the_leaders_port_is_closed() {
     }
 }
 
-/// A proposal on its way to the closed port was waited for until its client's time was over, and was
-/// never made again.
+/// Regression test: a proposal in flight to the closed port waited until its client timed out, and was never
+/// retried.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_on_its_way_to_a_closed_port_is_written_once() {
     let (members, relays) = relayed().await;
@@ -128,7 +127,7 @@ async fn a_follower_whose_port_is_closed_has_what_is_written() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_writes_on_when_packets_come_through_again() {
     let (members, relays) = relayed().await;
-    // Nobody reaches anybody.
+    // Partition all members from each other.
     cut_all(&relays, true);
     let is_lost = |member: &Member| member.node.status().leader.is_none();
     until("the loss of the leader", || members.iter().all(is_lost)).await;

@@ -1,4 +1,4 @@
-//! Members that come, go and move by themselves.
+//! Members that join, leave and change address automatically.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,7 +10,7 @@ use crate::common::{
 use quorate_raft::{JoinProgress, LeaveError, Node, RemovalReason, StartError, join};
 use tokio::sync::watch;
 
-/// A cluster that grew from one founder.
+/// A cluster grown from a single initial member.
 async fn grown(count: usize) -> Vec<Member> {
     let mut members = vec![found("m0").await];
     let seeds = vec![members[0].url.clone()];
@@ -47,8 +47,8 @@ async fn two_that_join_at_once_both_become_voters() {
     stop_all(&[first, second, third]).await;
 }
 
-/// Appends behind the one that a joiner refused were never answered, nor was the leader's next one:
-/// each step back in its search for a common entry cost the leader's patience of 5 s.
+/// Regression test: after a joining member rejected an append, the appends behind it and the leader's next one got
+/// no response. Each step of the leader's search for a common entry then cost a 5 s timeout.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_joiner_under_load_is_promoted_at_once() {
     let first = found("m0").await;
@@ -67,7 +67,7 @@ async fn a_joiner_under_load_is_promoted_at_once() {
     let began = Instant::now();
     let second = join_new("m1", std::slice::from_ref(&first.url)).await;
     settled(&first.node, 2).await;
-    // Of the 200 entries half are ruled out with each step: seven of them and more.
+    // Each step halves the 200 entries, so the search takes at least seven steps.
     assert!(began.elapsed() < Duration::from_secs(15), "it took {:?}", began.elapsed());
     end.send(true).expect("the load still runs");
     load.await.expect("the load does not panic");
@@ -98,7 +98,7 @@ async fn a_claim_that_is_repeated_after_a_crash_gets_the_same_membership() {
     let (progress, seen) = watch::channel(JoinProgress::Inspecting);
     join(&config, &progress).await.expect("a claim that is granted");
     let JoinProgress::Granted { member, .. } = seen.borrow().clone() else { panic!("granted") };
-    // The crash comes between the answer and the identity: the claim is made again.
+    // Simulate a crash between the response and writing the identity: the join request is sent again.
     let identity = directory.path().join("member/identity");
     std::fs::remove_file(identity).expect("it was written");
     join(&config, &progress).await.expect("the same claim");
@@ -232,7 +232,7 @@ async fn a_member_that_lost_its_disk_is_replaced_and_one_that_is_alive_is_not() 
     let name = lost.node.members().iter().find(|member| member.id == old).map(|m| m.name.clone());
     let name = name.expect("a member");
     let seeds = urls(&members);
-    // A second machine with its name, while it is alive.
+    // A second machine uses the name of a live member.
     let (listener, other) = listeners(1).await.pop().expect("one socket");
     let directory = tempfile::tempdir().expect("a temporary directory");
     let config = joining(directory.path(), listener, &other, &name, &seeds);
@@ -289,7 +289,7 @@ async fn a_living_member_is_not_removed_when_that_would_leave_too_few() {
     let refused = members[leading].node.remove_member(alive, RemovalReason::ScaleIn).await;
     let error = refused.expect_err("one of two would be left alive").to_string();
     assert!(error.contains("only 1 of the 2"), "{error}");
-    // The one that is down may go, and then the other one.
+    // The member that is down can be removed, and then the live one.
     for id in [gone, alive] {
         let removed = members[leading].node.remove_member(id, RemovalReason::ScaleIn).await;
         assert_eq!(removed, Ok(()), "{id}");

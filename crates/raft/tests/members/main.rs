@@ -1,4 +1,5 @@
-//! Members on loopback, as whoever uses the crate starts them. One program: each takes ten seconds to build.
+//! Integration tests with members on loopback, through the crate's public API. They share one binary because each
+//! binary takes ten seconds to build.
 
 mod back_pressure;
 mod cluster;

@@ -1,12 +1,11 @@
 //! The circumstances of openraft issue 2116: sustained writes on few cores, followers that fall
 //! behind, a log that keeps nothing, snapshots all the time.
 //!
-//! What panics, and that it can be provoked at will in the release we use, is shown message by
-//! message in `src/peer/install_tests.rs`; decision 0006 says how our members keep clear of it.
-//! Here real members with our own settings go through it for some seconds. Each follower in turn is
-//! cut off until the log no longer has what it needs, so that it is sent a snapshot, and is cut off
-//! again while it catches up; the leader is moved in between, because the panic needs entries that
-//! come a second time from a new leader.
+//! `src/peer/install_tests.rs` reproduces the panic message by message on our openraft release, and decision 0006
+//! explains how our members avoid it. Here real members with our settings run under those conditions for a few
+//! seconds. Each follower in turn is partitioned until the log no longer has the entries that it needs, so that it
+//! is sent a snapshot, and is partitioned again while it catches up. Leadership is transferred in between, because
+//! the panic needs entries that a new leader sends a second time.
 
 use std::io;
 use std::sync::Arc;
@@ -25,14 +24,14 @@ const WRITERS: usize = 16;
 const VALUE_BYTES: usize = 1 << 10;
 /// Entries between two snapshots; none is kept behind one.
 const SNAPSHOT_ENTRIES: u64 = 50;
-/// Rounds, at least and at most. A round in which another one is elected installs nothing; how many
-/// those are depends on how busy the machine is.
+/// Minimum and maximum rounds. A round with an unplanned election installs no snapshot, and how many of those occur
+/// depends on the machine's load.
 const ROUNDS_MIN: usize = 3;
 const ROUNDS_MAX: usize = 12;
-/// Snapshots that followers are to have needed.
+/// The minimum number of snapshots that followers must have installed.
 const REPLACED_MIN: u64 = 2;
 
-/// Tells who is cut off, in both directions.
+/// Selects the member that is partitioned, in both directions.
 type Cut = watch::Sender<Option<u64>>;
 
 /// The opening of a connection up to the ids of both ends: preface, header and hand-shake, see
@@ -41,7 +40,7 @@ const OPENING_BYTES: usize = 65;
 const FROM_AT: usize = 33;
 const TO_AT: usize = 57;
 
-/// Stands before a member and lets through what is not of or for the one that is cut off.
+/// A proxy in front of a member that drops traffic from and to the partitioned member.
 async fn forward_all(listener: TcpListener, target: String, cut: watch::Receiver<Option<u64>>) {
     while let Ok((from, _)) = listener.accept().await {
         tokio::spawn(forward(from, target.clone(), cut.clone()));
@@ -96,7 +95,7 @@ async fn write(node: Node, writer: usize, stop: Arc<AtomicBool>, done: Arc<Atomi
             value: format!("{number:0VALUE_BYTES$}").into(),
             ..PutRequest::default()
         };
-        // An error says nothing of what became of the write.
+        // After an error the outcome of the write is unknown.
         if node.propose_op(Op::Put(request)).await.is_ok() {
             acknowledged = number;
             done.fetch_add(1, Ordering::Relaxed);
@@ -119,8 +118,8 @@ async fn pass(pause: Duration) {
     until("the passing of time", || begin.elapsed() > pause).await;
 }
 
-/// Cuts a follower off until the log has gone past it, again while it catches up, and waits until it
-/// has.
+/// Partitions a follower until the log is purged past it, partitions it again while it catches up, and waits until
+/// it has caught up.
 async fn disturb(members: &[Member], cut: &Cut, round: usize) {
     until("a leader", || leader(members).is_some()).await;
     let leading = leader(members).unwrap_or_default();
@@ -140,7 +139,7 @@ async fn disturb(members: &[Member], cut: &Cut, round: usize) {
     }
     cut.send_replace(None);
     let other = members[3 - leading - follower].node.member_id();
-    // Without success when the follower has become leader meanwhile.
+    // This fails if the follower has become the leader meanwhile.
     let _ = members[leading].node.move_leader(other).await;
     let goal = members[leading].node.status().applied_index;
     until("catching up", || members[follower].node.status().applied_index >= goal).await;

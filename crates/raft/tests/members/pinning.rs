@@ -1,4 +1,4 @@
-//! Which data directory counts as which member is part of the replicated membership.
+//! Each member's incarnation is part of the replicated membership.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ async fn a_wiped_disk_is_refused_by_a_member_that_never_met_it() {
     for member in [&leading, &wiped, &other] {
         member.node.shutdown().await;
     }
-    // What the other one met itself is gone: to it, every data directory is a new one.
+    // Delete the other member's local pins, so that only the membership identifies data directories.
     std::fs::remove_file(other.directory.path().join("member/pins")).expect("it had met somebody");
     let (wiped_url, other_url, directory) = (wiped.url, other.url, other.directory);
     drop((wiped.node, other.node, wiped.directory));
@@ -32,7 +32,7 @@ async fn a_wiped_disk_is_refused_by_a_member_that_never_met_it() {
         .await
         .expect("its own directory");
     let empty = start(&plan, listen_at(&wiped_url).await, wiped_url).await;
-    // The empty disk would be the second of three.
+    // The empty disk must not count as the second vote of three.
     let request = PutRequest { key: "after".into(), ..PutRequest::default() };
     assert!(other.propose_op(Op::Put(request)).await.is_err(), "no majority is left");
     assert_eq!(empty.node.status().leader, None);
@@ -46,7 +46,7 @@ async fn a_directory_that_the_membership_disowns_does_not_run() {
     let member = members.pop().expect("one member");
     put(&member.node, "k", "v").await;
     member.node.shutdown().await;
-    // Somebody wrote an identity by hand, to get around a lost one.
+    // Simulate an operator who writes an identity file by hand to replace a lost one.
     let path = member.directory.path().join("member/identity");
     let text = std::fs::read_to_string(&path).expect("an identity");
     let body: String = text

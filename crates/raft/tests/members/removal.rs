@@ -31,9 +31,9 @@ async fn others_go_on(members: &[Member], removed: usize) {
     }
 }
 
-/// Two units were removed at once: the leader let the other member go, was the last voter then, and
-/// ended before the other had asked what became of it. That one took itself for a member of a cluster
-/// without a majority for as long as its unit lived.
+/// Regression test: two units were removed at once. The leader removed the other member, became the last voter and
+/// exited before that member had asked about the outcome. That member then believed that its cluster had lost
+/// quorum, for as long as its unit lived.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_removed_member_knows_it_although_the_last_one_ends_at_once() {
     let (_, mut members) = cluster(2, 100_000, 100_000).await;
@@ -67,7 +67,7 @@ async fn a_removed_follower_ends_and_does_not_start_again() {
     let gone = members.remove(gone);
     gone.node.shutdown().await;
     drop(gone.node);
-    // It may not have heard of its removal through the log; then its peers tell it.
+    // The member may not have learned of its removal from the log; its peers then tell it.
     let (listener, _) = listeners(1).await.pop().expect("one socket");
     let hooks = Arc::<Recorder>::default();
     let config = config(&plan, gone.directory.path(), listener, &gone.url);
@@ -94,7 +94,7 @@ async fn a_leader_that_removes_itself_answers_and_ends() {
         let id = members[leading].node.member_id();
         match members[leading].node.member_remove(id).await {
             Ok(()) => break leading,
-            // Another one was elected before it was asked.
+            // The leader changed before the request arrived.
             Err(error)
                 if is_of_an_election(&error)
                     && members.iter().all(|member| !member.node.was_removed(id))

@@ -1,4 +1,4 @@
-//! Disks that do not come back from a sync.
+//! Disks that hang in fsync.
 
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
@@ -7,17 +7,16 @@ use crate::common::{Member, PATIENCE, Plan, Recorder, config, get, listeners, pu
 use quorate_raft::{Node, Observers};
 use store::{MemberId, Op};
 
-/// Longer than the disk of a test has to hang before it is noticed, in election timeouts of 1 s.
+/// An upper bound on the time to detect a hung disk, with an election timeout of 1 s.
 const NOTICED_IN: Duration = Duration::from_secs(30);
 
 /// A disk that hangs for less than this is not noticed: two election timeouts.
 const NOTICED_IN_MIN: Duration = Duration::from_secs(2);
 
-/// Attempts, of which one is not spoilt by an election because the machine is busy.
+/// Maximum attempts. On a busy machine an unplanned election can invalidate one.
 const ATTEMPTS_MAX: usize = 5;
 
-/// A disk whose syncs can be held: the observer of a sync runs on the log's thread before anybody
-/// is told of it.
+/// A disk whose fsyncs can be blocked. The sync observer runs on the log's thread before the write is acknowledged.
 #[derive(Clone, Default)]
 struct Disk(Arc<(Mutex<bool>, Condvar)>);
 
@@ -86,7 +85,7 @@ async fn stop(members: Vec<(Member, Disk)>) {
     }
 }
 
-/// Gives the member something to write, without waiting for what becomes of it.
+/// Starts a write through the member without waiting for its outcome.
 fn write_in_the_background(node: &Node) {
     let node = node.clone();
     let request = api::etcdserverpb::PutRequest { key: "b".into(), ..Default::default() };
@@ -112,7 +111,7 @@ async fn a_leader_whose_disk_hangs_gives_leadership_away_before_its_disk_comes_b
     stop(members).await;
 }
 
-/// Lets the leader's disk hang until it has given leadership away for that, and says whose it was.
+/// Hangs the leader's disk until that causes a leadership transfer, and returns the former leader's index.
 async fn given_away(members: &[(Member, Disk)]) -> usize {
     for _ in 0..ATTEMPTS_MAX {
         let old = leader(members).await;
@@ -144,9 +143,9 @@ async fn a_member_whose_disk_hangs_does_not_win_and_does_not_keep_others_from_wr
     let deadline = Instant::now() + PATIENCE;
     let first = loop {
         let first = leader(&members).await;
-        // It has the whole log and is asked to stand, and cannot save its own vote.
+        // The target has the whole log and is told to start an election, but cannot persist its own vote.
         match members[first].0.node.move_leader(target).await {
-            // The other one was elected before that.
+            // Another member was elected first.
             Err(api::Error::NotLeader) if Instant::now() < deadline => {}
             outcome => {
                 assert_eq!(outcome, Err(api::Error::TransferTookTooLong));
@@ -154,7 +153,7 @@ async fn a_member_whose_disk_hangs_does_not_win_and_does_not_keep_others_from_wr
             }
         }
     };
-    // A leader that was to hand over takes no proposals: it must not stay like that.
+    // A leader accepts no proposals after starting a transfer. It must not stay in that state.
     let writer = &members[first].0.node;
     tokio::time::timeout(NOTICED_IN, put(writer, "k", "v")).await.expect("two are enough");
     assert_ne!(writer.status().leader, Some(target));
@@ -178,8 +177,8 @@ async fn a_leader_that_is_slow_and_does_not_hang_stays() {
     panic!("a disk that is slow costs leadership");
 }
 
-/// Holds the disk for a moment again and again, together for longer than it may hang; the longest
-/// that a write took.
+/// Blocks the disk briefly and repeatedly, in total for longer than the stall timeout. Returns the slowest write's
+/// duration.
 async fn slows_down(member: &Member, disk: &Disk) -> Duration {
     let mut slowest = Duration::ZERO;
     for round in 0..12 {

@@ -1,4 +1,4 @@
-//! Members that speak TLS to each other: who is let in, by which address, and what is never done.
+//! Peer TLS: which certificates and addresses are accepted, and which are rejected.
 
 use std::path::PathBuf;
 
@@ -12,13 +12,13 @@ use tls::{Client, ClientAuth, ClientFiles, Door, Policy, Server, ServerFiles};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// Certificates of one authority below a directory.
+/// A directory with certificates from one CA.
 struct Issued {
     directory: TempDir,
 }
 
 impl Issued {
-    /// For members at the addresses `names`.
+    /// Issues certificates with `names` as SANs.
     fn new(names: &[&str]) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let now = 1_790_000_000.max(now());
@@ -83,7 +83,7 @@ fn secure_url(url: &str) -> String {
     url.replacen("http://", "https://", 1)
 }
 
-/// `count` founders, their sockets and their plan, with https URLs.
+/// The plan and sockets for `count` initial members with https URLs.
 async fn secure_plan(count: usize) -> (Plan, Vec<(TcpListener, String)>) {
     let sockets: Vec<_> = listeners(count)
         .await
@@ -152,7 +152,7 @@ async fn a_member_of_another_authority_takes_no_part() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_certificate_for_another_address_opens_nothing() {
     let (issued, moved) = (Issued::new(&["127.0.0.1"]), Issued::new(&["10.9.8.7"]));
-    // One authority for both: only the address is wrong.
+    // Both use the same CA, so only the address is wrong.
     let lone = Issued { directory: tempfile::tempdir().expect("a directory") };
     for (name, from) in [("cert.pem", &issued), ("key.pem", &issued), ("ca.pem", &moved)] {
         std::fs::copy(from.file(name), lone.file(name)).expect("copied");
@@ -173,7 +173,7 @@ async fn a_certificate_for_another_address_opens_nothing() {
     let mut stream = client.connect("127.0.0.1", stream).await.expect("a good chain");
     let _ = stream.write_all(b"GET /members HTTP/1.1\r\n\r\n").await;
     let mut page = Vec::new();
-    // Whether it ends in order or is cut off: nothing is told.
+    // Whether the connection closes cleanly or is reset, it returns no data.
     let _ = stream.read_to_end(&mut page).await;
     assert_eq!(String::from_utf8_lossy(&page), "");
     member.node.shutdown().await;
@@ -196,13 +196,13 @@ async fn what_is_plain_is_turned_away_unless_both_are_taken() {
         let mut page = String::new();
         stream.read_to_string(&mut page).await.expect("an answer");
         assert!(page.starts_with(answer), "{page}");
-        // The member counts once its answer is on the way.
+        // The member counts a rejection only after it has sent its response.
         until("every refusal is counted", || door.refused() == u64::from(!takes_plain)).await;
         member.node.shutdown().await;
     }
 }
 
-/// From plain to TLS one member after the other, by address alone: every member listens both ways.
+/// Migrates from plaintext to TLS one member at a time by changing only the URLs. Every member accepts both.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_plain_cluster_moves_to_tls_by_its_addresses() {
     let issued = Issued::new(&["127.0.0.1"]);

@@ -275,8 +275,8 @@ fn fill_and_empty(backend: &Backend, rows: i64, value_bytes: usize) {
     backend.enqueue(batch(1_000_000, vec![Change::RowsRemoved(removed)]));
 }
 
-/// Defragment once only flushed: a quarter of the file stayed free, and the write-ahead file as long
-/// as it had ever been.
+/// Regression test: defragmentation only flushed, so a quarter of the file stayed free and the write-ahead file
+/// kept its peak length.
 #[test]
 fn a_shrunk_database_is_as_large_as_what_it_holds() {
     let temporary = directory();
@@ -290,7 +290,7 @@ fn a_shrunk_database_is_as_large_as_what_it_holds() {
     assert!(size < 200_000, "{size} bytes for one row");
     assert_eq!(scan(&backend, 1, i64::MAX), [1]);
 
-    // Nothing was lost, and it goes on.
+    // No data was lost, and writes continue.
     backend.enqueue(batch(1_000_001, vec![row(30_000, 10)]));
     flush(&backend);
     backend.close();
@@ -336,8 +336,8 @@ fn rows_are_committed_while_it_shrinks() {
     assert_eq!(scan(&backend, 2, i64::MAX).len() as u64, flushed);
 }
 
-/// It waited for readers as long as for a lock, and whoever wrote waited with it. In tests the wait
-/// for a lock is longer than [`DEADLINE`]: what comes in time has not waited for it.
+/// Regression test: shrinking waited for readers up to the lock timeout, and blocked writers meanwhile. In tests
+/// that timeout is longer than [`DEADLINE`], so anything that finishes in time has not waited for it.
 #[test]
 fn a_snapshot_that_is_read_does_not_hold_it_up_and_stays_whole() {
     assert!(schema::BUSY_TIMEOUT > 2 * DEADLINE);
@@ -368,8 +368,8 @@ fn a_snapshot_that_is_read_does_not_hold_it_up_and_stays_whole() {
     assert_eq!(scan(&backend, 1, i64::MAX), [1, 30_000]);
 }
 
-/// Every page that was given back made the write-ahead file longer while somebody read; then, when it
-/// was bounded, the first shrinking after the reader gave nothing back, as the file was still long.
+/// Regression test: during a read, every released page made the write-ahead file longer. Once that was bounded, the
+/// first shrink after the read released nothing, because the file was still long.
 #[test]
 fn shrinking_adds_nothing_to_a_long_write_ahead_file_and_does_its_work_once_nobody_reads() {
     let temporary = directory();
@@ -386,7 +386,7 @@ fn shrinking_adds_nothing_to_a_long_write_ahead_file_and_does_its_work_once_nobo
     let removed = (1_001..=6_000).map(|main| Revision::new(main, 0)).collect();
     backend.enqueue(batch(1_000_011, vec![Change::RowsRemoved(removed)]));
     flush(&backend);
-    // Down to a quarter it gives pages back without being asked, however long that file is.
+    // Automatic vacuuming reduces the free pages to a quarter, however long the write-ahead file is.
     let quarter = || pages(&backend, "page_count") / 4;
     until("it comes to rest", || pages(&backend, "freelist_count") <= quarter());
     let wal = readers::wal_path(&backend.generation().path);
@@ -546,7 +546,7 @@ fn a_failure_stops_the_writer_and_is_reported_once() {
         ..BackendOptions::new(temporary.path())
     })
     .unwrap();
-    // Take the table away under the writer.
+    // Drop the table while the writer is using it.
     let connection = schema::open_writer(&backend.generation().path).unwrap();
     connection.execute_batch("DROP TABLE version").unwrap();
     backend.enqueue(batch(1, vec![row(1, 1)]));

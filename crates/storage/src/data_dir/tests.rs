@@ -128,7 +128,8 @@ fn a_fresh_file_system_is_empty() {
     assert!(DataDir::open(temporary.path()).is_ok());
 }
 
-/// The sockets are opened before the directory: with one of them in it, no member could begin there.
+/// Regression test: sockets are opened before the data directory, and one inside it prevented a member from
+/// starting.
 #[test]
 fn a_socket_in_a_new_directory_is_nobodys_data() {
     let temporary = directory();

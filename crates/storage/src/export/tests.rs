@@ -83,7 +83,7 @@ fn what_compaction_has_given_up_and_not_yet_removed_is_left_out() {
         (2, vec![2, 3, 4, 5, 6, 7, 8]),
         (3, vec![3, 4, 5, 6, 7, 8]),
         (4, vec![3, 4, 5, 6, 7, 8]),
-        // The deletion at the compacted revision itself stays: a watch from there tells of it.
+        // The deletion at the compacted revision itself stays, because a watch from that revision reports it.
         (5, vec![3, 5, 6, 7, 8]),
         (6, vec![6, 7, 8]),
         (8, vec![6, 8]),
@@ -102,7 +102,7 @@ fn what_compaction_has_given_up_and_not_yet_removed_is_left_out() {
 fn rows_of_a_compaction_that_is_done_are_not_looked_at_twice() {
     let temporary = tempfile::tempdir().unwrap();
     let backend = compacted(&temporary, 5);
-    // They are there only because this test says something that is not so.
+    // The superseded rows appear only because this test passes a false `trimmed_at`.
     assert_eq!(mains(&backend.export(Some(5)).unwrap()), [2, 3, 4, 5, 6, 7, 8]);
 }
 
@@ -189,7 +189,7 @@ fn what_is_small_is_there_or_known_to_be_missing() {
     assert_eq!(roles, ["a", "b"]);
 }
 
-/// Somebody would restore a backup without it and not know.
+/// Skipping the row would produce a backup that silently lacks it.
 #[test]
 fn a_damaged_row_ends_the_export() {
     let temporary = tempfile::tempdir().unwrap();

@@ -9,7 +9,7 @@ use super::*;
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 
-/// Voters from 1 on, which leads: `a`live, `c`orrupt, `s`ilent just now, for a `m`inute, or `d`ead.
+/// Voters numbered from 1, which is the leader: `a`live, `c`orrupt, `s`ilent just now, for a `m`inute, or `d`ead.
 pub(crate) fn cluster(states: &str, desired_size: Option<usize>) -> Circumstances {
     let voter = |(id, state)| match state {
         's' => member(id, Life::Silent),
@@ -56,7 +56,7 @@ fn decided_with(members: &[Candidate], operation: Option<&OpenOperation>) -> Dec
     decided_in(&Circumstances { members, operation, ..cluster("", None) })
 }
 
-/// The other voters find what the leader does.
+/// Decides with probe results that match the leader's own view.
 fn decided_in(now: &Circumstances) -> Decision {
     let found = |life| if life == Life::Alive { Reach::Reached } else { Reach::Unreached };
     let probed = now.members.iter().map(|member| (member.id, found(member.life))).collect();
@@ -67,7 +67,7 @@ fn third_found(now: &Circumstances, found: Reach) -> Decision {
     decide(&claim(), now, &Probed::from([(3, found)])).expect("only the third is in doubt")
 }
 
-/// A member with the claimant's name.
+/// A member with the requester's name.
 fn namesake(life: Life) -> Candidate {
     Candidate { name: "new".to_owned(), ..member(3, life) }
 }
@@ -78,7 +78,7 @@ fn a_stranger_joins_until_there_are_seven_voters() {
     assert_eq!(decided(&six), Decision::Join);
     let seven: Vec<_> = (10..17).map(|id| member(id, Life::Alive)).collect();
     assert!(matches!(decided(&seven), Decision::Refuse(_)));
-    // A place that becomes free by the claim itself does not count.
+    // The member that the request itself replaces does not count towards the limit.
     let mut with_namesake = seven;
     with_namesake[0] = namesake(Life::Silent);
     assert_eq!(decided(&with_namesake), Decision::Replace(3));
@@ -116,10 +116,10 @@ fn a_member_that_never_started_is_adopted() {
         ..member(4, Life::Silent)
     };
     assert_eq!(decided(std::slice::from_ref(&added)), Decision::Adopt(4));
-    // A founder: nobody here has met it, but it may have acknowledged what others wrote.
+    // An initial member that this leader has never seen may still have acknowledged writes.
     let founder = Candidate { votes: true, ..added.clone() };
     assert_eq!(decided(std::slice::from_ref(&founder)), Decision::Replace(4));
-    // Its disk is known, so it has started: the claimant is another one.
+    // Its incarnation is known, so it has started, and the requester is a different disk.
     let met = Candidate { incarnation: Some([9; 16]), ..added };
     assert_eq!(decided(&[met]), Decision::Replace(4));
 }

@@ -15,7 +15,7 @@ fn existing(states: &str, size: usize, ids: &[u64]) -> Circumstances {
     now
 }
 
-/// Whether the first removal is confirmed when member 3 says `third`, and the others agree.
+/// Whether the first removal is confirmed when member 3 reports `third` and the others agree.
 fn confirmed(now: &Circumstances, reach: Reach, third: fn(Report) -> Option<Report>) -> bool {
     let desired_size = now.platform.desired_size.map(|size| size as u64);
     let agrees = Report { rejoins: true, desired_size, ..Report::default() };

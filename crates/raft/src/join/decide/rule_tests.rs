@@ -1,4 +1,4 @@
-//! The rules of docs/self-healing.md, by number, for member `a` of the founders `a`, `b` and `c`. The first
+//! The rules of docs/self-healing.md, by number, for member `a` of the initial members `a`, `b` and `c`. The first
 //! two are in `refusal`.
 
 use super::tests::{FOUNDER, answer};
@@ -37,7 +37,7 @@ fn empty(name: &str) -> Answer {
     holder(name, Holding::Empty { offer: Some([name.as_bytes()[0]; 16]) })
 }
 
-/// Member 2, `b`, which lists these.
+/// The response of member 2, `b`, which lists these members.
 fn running(members: &[u64], running: Running) -> Answer {
     let members: Vec<_> = members.iter().map(|id| (*id, true)).collect();
     let mut found = answer(CLUSTER, &members).found;

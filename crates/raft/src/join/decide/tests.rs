@@ -97,7 +97,7 @@ fn a_member_that_knows_no_members_yet_is_a_sign_of_a_cluster_all_the_same() {
         })
     };
     assert_eq!(founding(false, FOUNDER.0), Action::Found, "its fellow founder");
-    // Only this one could have admitted it, before its disk was lost.
+    // Only this member could have admitted that peer, before it lost its disk.
     assert!(matches!(founding(true, FOUNDER.0), Action::Wait(_)));
     assert!(matches!(founding(false, 9), Action::Wait(_)));
 }
@@ -148,7 +148,7 @@ fn one_that_was_archived_joins_its_own_cluster_or_none() {
     assert_eq!(again(&[answer(9, &[(2, true)])]), Action::Claim { cluster: 9 });
     let refused = Action::Refuse { found: 8, own: 9 };
     assert_eq!(again(&[answer(8, &[(2, true)])]), refused);
-    // It must not found a second cluster in the place of the first.
+    // The member must not bootstrap a second cluster in place of the first.
     assert!(matches!(again(&[]), Action::Wait(_)));
 }
 

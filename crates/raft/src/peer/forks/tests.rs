@@ -56,7 +56,7 @@ struct Stopped {
 }
 
 impl Stopped {
-    /// Kills the member, so that a leader hands nothing over.
+    /// Kills the member, so that no leadership transfer happens.
     async fn from(member: Member) -> Self {
         member.node.kill().await;
         member.node.log().close();

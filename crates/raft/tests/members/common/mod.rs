@@ -1,4 +1,4 @@
-//! Members on loopback, and what tests ask of them.
+//! Test harness: members on loopback, and helpers to drive them.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,10 +17,10 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-/// Longer than anything here takes on a machine that is doing something else as well.
+/// Longer than any step takes, even on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Hooks that keep what they were told last.
+/// Hooks that record the last fatal error and count installed snapshots.
 #[derive(Default)]
 pub struct Recorder {
     fatal: Mutex<Option<String>>,
@@ -77,7 +77,7 @@ pub async fn listeners(count: usize) -> Vec<(TcpListener, String)> {
     all
 }
 
-/// A socket that lets in plain connections.
+/// A peer listener that accepts plaintext connections.
 pub fn plain(socket: TcpListener) -> PeerListener {
     PeerListener { socket: socket.into(), door: tls::Door::plain(), origin_check: None }
 }
@@ -113,7 +113,7 @@ pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -
     }
 }
 
-/// The port that a member had, for its next process.
+/// Binds a member's previous port, for its restart.
 pub async fn listen_at(url: &str) -> TcpListener {
     let address = url.trim_start_matches("http://");
     let deadline = Instant::now() + PATIENCE;
@@ -126,7 +126,7 @@ pub async fn listen_at(url: &str) -> TcpListener {
     }
 }
 
-/// Settings of a member that comes to its membership by itself.
+/// The configuration of a member that joins automatically.
 pub fn joining(
     directory: &Path,
     listener: TcpListener,
@@ -138,7 +138,7 @@ pub fn joining(
     with_seeds(config(&plan, directory, listener, url), name, seeds)
 }
 
-/// The same settings, and self-operation.
+/// Adds automatic joining through `seeds` to a configuration.
 pub fn with_seeds(config: Config, name: &str, seeds: &[String]) -> Config {
     let seeds = seeds.to_vec();
     let join = JoinSettings {
@@ -163,7 +163,7 @@ pub async fn join_and_start(config: Config, name: &str, directory: TempDir, url:
     Member { node, hooks, directory, url }
 }
 
-/// A new directory, a new address, a member of the cluster at `seeds`.
+/// Joins a member with a new directory and a new address to the cluster at `seeds`.
 pub async fn join_new(name: &str, seeds: &[String]) -> Member {
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -173,7 +173,7 @@ pub async fn join_new(name: &str, seeds: &[String]) -> Member {
     member
 }
 
-/// Founds a cluster of one that operates itself.
+/// Bootstraps a self-managing single-member cluster.
 pub async fn found(name: &str) -> Member {
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -189,7 +189,7 @@ pub async fn found(name: &str) -> Member {
     member
 }
 
-/// Waits until `count` members vote and nothing is under way, as `node` knows it.
+/// Waits until `node` sees `count` voters and no open membership operation.
 pub async fn settled(node: &Node, count: usize) {
     until(&format!("{count} voting members"), || {
         node.members().iter().filter(|member| !member.is_learner).count() == count
@@ -262,7 +262,7 @@ pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// What the agent does once it runs; membership checks count only members that have started.
+/// Publishes a member's name, as the agent does at startup. Membership checks count only members that have started.
 pub async fn publish(node: &Node, name: &str) {
     let attributes = store::MemberAttributes {
         member: node.member_id(),
@@ -275,8 +275,8 @@ pub async fn publish(node: &Node, name: &str) {
     }
 }
 
-/// Writes through each member and has it say its name, `m0` and so on; then every one knows all names. A
-/// leader that has yet to apply one would take its member for one that never started.
+/// Writes through each member, publishes its name (`m0` and so on), and waits until all members know all names. A
+/// leader that has not applied a name yet would treat that member as never started.
 pub async fn introduce(members: &[Member]) {
     for (number, member) in members.iter().enumerate() {
         put(&member.node, "k", "v").await;
@@ -289,7 +289,7 @@ pub async fn introduce(members: &[Member]) {
     .await;
 }
 
-/// Waits until one of them leads, and says which.
+/// Waits until there is a leader and returns its index.
 pub async fn leader(members: &[Member]) -> usize {
     let mut leading = None;
     until("a leader", || {
@@ -300,8 +300,7 @@ pub async fn leader(members: &[Member]) -> usize {
     leading.expect("one leads")
 }
 
-/// Whether an answer says no more than that the leader changed before there was one: on a machine
-/// that is doing something else as well, it may at any time.
+/// Whether an error only means that the leader changed, which can happen at any time on a busy machine.
 pub fn is_of_an_election(error: &Error) -> bool {
     matches!(
         error,
@@ -313,7 +312,7 @@ pub fn is_of_an_election(error: &Error) -> bool {
     )
 }
 
-/// Asks until the answer is about the question.
+/// Retries a request until its result is not caused by a leader change.
 pub async fn answered<T>(mut ask: impl AsyncFnMut() -> Result<T, Error>) -> Result<T, Error> {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -324,10 +323,10 @@ pub async fn answered<T>(mut ask: impl AsyncFnMut() -> Result<T, Error>) -> Resu
     }
 }
 
-/// Removes a member by etcd's own call.
+/// Removes a member with etcd's `MemberRemove`.
 pub async fn remove(node: &Node, id: MemberId) {
     let removed = answered(async || match node.member_remove(id).await {
-        // By an attempt whose answer was lost.
+        // An earlier attempt, whose response was lost, removed the member.
         Err(Error::MemberNotFound) if node.was_removed(id) => Ok(()),
         answer => answer,
     });

@@ -1,4 +1,4 @@
-//! Rows that go missing, and writes of earlier releases that must not be taken for that.
+//! Detection of missing rows, and writes by earlier releases that must not be mistaken for damage.
 
 use std::fs;
 use std::ops::ControlFlow;

@@ -1,4 +1,4 @@
-//! Tests of what records take, and of both layouts.
+//! Tests of the disk space that records use, and of both table layouts.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use super::*;
 use crate::backend::tests::{batch, directory, flush, image, open, row, scan, shrink};
 use crate::backend::{Backend, files, schema};
 
-/// Times the bytes of the values.
+/// The maximum ratio of database size to value bytes.
 const SHARE_MAX: f64 = 1.7;
 
 /// The encoded record of a version.
@@ -23,7 +23,7 @@ fn count(connection: &Connection, pragma: &str) -> i64 {
     connection.pragma_query_value(None, pragma, |row| row.get(0)).unwrap()
 }
 
-/// Up to 4.7 times, where SQLite gave each row an overflow page of its own.
+/// Regression test: the ratio reached 4.7 when SQLite gave each row its own overflow page.
 #[test]
 fn records_of_every_size_share_pages() {
     let sizes = (100..1_000).step_by(100).chain((1_000..11_000).step_by(250));
@@ -43,7 +43,7 @@ fn records_of_every_size_share_pages() {
     }
 }
 
-/// What the release before did with a row.
+/// The statement with which the previous release wrote a row.
 const INSERT_BEFORE: &str =
     "INSERT OR REPLACE INTO rev(main, sub, kind, record) VALUES(?1, ?2, ?3, ?4)";
 
@@ -157,7 +157,7 @@ fn a_kill_while_rows_are_packed_loses_none_and_the_next_process_goes_on() {
     }
 }
 
-/// An upgrade that is taken back must not cost the member its data.
+/// Rolling back an upgrade must not lose the member's data.
 #[test]
 fn the_release_before_reads_and_writes_the_database_of_this_one() {
     let temporary = directory();

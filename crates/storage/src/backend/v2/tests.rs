@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use crate::backend::tests::{batch, directory, flush, open, row};
 use crate::{Backend, BackendError};
 
-/// A tree, and what it told the database.
+/// A v2 tree and the changes that it has produced for the database.
 #[derive(Default)]
 struct Written {
     tree: Tree,
@@ -67,8 +67,8 @@ fn keys_and_events_survive_a_restart() {
     assert_is_there(&open(&temporary), &written.tree);
 }
 
-/// An earlier release would go on without the keys, and members that get their data from it would never
-/// have them. It looks at the number and says "upgrade this member".
+/// An earlier release would run without the keys, and members that received its snapshots would never have them. It
+/// must reject the format version with "upgrade this member".
 #[test]
 fn a_database_changes_its_format_with_the_first_key_and_not_before() {
     let temporary = directory();
@@ -95,7 +95,7 @@ fn sent(from: &Backend, to: &Backend) {
     while let Some(chunk) = reader.next_chunk(4 << 10).unwrap() {
         chunks.push(chunk);
     }
-    // A broken transfer goes on where it broke.
+    // An interrupted transfer resumes at the failed chunk.
     for number in [chunks.len() - 1, chunks.len() / 2, 0] {
         assert!(reader.rewind(number as u64));
         assert_eq!(reader.next_chunk(4 << 10).unwrap().as_ref(), Some(&chunks[number]));
@@ -138,7 +138,7 @@ fn a_snapshot_without_keys_is_one_that_earlier_releases_read() {
     assert_eq!(format, 1);
 }
 
-/// Who would skip it would differ from the other members.
+/// A member that skipped the damaged row would diverge from the others.
 #[test]
 fn a_damaged_key_or_a_missing_event_stops_the_start() {
     for damage in [

@@ -1,4 +1,4 @@
-//! What the log does when nothing is lost.
+//! The log's behaviour without crashes or damage.
 
 use super::*;
 
@@ -27,7 +27,7 @@ fn entries_votes_and_positions_are_found_after_a_restart() {
 fn entries_are_readable_before_they_are_synced() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
-    // The log's thread stands still in the first outcome until the entries have been read.
+    // Block the log's thread in the first callback until the entries have been read.
     let (go, wait_for_go) = mpsc::channel::<()>();
     log.save_vote(Bytes::new(), Box::new(move |_| wait_for_go.recv().expect("go")));
     log.append(records(1, 0..3, 10), Box::new(|_| ()));
@@ -244,7 +244,7 @@ fn an_idle_log_lets_the_caller_write_and_a_full_segment_does_not() {
     // Longer than what is left of the segment: the log's thread goes on in a new one.
     let long = vec![record(1, 2, SEGMENT_BYTES as usize)];
     assert_ne!(appended_on(&log, long.clone()), here);
-    // And once more: that one is full with it.
+    // The long record has filled that segment, so this append rolls over again.
     append(&log, records(1, 3..4, 100)).unwrap();
     until("the log's thread being idle", || log.0.writer.try_lock().is_some());
     assert_eq!(appended_on(&log, records(1, 4..6, 100)), here);
@@ -295,7 +295,7 @@ fn segments_are_shorter_on_a_small_disk_and_somebody_is_told() {
     let options = LogOptions {
         segment_bytes: 8 * MIB,
         on_short: Some(Arc::new(move || {
-            // Told again while nobody listens any more.
+            // Later calls find the receiver gone.
             let _ = sender.send(());
         })),
         ..LogOptions::new("/log")
@@ -304,7 +304,7 @@ fn segments_are_shorter_on_a_small_disk_and_somebody_is_told() {
     until("a spare is ready", || log.bytes_on_disk() == 2 * MIB);
     assert!(!log.is_short_of_room() && told.try_recv().is_err());
     append(&log, records(1, 0..10, 700_000)).unwrap();
-    // Twice as long as the last one, as otherwise, would be more than a quarter of what is left.
+    // Doubling the spare's size as usual would take more than a quarter of the free space.
     told.recv_timeout(DEADLINE).expect("in time");
     until("the next spare is ready", || log.bytes_on_disk() == 11 * MIB);
     assert!(log.is_short_of_room() && log.has_room());

@@ -63,14 +63,14 @@ impl Model {
     }
 }
 
-/// How the script is run.
+/// How the script's calls are submitted.
 #[derive(Clone, Copy, PartialEq)]
 enum Way {
     /// Each outcome is waited for: every call is a batch of its own.
     OneByOne,
-    /// Nothing is waited for: batches are as they come.
+    /// No outcome is awaited, so calls are batched arbitrarily.
     Together,
-    /// As one by one, and the caller writes and syncs itself where it may.
+    /// Like `OneByOne`, but the caller writes and syncs on its own thread where possible.
     Here,
 }
 
@@ -127,7 +127,7 @@ fn assert_nothing_lost(fs: &Faulty, script: &[Call], acknowledged: usize, contex
         allowed.extend(states);
     }
     assert!(allowed.contains(&found), "{context}: {acknowledged} acknowledged, found {state:?}");
-    // The log goes on, and what it says now survives the next cut.
+    // The log accepts new writes, and its current state survives the next power failure.
     let next = state.last.map_or(0, |last| last.index + 1);
     append(&log, records(9, next..next + 5, 50))
         .unwrap_or_else(|error| panic!("{context}: {error}"));
@@ -220,10 +220,10 @@ fn a_full_disk_shows_before_the_log_stands_still_and_passes_by_itself() {
     until("a spare is ready", || log.bytes_on_disk() == 2 * SEGMENT_BYTES);
     fs.set_room(Some(SEGMENT_BYTES / 2));
     assert!(log.has_room());
-    // Into the spare: the next one cannot be made.
+    // Roll over into the spare; the next spare cannot be created.
     append(&log, records(1, 0..10, 400)).unwrap();
     until("the full disk shows", || !log.has_room());
-    // What is under way still fits.
+    // In-flight writes still fit.
     append(&log, records(1, 10..11, 400)).unwrap();
     let (sender, receiver) = mpsc::channel();
     log.append(records(1, 11..30, 400), Box::new(move |outcome| sender.send(outcome).unwrap()));
@@ -247,7 +247,8 @@ fn a_log_that_stands_still_on_a_full_disk_can_be_closed() {
     assert!(receiver.recv_timeout(DEADLINE).expect("in time").is_err());
 }
 
-/// The segment was sealed before there was another one, and a start found no room to make it.
+/// Regression test: the segment was sealed before the next one existed, and a restart had no disk space to create
+/// it.
 #[test]
 fn a_log_that_stood_still_on_a_full_disk_opens_there() {
     let fs = Faulty::default();

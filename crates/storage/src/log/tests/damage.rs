@@ -1,4 +1,4 @@
-//! Damaged files: what is cut, what is refused.
+//! Damaged log files: which damage is truncated as a torn write, and which is reported as corruption.
 
 use std::path::PathBuf;
 

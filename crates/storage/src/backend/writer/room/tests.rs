@@ -12,7 +12,8 @@ use crate::position::LogPosition;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// What needs room to make room found none, and nobody looked again before the next write.
+/// Regression test: deletions had no disk space to run in, and free space was not checked again until the next
+/// write.
 #[test]
 fn the_last_of_the_room_is_for_deletions_and_writes_are_taken_again_without_one() {
     let temporary = directory();
@@ -39,7 +40,7 @@ fn the_last_of_the_room_is_for_deletions_and_writes_are_taken_again_without_one(
     let removed = (1..=600).map(|main| Revision::new(main, 0)).collect();
     backend.enqueue(batch(3, vec![Change::RowsRemoved(removed)]));
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 3)));
-    // Not a quarter of the database is free, and yet it is given back.
+    // Free pages are released even though they are less than a quarter of the database.
     until("the free pages are given back", || {
         backend.size_bytes() == backend.in_use_bytes().unwrap() && backend.size_bytes() < full
     });
