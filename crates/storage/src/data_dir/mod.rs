@@ -4,17 +4,17 @@
 //! member/lock         locked while a process uses the directory
 //! member/identity     cluster, member and incarnation; docs/formats/identity.md
 //! member/pins         incarnations of peers; docs/formats/identity.md
-//! member/claim        the incarnation a claim is made with; docs/formats/identity.md
-//! member/founder      the incarnation a founder offers itself with; docs/formats/identity.md
-//! member/acknowledged, addresses  what it has learnt of its peers; notes.rs
+//! member/claim        the incarnation for join requests; docs/formats/identity.md
+//! member/founder      the incarnation for bootstrapping; docs/formats/identity.md
+//! member/acknowledged, addresses  cached information about peers; notes.rs
 //! member/wal/         the raft log, or a link to where it is; log_place.rs
 //! member/snap/        the database
 //! member/heir, parent the clusters after and before a recovery; docs/formats/identity.md
 //! member/owner, genesis, reseed, quarantine  of `quorate boot`; record.rs
-//! member.old-*/       what a removed member left; archive.rs
-//! member.etcd-*/      what an etcd member had here; staged.rs
-//! unfinished/         a member that is being made out of other data; staged.rs
-//! member.before-recovery-*/  what a recovered member was; replacement.rs
+//! member.old-*/       archived data of removed members; archive.rs
+//! member.etcd-*/      archived data of an imported etcd member; staged.rs
+//! unfinished/         a member being imported or restored; staged.rs
+//! member.before-recovery-*/  archived data from before a recovery; replacement.rs
 //! ```
 
 mod archive;
