@@ -15,6 +15,9 @@ use super::outbox::{Item, Outbox};
 const PREFIX_BYTES: usize = 5;
 /// Room for header, watch id and flags of one response.
 const RESPONSE_OVERHEAD_BYTES: usize = 64;
+/// Events in one message for a watcher that did not ask for fragments. Protobuf has no larger messages than 2 GiB,
+/// so a larger revision is sent in fragments anyway.
+const EVENT_BYTES_MAX: usize = i32::MAX as usize - RESPONSE_OVERHEAD_BYTES;
 
 const TAG_HEADER: u32 = 1;
 const TAG_WATCH_ID: u32 = 2;
@@ -211,7 +214,7 @@ impl Delivery {
             self.large = Some(LargeRevision {
                 header,
                 watch_id: run.watch_id,
-                message_bytes_max: if run.fragments { fragment_bytes_max } else { usize::MAX },
+                message_bytes_max: if run.fragments { fragment_bytes_max } else { EVENT_BYTES_MAX },
                 events_left: run.items,
                 announced: 0,
             });
@@ -346,7 +349,7 @@ fn framed(out: &mut Vec<u8>, later_bytes: usize, write: impl FnOnce(&mut Vec<u8>
     out.extend_from_slice(&[0; PREFIX_BYTES]);
     write(out);
     let length = u32::try_from(out.len() - start - PREFIX_BYTES + later_bytes)
-        .expect("a revision is far below the 4 GiB a gRPC message may have");
+        .expect("a message has at most EVENT_BYTES_MAX of events");
     out[start + 1..start + PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
 }
 
