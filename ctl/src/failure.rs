@@ -185,7 +185,10 @@ const REMEDIES: [(Known, &str); 15] = [
     (Known::AuthFailed, "see --user and --password"),
     (Known::PermissionDenied, "ask as another user, or have a role granted"),
     (Known::RootUserNotExist, "first: user add root"),
-    (Known::NoSpace, "compaction and defrag make room, then: alarm disarm"),
+    (
+        Known::NoSpace,
+        "delete keys and compact; the alarm clears itself (on etcd, also: defrag, alarm disarm)",
+    ),
     (Known::Compacted, "the history begins later: give a newer revision"),
     (Known::NoLeader, "a majority of the members must run: see endpoint status --cluster"),
     (Known::LeaseNotFound, "it has expired or was revoked: see lease list"),

@@ -43,7 +43,7 @@ pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
         let of = of.map_or_else(|| format!("{:x}", alarm.member_id), Seen::name);
         match alarm.alarm() {
             AlarmType::Nospace => {
-                format!("{of} is out of space: {when}compaction, defrag, then alarm disarm")
+                format!("{of} is out of space: {when}delete keys and compact (on etcd, also: defrag, alarm disarm)")
             }
             _ => format!(
                 "the data of {of} differ from the others': {when}remove it, and add it anew"
