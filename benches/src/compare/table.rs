@@ -1,4 +1,4 @@
-//! The outcome as markdown, in the shape of `docs/performance.md`.
+//! The outcome as Markdown tables, with the targets of `bars.rs`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
