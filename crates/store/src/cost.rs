@@ -52,10 +52,21 @@ impl Op {
         match self {
             Self::Put(put) => put.prev_kv,
             Self::DeleteRange(delete) => delete.prev_kv,
-            Self::Txn(_) | Self::V2(_) => true,
+            Self::Txn(txn) => txn_returns_stored_data(txn),
+            Self::V2(_) => true,
             _ => false,
         }
     }
+}
+
+fn txn_returns_stored_data(txn: &TxnRequest) -> bool {
+    txn.success.iter().chain(&txn.failure).any(|op| match &op.request {
+        Some(Request::RequestRange(_)) => true,
+        Some(Request::RequestPut(put)) => put.prev_kv,
+        Some(Request::RequestDeleteRange(delete)) => delete.prev_kv,
+        Some(Request::RequestTxn(nested)) => txn_returns_stored_data(nested),
+        None => false,
+    })
 }
 
 /// Adds up `size` over the puts with `ignore_value`, in the greater branch of each transaction.
