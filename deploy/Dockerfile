@@ -1,4 +1,4 @@
-# From the top of the repository: docker build -f deploy/Dockerfile -t quorate:0.1.0 .
+# From the repository root: docker build -f deploy/Dockerfile -t quorate:0.1.0 .
 # `cargo xtask image` makes the same image without a registry.
 FROM rust:1.95-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends busybox ca-certificates
@@ -10,7 +10,7 @@ RUN sh deploy/image/assemble.sh target/dist target/notices /image && chown 65532
 
 FROM scratch
 COPY --from=build /image /
-# No USER: a member gives up root by itself, unless its data or keys need it (docs/docker.md).
+# No USER: a member drops root privileges itself, unless its data or keys need root (docs/docker.md).
 ENV PATH=/usr/local/bin:/bin ETCD_ADMIN_SOCKET=/dev/shm/quorate.sock QUORATE_UID=65532
 WORKDIR /
 EXPOSE 2379 2380 2381 4100

@@ -1,5 +1,5 @@
-# Alerts for Prometheus to start with. etcd's own (its mixin) work unchanged beside these; thresholds
-# are for members on machines of their own. A test checks that every metric named here is exported.
+# Starter Prometheus alerts. The alerts of etcd's mixin work unchanged alongside these. Thresholds
+# assume members on dedicated machines. A test checks that every metric named here is exported.
 groups:
   - name: quorate
     rules:
@@ -8,31 +8,31 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} knows no leader: writes and linearizable reads fail there"
+          summary: "{{ $labels.instance }} has no leader: writes and linearizable reads fail on this member"
       - alert: LeaderChangesOften
         expr: increase(etcd_server_leader_changes_seen_total[15m]) >= 4
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the leader changed {{ $value }} times in 15 minutes: look at disks and network"
+          summary: "the leader changed {{ $value }} times in 15 minutes: check disk and network latency"
       - alert: LogSyncSlow
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "syncs of the raft log on {{ $labels.instance }} take {{ $value }} s: writes wait for them"
+          summary: "WAL fsync on {{ $labels.instance }} takes {{ $value }} s, which delays every write"
       - alert: DatabaseBehind
         expr: quorate_database_pending_rows > 20000
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the database on {{ $labels.instance }} does not keep up with what is applied"
+          summary: "the database on {{ $labels.instance }} commits more slowly than entries are applied: check the disk"
       - alert: RequestsSlow
         expr: rate(quorate_slow_requests_total[5m]) > 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} logs {{ $value }} slow requests a second; the lines say where the time goes"
+          summary: "{{ $labels.instance }} logs {{ $value }} slow requests per second; the log shows their wait times"
       - alert: QuotaNearlyReached
         expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.9
         for: 10m
@@ -54,4 +54,4 @@ groups:
         expr: increase(quorate_log_lines_dropped_total[15m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} lost log lines: an output does not keep up"
+          summary: "{{ $labels.instance }} dropped log lines: a log output is too slow"

@@ -1,4 +1,4 @@
-//! The member: everything the binary `quorate` is made of.
+//! The server: all code of the `quorate` binary.
 //!
 //! This crate serves clients, expires leases, schedules compaction, and starts and stops the components.
 //! Storage and consensus are in the crates below it. Nothing here may change replicated state except by

@@ -21,7 +21,7 @@ libraries() {
 
 busybox=$(command -v busybox) || fail "no busybox on the PATH; install the package busybox"
 command -v strip >/dev/null || fail "no strip on the PATH; install the package binutils"
-# Older ones resolve host names through plug-ins, which ldd does not list.
+# Older glibc versions resolve host names through NSS plug-ins, which ldd does not list.
 case $(getconf GNU_LIBC_VERSION 2>/dev/null) in
 *\ 2.[12]? | *\ 2.3[0-3]) fail "the image needs glibc 2.34 or later; build it with deploy/Dockerfile" ;;
 esac
@@ -55,12 +55,12 @@ printf '%s\n' root:x:0:0::/:/bin/sh quorate:x:65532:65532::/var/lib/quorate:/bin
 printf '%s\n' root:x:0: quorate:x:65532: >"$root/etc/group"
 echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
 
-# The public authorities alone: the machine's own bundle may hold private ones.
+# Public CAs only: the build machine's CA bundle may contain private CAs.
 authorities=/usr/share/ca-certificates/mozilla
 if [ -d $authorities ]; then
     cat $authorities/*.crt >"$root/etc/ssl/certs/ca-certificates.crt"
 else
-    echo "warning: no $authorities (package ca-certificates); the image trusts no public authority" >&2
+    echo "warning: no $authorities (package ca-certificates); the image trusts no public CA" >&2
 fi
 
 install -D -m 644 "$here/../../LICENSE" "$root/usr/share/doc/quorate/LICENSE"

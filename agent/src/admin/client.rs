@@ -27,13 +27,13 @@ const UNREACHABLE: u8 = 3;
 /// Why there is no answer.
 #[derive(Debug, Error)]
 enum AskError {
-    #[error("no member listens on {path}: {error}; is the process running, is this its socket?")]
+    #[error("no member listens on {path}: {error}; check that the member is running and that this is its admin socket")]
     Unreachable { path: String, error: io::Error },
-    #[error("may not connect to {path}: only root and the member's own user may")]
+    #[error("permission denied on {path}: run as root or as the member's user")]
     Denied { path: String },
-    #[error("no answer on {path} within {seconds} s; what was started may go on")]
+    #[error("no response on {path} within {seconds} s; the operation may still be running")]
     Late { path: String, seconds: u64 },
-    #[error("no whole answer on {path}: {reason}")]
+    #[error("incomplete response on {path}: {reason}")]
     Broken { path: String, reason: String },
 }
 
@@ -71,7 +71,7 @@ fn line(status: StatusCode, text: &str) -> String {
     let answer: Value = serde_json::from_str(text).unwrap_or_default();
     match answer["error"].as_str() {
         Some(error) => error.to_owned(),
-        None => format!("the member answered {status}"),
+        None => format!("the member responded with {status}"),
     }
 }
 
@@ -118,7 +118,7 @@ async fn exchange(command: &Command, stream: UnixStream) -> Result<(StatusCode, 
         .body(Full::new(Bytes::from(body)))
         .map_err(|error| error.to_string())?;
     let response = sender.send_request(request).await.map_err(|error| {
-        format!("{error}; it is closed at once to other users than root and the member's own")
+        format!("{error}; the member closes connections from users other than root and its own user")
     })?;
     let status = response.status();
     let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX);
@@ -132,9 +132,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_told_in_the_members_words() {
+    fn error_line_uses_the_message_from_the_member() {
         let text = r#"{"error":"the last one","code":"last-voter"}"#;
         assert_eq!(line(StatusCode::CONFLICT, text), "the last one");
-        assert_eq!(line(StatusCode::BAD_GATEWAY, "?"), "the member answered 502 Bad Gateway");
+        assert_eq!(line(StatusCode::BAD_GATEWAY, "?"), "the member responded with 502 Bad Gateway");
     }
 }

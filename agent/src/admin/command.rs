@@ -28,7 +28,7 @@ pub struct Command {
 /// The result of parsing the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Parsed {
-    /// Print this and stop.
+    /// Print this help text and exit.
     Help(String),
     /// Send this request.
     Command(Command),
@@ -38,7 +38,7 @@ pub enum Parsed {
 #[command(
     name = "quorate admin",
     bin_name = "quorate admin",
-    about = "Asks a running member over its admin socket, and has it do things.",
+    about = "Inspect and operate a running member through its local admin socket.",
     after_help = AFTER,
     disable_version_flag = true,
     disable_help_subcommand = true,
@@ -48,7 +48,7 @@ struct Line {
     /// The member's --admin-socket. Default: ETCD_ADMIN_SOCKET, else admin-socket in /etc/quorate/quorate.yaml.
     #[arg(long, global = true, value_name = "path", alias = "admin-socket")]
     socket: Option<PathBuf>,
-    /// How long to wait for the answer, in seconds; what was started may go on after that.
+    /// Seconds to wait for the response. The operation may continue after the timeout.
     #[arg(
         long,
         global = true,
@@ -63,42 +63,42 @@ struct Line {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// Tell everything the member knows: its state, the members, the leader, alarms.
+    /// Print the member's state, the member list, the leader and alarms.
     Status,
-    /// Hand leadership over and give up this member's place; its process stays, idle.
+    /// Transfer leadership and remove this member from the cluster. The process keeps running, idle.
     Leave,
-    /// Take another member out of the cluster, if the others can do without it.
+    /// Remove another member, if the cluster keeps its quorum without it.
     Remove {
-        /// Its id (16 hex digits) or name, as in status.
+        /// Member ID (16 hex digits) or name, as shown by status.
         member: String,
-        /// What the cluster remembers as the reason.
+        /// The reason to record for the removal.
         #[arg(long, value_enum, ignore_case = true, default_value_t = Reason::Operator)]
         reason: Reason,
     },
-    /// Give up history below a revision.
+    /// Compact the history before a revision.
     #[command(alias = "compaction")]
     Compact {
-        /// The oldest revision that stays; without it, the current one.
+        /// The oldest revision to keep. Default: the current revision.
         #[arg(long, value_parser = clap::value_parser!(i64).range(1..))]
         revision: Option<i64>,
-        /// Wait until the rows are gone from this member's database.
+        /// Wait until the compacted rows are deleted from this member's database.
         #[arg(long)]
         physical: bool,
     },
-    /// Have everything written to disk and tell how much room the database takes.
+    /// Flush the database and report its size.
     #[command(alias = "defrag")]
     Defragment,
-    /// Take all alarms back.
+    /// Clear all alarms.
     Disarm,
-    /// Give a user a new random password and print it; for a lost root password.
+    /// Set a new random password for a user and print it. Use this if the root password is lost.
     ResetPassword {
         /// The user's name, such as root.
         user: String,
-        /// The user is one of the v2 API.
+        /// Reset the password of a v2 API user.
         #[arg(long)]
         v2: bool,
     },
-    /// State that this member no longer runs at its old address, so that it takes part from the new one.
+    /// Confirm that this member no longer runs at its old address, so that it can take part in raft from the new one.
     ConfirmMove,
     /// Recover from quorum loss: compare the survivors and print a plan, or carry out a confirmed plan.
     Recover {
@@ -109,24 +109,24 @@ enum Verb {
         #[arg(long, value_name = "count", requires = "confirm")]
         bump_revision: Option<i64>,
     },
-    /// One member at a time: take and give back locks that all members agree on.
+    /// Take or release a cluster-wide lock, for example to restart one member at a time.
     #[command(subcommand, alias = "turn", disable_help_subcommand = true)]
     Lock(Lock),
 }
 
 #[derive(Subcommand)]
 enum Lock {
-    /// Take a lock for this member, or keep the one it has longer.
+    /// Take a lock for this member, or extend a lock that it holds.
     Take {
-        /// What the lock is for, such as restart.
+        /// Name of the lock, such as restart.
         name: String,
-        /// The lock ends by itself after this many seconds.
+        /// Seconds after which the lock expires.
         #[arg(long, default_value_t = 120)]
         ttl_s: u32,
     },
-    /// Give this member's lock back.
+    /// Release a lock that this member holds.
     Release {
-        /// What the lock was for.
+        /// Name of the lock.
         name: String,
     },
 }
@@ -153,8 +153,8 @@ pub(crate) fn definition() -> clap::Command {
 }
 
 const AFTER: &str = "\
-Every command prints the member's answer, one line of JSON. It ends with 0; with 1 and one line on
-stderr when the member says no (the JSON then says why); with 3 when no member listens there.
+Every command prints the member's response as one line of JSON. Exit status: 0 on success; 1 if the
+member rejects the request (the reason is on stderr and in the JSON); 3 if the member is unreachable.
 
   export ETCD_ADMIN_SOCKET=/run/quorate/admin.sock
   quorate admin status
@@ -175,7 +175,7 @@ pub fn parse(args: &[String], socket: Option<&str>) -> Result<Parsed, ConfigErro
         Err(error) => return Err(usage_error(&error, "quorate admin")),
     };
     let socket = line.socket.or(socket.map(PathBuf::from)).ok_or_else(|| {
-        let text = "which member? name its socket with --socket or ETCD_ADMIN_SOCKET";
+        let text = "no admin socket is configured; set --socket or ETCD_ADMIN_SOCKET";
         ConfigError::Usage(text.to_owned())
     })?;
     let timeout = Duration::from_secs(line.timeout_s);
@@ -238,12 +238,12 @@ mod tests {
     }
 
     #[test]
-    fn the_definition_is_sound() {
+    fn clap_definition_is_valid() {
         Line::command().debug_assert();
     }
 
     #[test]
-    fn every_command_is_a_request() {
+    fn every_command_maps_to_an_http_request() {
         for (line, method, path, body) in [
             ("status", "GET", "/v1/status", None),
             ("leave", "POST", "/v1/leave", Some(json!({}))),
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn the_socket_and_the_time_stand_anywhere_and_the_flag_counts_before_the_variable() {
+    fn global_flags_work_in_any_position_and_override_the_variable() {
         for line in ["--socket /a --timeout-s 5 status", "status --timeout-s=5 --socket=/a"] {
             let Ok(Parsed::Command(command)) = parsed(line, Some("/b")) else { panic!("{line}") };
             assert_eq!(command.socket, PathBuf::from("/a"));
@@ -309,10 +309,10 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_gets_one_line() {
+    fn each_mistake_gives_a_one_line_error() {
         let cases = [
-            ("", "which command? quorate admin --help lists them"),
-            ("lock", "which command? quorate admin --help lists them"),
+            ("", "missing command; quorate admin --help lists the commands"),
+            ("lock", "missing command; quorate admin --help lists the commands"),
             (
                 "stats",
                 "unrecognized subcommand 'stats'; did you mean status?; quorate admin --help",
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn help_teaches_by_example() {
+    fn help_includes_usage_and_examples() {
         for line in ["--help", "-h", "lock --help", "turn --help", "remove -h"] {
             let Ok(Parsed::Help(text)) = parsed(line, None) else { panic!("{line}") };
             assert!(text.contains("Usage: quorate admin"), "{text}");

@@ -75,7 +75,7 @@ impl From<LockError> for AdminError {
     fn from(error: LockError) -> Self {
         match error {
             LockError::Taken { holder } => {
-                let line = format!("member {holder} has this lock; try again when it is done");
+                let line = format!("member {holder} holds this lock; retry after it is released");
                 Self { holder: Some(holder), ..Self::conflict("taken", line) }
             }
             LockError::Store(error) => error.into(),
@@ -113,11 +113,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_a_line_and_a_word() {
+    fn error_has_a_message_and_a_code() {
         let refusal = AdminError::from(LockError::Taken { holder: "etcd-1".to_owned() });
         assert_eq!(
             serde_json::to_string(&refusal).expect("text"),
-            r#"{"error":"member etcd-1 has this lock; try again when it is done","code":"taken","holder":"etcd-1"}"#
+            r#"{"error":"member etcd-1 holds this lock; retry after it is released","code":"taken","holder":"etcd-1"}"#
         );
         let refusal = AdminError::from(Error::Compacted);
         assert_eq!((refusal.status.as_u16(), refusal.code), (400, "out-of-range"));

@@ -22,22 +22,22 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 pub async fn json<T: DeserializeOwned>(request: Request<Incoming>) -> Result<T, AdminError> {
     let body = Limited::new(request.into_body(), BODY_BYTES_MAX).collect();
     let body = tokio::time::timeout(BODY_TIMEOUT, body).await.map_err(|_| {
-        let error = format!("the body did not arrive within {} s", BODY_TIMEOUT.as_secs());
+        let error = format!("the request body did not arrive within {} s", BODY_TIMEOUT.as_secs());
         AdminError::new(StatusCode::REQUEST_TIMEOUT, "timeout", error)
     })?;
     let bytes = body.map_err(|error| unreadable(error.as_ref()))?.to_bytes();
     let text = if bytes.is_empty() { b"{}" } else { bytes.as_ref() };
     serde_json::from_slice(text).map_err(|error| {
-        AdminError::bad_request(format!("the body is not what this takes: {error}"))
+        AdminError::bad_request(format!("invalid request body: {error}"))
     })
 }
 
 fn unreadable(error: &(dyn std::error::Error + 'static)) -> AdminError {
     if error.is::<LengthLimitError>() {
-        let error = format!("the body has more than {BODY_BYTES_MAX} bytes");
+        let error = format!("the request body is larger than {BODY_BYTES_MAX} bytes");
         return AdminError::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", error);
     }
-    AdminError::bad_request(format!("the body could not be read: {error}"))
+    AdminError::bad_request(format!("cannot read the request body: {error}"))
 }
 
 /// The value of one key of the query, in which nothing is percent-encoded: names are plain.

@@ -23,7 +23,7 @@ pub fn of<T: Serialize>(outcome: Result<T, AdminError>) -> Reply {
 
 /// The path is there, but not for this method.
 pub fn method_not_allowed(allowed: &str) -> Reply {
-    let error = format!("this path takes {allowed}");
+    let error = format!("method not allowed; this path accepts {allowed}");
     let mut reply =
         of::<()>(Err(AdminError::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", error)));
     if let Ok(allowed) = HeaderValue::from_str(allowed) {
@@ -33,7 +33,7 @@ pub fn method_not_allowed(allowed: &str) -> Reply {
 }
 
 fn with(status: StatusCode, value: &impl Serialize) -> Reply {
-    let body = serde_json::to_vec(value).expect("our answers have text keys and finite numbers");
+    let body = serde_json::to_vec(value).expect("admin responses have string keys and finite numbers");
     let mut reply = Response::new(Full::from(body));
     *reply.status_mut() = status;
     reply.headers_mut().insert(CONTENT_TYPE, JSON);

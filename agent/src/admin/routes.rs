@@ -49,7 +49,7 @@ const ROUTES: &[(&str, &[(Method, Call)])] = &[
 pub async fn answer(lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> Reply {
     let path = request.uri().path();
     let Some((_, methods)) = ROUTES.iter().find(|(known, _)| *known == path) else {
-        let error = format!("there is no {path}; docs/admin.md lists the paths");
+        let error = format!("unknown path {path}; docs/admin.md lists the paths");
         return response::of::<()>(Err(AdminError::new(
             StatusCode::NOT_FOUND,
             "unknown-path",
@@ -65,7 +65,7 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> R
         Err(_) => response::of::<()>(Err(AdminError::new(
             StatusCode::GATEWAY_TIMEOUT,
             "timeout",
-            format!("not done after {} s; what was started may go on", CALL_TIME_MAX.as_secs()),
+            format!("timed out after {} s; the operation may still be running", CALL_TIME_MAX.as_secs()),
         ))),
     }
 }

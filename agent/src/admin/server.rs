@@ -45,7 +45,7 @@ impl Server {
     /// One line that names the path, what is wrong, and what to do.
     pub async fn open(path: &Path, lifecycle: Arc<Lifecycle>) -> anyhow::Result<Self> {
         let (listener, file) = socket::listen(path).await?;
-        tracing::info!(path = %path.display(), "the admin socket is open");
+        tracing::info!(path = %path.display(), "listening on the admin socket");
         let (stop, stopping) = watch::channel(false);
         let serving = tokio::spawn(serve(listener, lifecycle, stopping));
         Ok(Self { stop, serving, file })
@@ -105,11 +105,11 @@ fn may_ask(stream: &UnixStream) -> bool {
     match stream.peer_cred() {
         Ok(peer) if peer.uid() == 0 || peer.uid() == own => true,
         Ok(peer) => {
-            tracing::warn!(uid = peer.uid(), "refused another user on the admin socket");
+            tracing::warn!(uid = peer.uid(), "rejected an admin socket connection from another user");
             false
         }
         Err(error) => {
-            tracing::warn!(%error, "could not tell who connects to the admin socket");
+            tracing::warn!(%error, "cannot read the peer credentials of an admin socket connection");
             false
         }
     }

@@ -57,8 +57,8 @@ async fn give_away(member: &Member) {
         }
     }
     match member.node.resign(&without_room).await {
-        Ok(()) => tracing::warn!("leadership was given away because the disk is full"),
-        Err(error) => tracing::warn!(%error, "the disk is full and nobody else can lead"),
+        Ok(()) => tracing::warn!("transferred leadership because the disk is full"),
+        Err(error) => tracing::warn!(%error, "the disk is full and no other member can take over leadership; free disk space"),
     }
 }
 

@@ -85,7 +85,8 @@ pub async fn run(member: Arc<Member>) {
             let is_held = member.store.read(|store| store.auth().role(MIGRATION_ROLE).is_some());
             if !std::mem::replace(&mut was_held, is_held) && is_held {
                 tracing::warn!(
-                    "no lease expires in the target of a migration; `quoratectl migrate --finish` ends that"
+                    "leases do not expire while this cluster is the target of a migration; run `quoratectl \
+                     migrate --finish` to end it"
                 );
             }
             if is_held {
@@ -97,7 +98,7 @@ pub async fn run(member: Arc<Member>) {
             let was_failing = std::mem::replace(&mut is_failing, revoked.is_err());
             if let Err(error) = revoked {
                 if !was_failing {
-                    tracing::warn!(%error, count, "could not revoke expired leases; trying until it works");
+                    tracing::warn!(%error, count, "cannot revoke expired leases; retrying");
                 }
                 tokio::time::sleep(RETRY).await;
             }

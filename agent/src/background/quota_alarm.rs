@@ -27,10 +27,10 @@ pub async fn run(member: Arc<Member>) {
         match quota::propose(&member, AlarmAction::Deactivate).await {
             Ok(()) => {
                 member.quota.set_full(false);
-                tracing::info!("there is room again: writes are accepted");
+                tracing::info!("cleared the NOSPACE alarm: space is available and writes are accepted again");
             }
             Err(error) => {
-                tracing::warn!(%error, "could not take the alarm NOSPACE back; trying again");
+                tracing::warn!(%error, "cannot clear the NOSPACE alarm; retrying");
                 tokio::time::sleep(RETRY).await;
                 member.applied.room.notify_one();
             }
@@ -45,8 +45,8 @@ fn warn_of_no_room(member: &Member) {
         tracing::warn!(
             quota_bytes,
             in_use_bytes,
-            "no write will be accepted: --quota-backend-bytes counts bytes and they are all in use; \
-             raise it"
+            "the database quota is exhausted and all writes will be rejected; raise --quota-backend-bytes \
+             (the unit is bytes)"
         );
     }
 }

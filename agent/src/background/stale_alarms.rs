@@ -37,8 +37,8 @@ async fn take_back(member: &Member) {
         };
         let member_id = format!("{:x}", alarm.member_id);
         match member.node.propose_op(Op::Alarm(request)).await {
-            Ok(_) => tracing::info!(member_id, "took back the alarm of a member that is gone"),
-            Err(error) => tracing::debug!(%error, "could not take back an alarm"),
+            Ok(_) => tracing::info!(member_id, "cleared the alarm of a removed member"),
+            Err(error) => tracing::debug!(%error, "cannot clear the alarm of a removed member"),
         }
     }
 }

@@ -37,7 +37,7 @@ pub async fn run(member: Arc<Member>) {
                 }
                 Err(error) => {
                     if !std::mem::replace(&mut is_failing, true) {
-                        tracing::warn!(%error, "could not remove v2 keys whose time is over; trying until it works");
+                        tracing::warn!(%error, "cannot delete expired v2 keys; retrying");
                     }
                     RETRY
                 }

@@ -23,13 +23,13 @@ const FILES: [(Shell, &str); 3] =
     [(Shell::Bash, "quorate.bash"), (Shell::Zsh, "_quorate"), (Shell::Fish, "quorate.fish")];
 
 fn command() -> Command {
-    let check = Command::new("check").about("Read and check the settings and start nothing");
-    let about = "Run a member that helps the founders of other clusters find one another";
+    let check = Command::new("check").about("Validate the configuration without starting a member");
+    let about = "Run a discovery service for bootstrapping other clusters";
     let discovery = Command::new("discovery").about(about);
     Command::new("quorate")
         .disable_help_subcommand(true)
         .args(offered())
-        .subcommand(Command::new("boot").about("Run a member that operates itself").args(offered()))
+        .subcommand(Command::new("boot").about("Run a member in self-healing mode").args(offered()))
         .subcommand(check.args(offered()))
         .subcommand(admin::definition().name("admin"))
         .subcommand(recover::definition().name("recover").args(offered()))
@@ -44,8 +44,8 @@ fn offered() -> impl Iterator<Item = Arg> {
     let file = Arg::new("config-file").long("config-file").value_hint(ValueHint::FilePath);
     let version = Arg::new("version").long("version").action(ArgAction::SetTrue);
     let general = [
-        file.help("YAML or JSON file with the settings"),
-        version.help("Print the version and stop"),
+        file.help("YAML or JSON configuration file"),
+        version.help("Print the version and exit"),
     ];
     current.flat_map(|(_, flags)| flags).filter(works).map(argument).chain(general)
 }
@@ -72,7 +72,7 @@ fn argument(flag: &'static Flag) -> Arg {
 
 /// With `QUORATE_DOCS=write` in the environment this writes the files: `cargo xtask docs`.
 #[test]
-fn the_completions_offer_what_the_tables_have() {
+fn completions_match_the_flag_tables() {
     for (shell, name) in FILES {
         let path = Path::new(DIRECTORY).join(name);
         let mut script = Vec::new();

@@ -8,7 +8,7 @@ use crate::roles::recover;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/flags.md");
 
-const HEAD: &str = "\n| Flag | Value | Default | What for |\n|---|---|---|---|\n";
+const HEAD: &str = "\n| Flag | Value | Default | Description |\n|---|---|---|---|\n";
 
 fn page() -> String {
     config::flags_markdown()
@@ -16,9 +16,9 @@ fn page() -> String {
         + &proxies().iter().map(|(_, proxy)| of_proxy(proxy)).collect::<String>()
 }
 
-/// The flags of a proxy are those of its word `start`; no variable and no file has them.
+/// A proxy's flags belong to its `start` subcommand. They have no environment variables or configuration keys.
 fn of_proxy(proxy: &Command) -> String {
-    let start = proxy.find_subcommand("start").expect("a proxy is started").clone();
+    let start = proxy.find_subcommand("start").expect("every proxy has a start subcommand").clone();
     let about = proxy.get_about().cloned().unwrap_or_default();
     section(&format!("{} start", proxy.get_name()), &start.about(about))
 }
@@ -42,7 +42,7 @@ fn row(flag: &Arg) -> String {
 
 /// With `QUORATE_DOCS=write` in the environment this writes the page: `cargo xtask docs`.
 #[test]
-fn the_flags_page_says_what_the_tables_say() {
+fn flags_page_matches_the_flag_tables() {
     if std::env::var_os("QUORATE_DOCS").is_some_and(|mode| mode == "write") {
         std::fs::write(PATH, page()).unwrap();
     }

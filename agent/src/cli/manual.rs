@@ -39,13 +39,13 @@ const REST: &str = "\
 .SH FILES
 .TP
 .I /etc/quorate/quorate.yaml
-The settings of the packaged service.
+Configuration file of the packaged service.
 .TP
 .I /var/lib/quorate
-Its data.
+Data directory of the packaged service.
 .SH EXIT STATUS
-0 when the member was told to stop or was removed from its cluster, 1 when it could not start or go on,
-2 when the command line is not understood.
+0 if the member was stopped or removed from its cluster, 1 if it could not start or hit a fatal error,
+2 if the command line is invalid.
 .SH SEE ALSO
 .BR etcdctl (1),
 .BR systemctl (1),
@@ -72,7 +72,7 @@ fn page() -> String {
         + REST
 }
 
-/// `quorate snapshot`: its commands, each with its flags, and what its help says behind them.
+/// The section for `quorate snapshot`: its subcommands, their flags, and the text that follows them in the help.
 fn backups() -> String {
     let definition = snapshot::definition();
     let each = definition.get_subcommands().map(|command| {
@@ -85,7 +85,7 @@ fn backups() -> String {
     format!("{commands}{}", paragraphs(&rest).trim_start())
 }
 
-/// A section for another role: what it is for, its flags, and what its help says behind them.
+/// The section for another subcommand: its description, its flags, and the text that follows them in the help.
 fn section(word: &str, definition: &Command) -> String {
     // A proxy's flags belong to its `start` subcommand; `recover` has them directly.
     let start = definition.find_subcommand("start").unwrap_or(definition);
@@ -100,7 +100,7 @@ fn section(word: &str, definition: &Command) -> String {
     )
 }
 
-/// `quorate admin`: its commands, its flags, and what its help says behind them.
+/// The section for `quorate admin`: its subcommands, its flags, and the text that follows them in the help.
 fn admin() -> String {
     let definition = admin::definition();
     let flags: String = definition.get_arguments().map(option).collect();
@@ -135,7 +135,7 @@ fn entry(name: &str, value: &str, help: &str) -> String {
     format!(".TP\n\\fB{}\\fR{value}\n{}\n", escaped(name), escaped(help))
 }
 
-/// Text as the command line's help has it: what is indented there keeps its lines.
+/// Converts help text to troff. Indented lines keep their line breaks.
 fn paragraphs(text: &str) -> String {
     let each = text.split("\n\n").map(|paragraph| match paragraph.starts_with(' ') {
         true => format!(".PP\n{}", verbatim(paragraph)),
@@ -152,7 +152,7 @@ fn lines(text: &str) -> String {
     text.lines().map(escaped).collect::<Vec<_>>().join("\n")
 }
 
-/// Text that troff prints letter by letter, to be copied from the page into a shell.
+/// Escapes text so that troff prints it literally and it can be copied into a shell.
 fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     if text.starts_with(['.', '\'']) {
@@ -174,7 +174,7 @@ fn escaped(text: &str) -> String {
 
 /// With `QUORATE_DOCS=write` in the environment this writes the page: `cargo xtask docs`.
 #[test]
-fn the_man_page_says_what_the_tables_say() {
+fn man_page_matches_the_flag_tables() {
     if std::env::var_os("QUORATE_DOCS").is_some_and(|mode| mode == "write") {
         std::fs::write(PATH, page()).unwrap();
     }
@@ -183,6 +183,6 @@ fn the_man_page_says_what_the_tables_say() {
 }
 
 #[test]
-fn what_troff_would_read_is_escaped() {
+fn troff_special_characters_are_escaped() {
     assert_eq!(escaped(".x '~/a\\b' --c"), "\\&.x \\(aq\\(ti/a\\eb\\(aq \\-\\-c");
 }

@@ -23,13 +23,13 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 /// What the command line asks for.
 #[derive(Debug)]
 pub enum Request {
-    /// Print this text and stop: help or version.
+    /// Print this help or version text and exit.
     Print(String),
     /// Run a member.
     Start(Box<Config>),
-    /// Say whether a member could run with this, and stop: `quorate check`.
+    /// Validate this configuration and exit: `quorate check`.
     Check(Box<Config>),
-    /// Ask a running member: `quorate admin`.
+    /// Send a request to a running member: `quorate admin`.
     Admin(admin::Command),
     /// Recover a stopped member: `quorate recover`.
     Recover(Box<Config>, recover::Options),
@@ -37,7 +37,7 @@ pub enum Request {
     Gateway(gateway::Options),
     /// Forward calls to members: `quorate grpc-proxy start`.
     GrpcProxy(Box<grpc::Options>),
-    /// Do something with the file of a backup: `quorate snapshot`.
+    /// Restore or inspect a snapshot file: `quorate snapshot`.
     Snapshot(Box<backup::command::Snapshot>),
 }
 

@@ -13,7 +13,7 @@ const PROGRAM: &str = "quorate snapshot";
 #[command(
     name = PROGRAM,
     bin_name = PROGRAM,
-    about = "Makes a data directory out of a backup, and tells what is in one.",
+    about = "Restore a data directory from a snapshot file, or inspect a snapshot file.",
     after_help = AFTER,
     disable_version_flag = true,
     disable_help_subcommand = true,
@@ -26,7 +26,7 @@ struct Line {
 }
 
 const AFTER: &str = "\
-Backups are those of etcdctl snapshot save, from etcd or from Quorate. No member has to run.
+Accepts files from etcdctl snapshot save, taken from etcd or Quorate. No running member is needed.
 
   quorate snapshot status backup.db -w table
   quorate snapshot restore backup.db --data-dir /var/lib/quorate --name m1 \\
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn the_flags_are_those_of_etcdutl() {
+    fn flags_match_etcdutl() {
         definition().debug_assert();
         for line in [
             "restore b.db --data-dir d",
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_or_wrong_gets_one_line() {
+    fn missing_or_invalid_arguments_give_a_one_line_error() {
         for (line, expected) in [
             ("restore b.db", "--data-dir <path>"),
             ("status", "<file>"),

@@ -57,7 +57,7 @@ pub(super) fn auth(get: &Getter<'_>) -> Result<AuthSettings, ConfigError> {
     };
     let tokens =
         tokens(&text, ttl).map_err(|expected| get.settings.invalid("auth-token", expected))?;
-    let bcrypt_cost = u32::try_from(get.count("bcrypt-cost")?).expect("the table bounds it");
+    let bcrypt_cost = u32::try_from(get.count("bcrypt-cost")?).expect("substitutes.rs limits the bcrypt cost");
     Ok(AuthSettings { tokens, bcrypt_cost })
 }
 
@@ -66,7 +66,7 @@ fn tokens(text: &str, ttl: Duration) -> Result<TokenSettings, String> {
     match words.next().map(str::to_ascii_lowercase).as_deref() {
         Some("simple") => match words.next() {
             None => Ok(TokenSettings::Simple { ttl }),
-            Some(option) => Err(format!("simple has no options, found {option}")),
+            Some(option) => Err(format!("simple takes no options, found {option}")),
         },
         Some("jwt") => jwt(words).map(TokenSettings::Jwt),
         _ => Err("expected simple, or jwt,sign-method=<method>,priv-key=<file>,pub-key=<file>\
@@ -81,7 +81,7 @@ fn jwt<'a>(words: impl Iterator<Item = &'a str>) -> Result<JwtSettings, String> 
         let (name, value) =
             word.split_once('=').ok_or_else(|| format!("expected name=value, found {word}"))?;
         if !["sign-method", "pub-key", "priv-key", "ttl"].contains(&name) {
-            return Err(format!("{name} is no option of jwt"));
+            return Err(format!("unknown jwt option {name}"));
         }
         if options.insert(name, value).is_some() {
             return Err(format!("{name} is given twice"));
@@ -106,7 +106,7 @@ fn life(text: &str) -> Result<Duration, String> {
         .and_then(|nanoseconds| u64::try_from(nanoseconds).ok())
         .map(Duration::from_nanos)
         .filter(|ttl| *ttl >= Duration::from_secs(1))
-        .ok_or_else(|| format!("expected ttl= a duration of at least 1s, such as 5m, found {text}"))
+        .ok_or_else(|| format!("expected a ttl of at least 1s, such as 5m, found {text}"))
 }
 
 fn algorithm(name: &str) -> Result<Algorithm, String> {
@@ -124,14 +124,12 @@ fn algorithm(name: &str) -> Result<Algorithm, String> {
         "ES384" => Algorithm::ES384,
         "EDDSA" => Algorithm::EdDSA,
         "ES512" => {
-            return Err("sign-method=ES512 needs the curve P-521, which is not available here; \
-                        use ES384 or EdDSA"
+            return Err("sign-method=ES512 is not supported because it needs the P-521 curve; use ES384 or EdDSA"
                 .to_owned());
         }
         _ => {
             return Err(format!(
-                "{name} is no sign-method: expected RS256, PS256, ES256, HS256 and the like, or \
-                 EdDSA"
+                "unknown sign-method {name}: expected an RS, PS, ES or HS algorithm such as RS256, or EdDSA"
             ));
         }
     })
@@ -144,14 +142,14 @@ mod tests {
     const TTL: Duration = Duration::from_secs(9);
 
     #[test]
-    fn simple_tokens_take_the_life_of_their_flag() {
+    fn simple_token_ttl_comes_from_its_flag() {
         assert_eq!(tokens("simple", TTL), Ok(TokenSettings::Simple { ttl: TTL }));
         assert!(tokens("simple,ttl=5m", TTL).is_err());
         assert!(tokens("", TTL).is_err() && tokens("jot", TTL).is_err());
     }
 
     #[test]
-    fn options_of_signed_tokens_come_in_any_order() {
+    fn jwt_options_are_accepted_in_any_order() {
         let text = "jwt,priv-key=/k,ttl=10m,pub-key=/p,sign-method=RS512";
         let expected = JwtSettings {
             algorithm: Algorithm::RS512,
@@ -163,16 +161,16 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_signed_tokens_is_said_in_a_line() {
+    fn invalid_jwt_options_give_a_one_line_error() {
         for (text, part) in [
             ("jwt", "needs sign-method"),
             ("jwt,sign-method=RS256", "needs priv-key"),
-            ("jwt,sign-method=none,priv-key=/k", "no sign-method"),
+            ("jwt,sign-method=none,priv-key=/k", "unknown sign-method"),
             ("jwt,sign-method=ES512,priv-key=/k", "P-521"),
             ("jwt,sign-method=HS256,priv-key=/k,ttl=0s", "at least 1s"),
             ("jwt,sign-method=HS256,priv-key=/k,ttl=x", "at least 1s"),
             ("jwt,sign-method=HS256,priv-key", "name=value"),
-            ("jwt,sign-method=HS256,key=/k", "no option"),
+            ("jwt,sign-method=HS256,key=/k", "unknown jwt option"),
             ("jwt,sign-method=HS256,priv-key=/k,priv-key=/l", "twice"),
         ] {
             let error = tokens(text, TTL).unwrap_err();

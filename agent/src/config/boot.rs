@@ -106,7 +106,8 @@ impl Config {
     /// If the bootstrap policy needs a witness, which only `boot` consults.
     pub fn without_boot(&mut self) -> Result<(), ConfigError> {
         if self.needs_witness() {
-            let line = "--bootstrap-policy witness and force are for quorate boot: start that";
+            let line = "--bootstrap-policy witness and force need self-healing mode: run quorate boot or set \
+             --self-healing";
             return Err(ConfigError::Rule(line.to_owned()));
         }
         if self.boot.is_requested {

@@ -120,8 +120,8 @@ fn wal_dir(get: &Getter<'_>, data_dir: &Path) -> Result<Option<PathBuf>, ConfigE
     match wal_dir.as_ref().filter(|path| paths::is_of_member(data_dir, path)) {
         None => Ok(wal_dir),
         Some(path) => Err(ConfigError::Rule(format!(
-            "{}: {} is in the folder that the member makes for itself in --data-dir {}; leave it out, \
-             the log is there anyway, or name a directory on a disk of its own",
+            "{}: {} is inside the member subdirectory of --data-dir {}; omit the setting to keep the WAL \
+             there, or use a directory on a separate disk",
             get.settings.place("wal-dir"),
             path.display(),
             data_dir.display()
@@ -176,8 +176,7 @@ fn unreachable(get: &Getter<'_>, urls: &Urls) -> Vec<String> {
     let warning = |(listen, _, advertise, whom)| {
         let place = get.settings.place(listen);
         format!(
-            "{place} is for other machines, but {whom} there are told to use localhost: give \
-             --{advertise}"
+            "{place} listens on all addresses, but localhost is advertised to {whom}: set --{advertise}"
         )
     };
     pairs.into_iter().filter(is_unsaid).map(warning).collect()
@@ -346,7 +345,7 @@ fn auto_compaction(get: &Getter<'_>) -> Result<AutoCompaction, ConfigError> {
             Some(revisions) if i64::try_from(revisions).is_ok() => {
                 Ok(AutoCompaction::Revisions(revisions))
             }
-            _ => Err(invalid("expected a number of revisions, as --auto-compaction-mode says")),
+            _ => Err(invalid("expected a number of revisions, because --auto-compaction-mode is revision")),
         };
     }
     let nanoseconds = match number {
@@ -368,7 +367,7 @@ pub(super) struct Getter<'a> {
 
 impl Getter<'_> {
     fn value(&self, name: &str) -> Result<Value, ConfigError> {
-        let flag = flags::find(name).expect("build.rs only asks for flags of the tables");
+        let flag = flags::find(name).expect("build.rs only reads flags that are in the flag tables");
         self.settings.value(flag)
     }
 
@@ -402,7 +401,7 @@ impl Getter<'_> {
     pub(super) fn count(&self, name: &str) -> Result<u64, ConfigError> {
         let number = self.integer(name)?;
         u64::try_from(number)
-            .map_err(|_| self.settings.invalid(name, "expected a number from 0 on".into()))
+            .map_err(|_| self.settings.invalid(name, "expected a non-negative number".into()))
     }
 
     pub(super) fn size(&self, name: &str) -> Result<usize, ConfigError> {
@@ -479,7 +478,7 @@ impl Getter<'_> {
         let urls = self.urls(name)?;
         self.check_schemes(name, &urls, accepted)?;
         if let Some(url) = urls.iter().find(|url| url.host().is_empty()) {
-            let expected = format!("expected a host that others can reach in {url}");
+            let expected = format!("expected a reachable host in {url}");
             return Err(self.settings.invalid(name, expected));
         }
         Ok(urls)

@@ -145,7 +145,7 @@ fn cipher_suites(
 
 fn years(get: &Getter<'_>) -> Result<u32, ConfigError> {
     let years = get.count("self-signed-cert-validity")?;
-    Ok(u32::try_from(years).expect("substitutes.rs bounds it"))
+    Ok(u32::try_from(years).expect("substitutes.rs limits the validity period"))
 }
 
 type Listening<'a> = (&'static str, &'a Vec<Url>);
@@ -172,8 +172,8 @@ impl Reading<'_, '_> {
         if old_ca.is_some() && !self.get.bool(names.auth)? {
             let place = self.get.settings.place(names.old_ca);
             self.warnings.push(format!(
-                "{place} turns away whoever shows no certificate, as in etcd 2: later releases ignore it; \
-                 write --{} and --{} for the same",
+                "{place} rejects connections without a client certificate, as in etcd 2; later etcd releases \
+                 ignore it; use --{} and --{} instead",
                 names.trusted_ca, names.auth
             ));
         }
@@ -197,7 +197,7 @@ impl Reading<'_, '_> {
     fn pair(&self, cert: &'static str, key: &'static str) -> Result<Option<KeyPair>, ConfigError> {
         let missing = |given: &str, missing: &str| {
             let given = self.get.settings.place(given);
-            ConfigError::Rule(format!("{given} needs --{missing} beside it"))
+            ConfigError::Rule(format!("{given} also requires --{missing}"))
         };
         match (self.get.path(cert)?, self.get.path(key)?) {
             (Some(cert), Some(key)) => Ok(Some(KeyPair { cert, key })),
@@ -218,7 +218,7 @@ impl Reading<'_, '_> {
         if let Some(pair) = pair {
             if is_made {
                 self.warnings.push(format!(
-                    "--{} has no effect: --{} and --{} are given",
+                    "--{} has no effect because --{} and --{} are set",
                     names.auto, names.cert, names.key
                 ));
             }
@@ -274,7 +274,7 @@ impl Reading<'_, '_> {
                 let is_tls = url.speaks_tls();
                 if is_tls && !has_certificate {
                     return Err(ConfigError::Rule(format!(
-                        "{} has {url}, and no certificate is given for it: give --{} and --{}, or \
+                        "{} has {url}, but no TLS certificate is configured for it: set --{} and --{}, or \
                          --{}",
                         self.get.settings.place(flag),
                         names.cert,
@@ -289,15 +289,13 @@ impl Reading<'_, '_> {
                 }
                 if has_certificate {
                     self.warnings.push(format!(
-                        "--{flag} has {url}: connections there are plain, the certificate of --{} \
-                         is not used",
+                        "--{flag} has {url}: connections to it are not encrypted, --{} is not used",
                         names.cert
                     ));
                 }
                 if names_users {
                     self.warnings.push(format!(
-                        "--{flag} has {url}: connections there are plain, --{} does not hold for \
-                         them",
+                        "--{flag} has {url}: connections to it are not encrypted, --{} does not apply to them",
                         names.auth
                     ));
                 }
@@ -318,8 +316,7 @@ impl Reading<'_, '_> {
         let (ca, auth) = (names.trusted_ca, names.auth);
         self.warnings.extend(without_effect.iter().map(|flag| {
             format!(
-                "--{flag} keeps nobody out: who connects is not asked for a certificate; give \
-                 --{ca} or --{auth}"
+                "--{flag} is not enforced because no client certificate is requested; set --{ca} or --{auth}"
             )
         }));
         Ok(())

@@ -56,7 +56,7 @@ pub(super) fn parse(args: &[String]) -> Result<Line, ConfigError> {
                 continue;
             }
             if is_flag(text) {
-                settings.warnings.push(format!("flag --{name} has taken {text} for its value"));
+                settings.warnings.push(format!("flag --{name} took {text} as its value"));
             }
             settings.insert(name, text.clone(), Source::Line(name));
         }
@@ -175,7 +175,7 @@ fn general() -> [Arg; 3] {
         .long(CONFIG_FILE)
         .value_name("path")
         .require_equals(true)
-        .help("YAML or JSON file with the settings; flags and variables are then ignored.");
+        .help("YAML or JSON configuration file. If set, other flags and environment variables are ignored.");
     let version = Arg::new(VERSION)
         .long(VERSION)
         .require_equals(true)
@@ -183,13 +183,13 @@ fn general() -> [Arg; 3] {
         .default_missing_value("true")
         .value_parser(PossibleValuesParser::new(["true", "false"]))
         .hide_possible_values(true)
-        .help("Print the version and stop; the first line is the etcd release it behaves like.");
+        .help("Print the version and exit. The first line is the compatible etcd version.");
     let help = Arg::new(HELP)
         .long(HELP)
         .short('h')
         .alias("h")
         .action(ArgAction::SetTrue)
-        .help("Print this text and stop.");
+        .help("Print this help and exit.");
     [file, version, help].map(|arg| arg.help_heading(heading))
 }
 
@@ -230,7 +230,7 @@ fn translate(error: &clap::Error) -> ConfigError {
         }
         kind => ConfigError::Usage(format!(
             "{flag}: {}; quorate --help lists the flags",
-            kind.as_str().unwrap_or("not understood")
+            kind.as_str().unwrap_or("invalid argument")
         )),
     }
 }
@@ -239,34 +239,37 @@ fn translate(error: &clap::Error) -> ConfigError {
 pub(crate) const ABOUT: &str = "\
 An etcd-compatible key-value store: one member of a cluster.
 
-Without flags it is a cluster of one on 127.0.0.1:2379 (peers on 2380) with its data in
-default.etcd. Flags, variables and configuration files of etcd work unchanged:
+Without flags, quorate runs a single-member cluster on 127.0.0.1:2379 (peers on 2380) with its data
+in default.etcd. etcd's flags, environment variables and configuration files work unchanged:
 
   quorate --name a --data-dir /var/lib/quorate
   ETCD_NAME=a ETCD_DATA_DIR=/var/lib/quorate quorate
   quorate --config-file /etc/quorate.yaml
 
-With the word check in front, the settings are read and checked and nothing is started. quorate
-admin asks a running member over its admin socket: quorate admin --help. quorate recover is the way
-out when a majority of the members is lost: quorate recover --help. quorate discovery is a member
-that helps the founders of other clusters find one another. quorate gateway and quorate
-grpc-proxy pass connections and calls on to members: quorate gateway --help. quorate boot is a
-member that founds, joins and rejoins its cluster by itself, for containers.
+Subcommands:
 
-Each flag --some-flag is also the variable ETCD_SOME_FLAG and the file key some-flag. Giving a
-flag and its variable at once is an error. With a configuration file, flags and variables are
-ignored.";
+  quorate check       Validate the configuration without starting a member
+  quorate boot        Run in self-healing mode: bootstrap, join and rejoin automatically
+  quorate admin       Inspect and operate a running member through its admin socket
+  quorate recover     Recover from quorum loss (see quorate recover --help)
+  quorate snapshot    Restore or inspect a snapshot file
+  quorate discovery   Run a discovery service for bootstrapping other clusters
+  quorate gateway     Forward TCP connections to members
+  quorate grpc-proxy  Forward gRPC requests to members
+
+Each flag --some-flag can also be set as the environment variable ETCD_SOME_FLAG or the
+configuration key some-flag. Setting both a flag and its variable is an error. With a configuration
+file, flags and variables are ignored.";
 
 /// The help text after the flags.
-pub(crate) const AFTER: &str = "\
-Durations have a unit (100ms, 5s, 1h30m); in a configuration file a number is nanoseconds.";
+pub(crate) const AFTER: &str = "Durations need a unit (100ms, 5s, 1h30m). In a configuration file, a bare number is nanoseconds.";
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn the_definition_is_sound() {
+    fn clap_definition_is_valid() {
         command().debug_assert();
     }
 

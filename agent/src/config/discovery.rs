@@ -57,7 +57,7 @@ pub(super) fn discovery(get: &Getter<'_>) -> Result<Option<Discovery>, ConfigErr
     match given[..] {
         [] | ["initial-cluster"] if get.text("discovery-token")?.is_empty() => Ok(None),
         [] | ["initial-cluster"] => Err(ConfigError::Rule(
-            "--discovery-token needs --discovery-endpoints: the cluster that knows it".to_owned(),
+            "--discovery-token needs --discovery-endpoints, the client URLs of the discovery service".to_owned(),
         )),
         ["discovery"] => registry(get).map(Some),
         ["discovery-endpoints"] => keys(get).map(Some),
@@ -77,7 +77,7 @@ fn registry(get: &Getter<'_>) -> Result<Discovery, ConfigError> {
     let url = get.text("discovery")?.trim().trim_end_matches('/').to_owned();
     let place = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
     if !place.is_some_and(|place| place.contains('/')) {
-        let expected = "expected the URL that the service's /new gives, http://host:port/token";
+        let expected = "expected a URL from the discovery service's /new endpoint: http://host:port/token";
         return Err(get.settings.invalid("discovery", expected.to_owned()));
     }
     let proxy = Some(get.text("discovery-proxy")?).filter(|proxy| !proxy.is_empty());
@@ -87,14 +87,14 @@ fn registry(get: &Getter<'_>) -> Result<Discovery, ConfigError> {
 fn keys(get: &Getter<'_>) -> Result<Discovery, ConfigError> {
     let token = get.text("discovery-token")?;
     if token.is_empty() {
-        let line = "--discovery-endpoints needs --discovery-token: which cluster this one is to be";
+        let line = "--discovery-endpoints needs --discovery-token, which identifies the cluster to bootstrap";
         return Err(ConfigError::Rule(line.to_owned()));
     }
     let pair = match (get.path("discovery-cert")?, get.path("discovery-key")?) {
         (Some(cert), Some(key)) => Some(KeyPair { cert, key }),
         (None, None) => None,
         _ => {
-            let line = "--discovery-cert and --discovery-key belong together: give both";
+            let line = "--discovery-cert and --discovery-key must be set together";
             return Err(ConfigError::Rule(line.to_owned()));
         }
     };

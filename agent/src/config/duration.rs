@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_what_go_reads() {
+    fn accepts_the_durations_that_go_accepts() {
         let cases = [
             ("0", 0),
             ("0s", 0),
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_go_refuses() {
+    fn rejects_the_durations_that_go_rejects() {
         for text in ["", "5", "s", ".s", "1..5s", "5 s", "5x", "-", "1h5", "9999999999h", "1d", "é"]
         {
             assert_eq!(parse(text), None, "{text}");

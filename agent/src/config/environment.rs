@@ -34,8 +34,7 @@ pub(super) fn merge(
             Some(flag) => {
                 if value::is_quoted(value) {
                     let warning = format!(
-                        "environment variable {name}: the quotes are taken for a part of the \
-                         value; leave them out"
+                        "environment variable {name}: the quotes are part of the value; remove them"
                     );
                     settings.warnings.push(warning);
                 }

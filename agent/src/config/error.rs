@@ -51,7 +51,7 @@ pub enum ConfigError {
         variable: String,
     },
     /// An old name and the new one, with different values.
-    #[error("{old} and {new} are two names of one setting and have different values; keep {new}")]
+    #[error("{old} and {new} are the same setting but have different values; keep only {new}")]
     AliasConflict {
         /// Where the old name was given.
         old: String,

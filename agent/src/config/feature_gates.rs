@@ -41,7 +41,7 @@ const GATES: [Gate; 9] = [
         name: "PriorityRequest",
         stage: ALPHA,
         default: false,
-        switch: Switch::Nothing("no request is put before another"),
+        switch: Switch::Nothing("requests are not prioritized"),
     },
     Gate {
         name: "TxnModeWriteWithSharedBuffer",
@@ -53,7 +53,7 @@ const GATES: [Gate; 9] = [
         name: "FastLeaseKeepAlive",
         stage: BETA,
         default: true,
-        switch: Switch::Nothing("a keep-alive waits for the log only to clear a lease checkpoint"),
+        switch: Switch::Nothing("a keep-alive waits for the raft log only to clear a lease checkpoint"),
     },
 ];
 
@@ -76,7 +76,7 @@ pub(super) fn spread(settings: &mut Settings) -> Result<Given, ConfigError> {
         match gate.switch {
             Switch::Flag(flag) if settings.is_given(flag) => {
                 return Err(ConfigError::Rule(format!(
-                    "{} and the gate {} of --{FLAG} are one setting: keep the gate",
+                    "{} and the feature gate {} in --{FLAG} are the same setting: keep only the feature gate",
                     settings.place(flag),
                     gate.name
                 )));
@@ -100,10 +100,10 @@ fn parse(word: &str) -> Result<(&'static Gate, bool), String> {
     let gate =
         GATES.iter().find(|gate| gate.name.eq_ignore_ascii_case(name.trim())).ok_or_else(|| {
             let names: Vec<&str> = GATES.iter().map(|gate| gate.name).collect();
-            format!("there is no gate {name}; there are {}", names.join(", "))
+            format!("unknown feature gate {name}; known gates: {}", names.join(", "))
         })?;
     let is_on = super::value::boolean(value.trim())
-        .map_err(|expected| format!("{expected} for the gate {name}"))?;
+        .map_err(|expected| format!("{expected} for feature gate {name}"))?;
     Ok((gate, is_on))
 }
 

@@ -54,12 +54,12 @@ pub(super) fn parse(path: &str, read_file: ReadFile<'_>) -> Result<Settings, Con
     let mut reading = Reading { path, settings: Settings::default() };
     if document.has_more {
         let warning =
-            format!("only the first of the documents in {path} counts (the part before ---)");
+            format!("only the first YAML document in {path} is used (the part before ---)");
         reading.settings.warnings.push(warning);
     }
     match document.root {
         Node::Null => {
-            reading.settings.warnings.push(format!("{path} has no settings: the defaults count"));
+            reading.settings.warnings.push(format!("{path} has no settings: using the defaults"));
         }
         Node::Mapping(entries) => {
             let last: HashMap<String, usize> =
@@ -73,13 +73,13 @@ pub(super) fn parse(path: &str, read_file: ReadFile<'_>) -> Result<Settings, Con
                 // Overriding a key from a merged mapping is intentional, so do not warn.
                 if !has_merge {
                     let warning =
-                        format!("{key} stands more than once in {path}: the last one counts");
+                        format!("{key} appears more than once in {path}: the last value is used");
                     reading.settings.warnings.push(warning);
                 }
             }
         }
         _ => {
-            return Err(failed("expected flag names with their values, as in name: node-1".into()));
+            return Err(failed("expected a mapping of flag names to values, such as name: node-1".into()));
         }
     }
     Ok(reading.settings)
@@ -88,11 +88,11 @@ pub(super) fn parse(path: &str, read_file: ReadFile<'_>) -> Result<Settings, Con
 /// Why the file cannot be read, and what to do.
 fn unread(error: &io::Error) -> String {
     match error.kind() {
-        io::ErrorKind::NotFound => "there is no such file; name it from / on".into(),
+        io::ErrorKind::NotFound => "no such file; check the path, or use an absolute path".into(),
         io::ErrorKind::PermissionDenied => {
-            "this user may not read it; change its owner or mode".into()
+            "permission denied; change the file's owner or mode".into()
         }
-        io::ErrorKind::IsADirectory => "it is a directory; name a file in it".into(),
+        io::ErrorKind::IsADirectory => "is a directory; give the path of a file".into(),
         _ => error.to_string(),
     }
 }
@@ -109,7 +109,7 @@ fn reason(error: &serde_yaml::Error, text: &str) -> String {
     let unbroken = text.lines().position(|line| line.contains('\u{a0}'));
     let remedy = match unbroken {
         _ if is_indented_by_tabs => "; indent with spaces, not with tabs".to_owned(),
-        Some(above) => format!("; line {} has a no-break space, type an ordinary one", above + 1),
+        Some(above) => format!("; line {} has a no-break space, replace it with a normal space", above + 1),
         None => String::new(),
     };
     format!("{reason}{remedy}")
@@ -147,7 +147,7 @@ impl Reading<'_> {
             return Ok(());
         };
         let text = text(flag, value).ok_or_else(|| {
-            self.misshapen(key, value, "expected one plain value or a list of them")
+            self.misshapen(key, value, "expected a scalar or a list of scalars")
         })?;
         // Sample files list every key with an empty value, which means the default.
         let is_meant = flag.name == MEANT_WHEN_EMPTY && *value != Node::Null;

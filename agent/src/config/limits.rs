@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_shortest_lease_is_two_seconds_with_the_default_election_timeout() {
+    fn minimum_lease_ttl_is_two_seconds_with_the_default_election_timeout() {
         assert_eq!(lease_ttl_min_s(1000), 2);
         assert_eq!(lease_ttl_min_s(2000), 3);
         assert_eq!(lease_ttl_min_s(100), 1);

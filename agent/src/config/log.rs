@@ -44,7 +44,7 @@ fn outputs(get: &Getter<'_>) -> Result<Vec<LogOutput>, ConfigError> {
         return Err(invalid(format!("expected at most {OUTPUTS_MAX} outputs")));
     }
     if words.len() > 1 && words.iter().any(|word| word.eq_ignore_ascii_case("default")) {
-        return Err(invalid("default stands alone".into()));
+        return Err(invalid("default cannot be combined with other outputs".into()));
     }
     let mut outputs = Vec::with_capacity(words.len());
     for word in words {
@@ -79,8 +79,7 @@ fn rotation(get: &Getter<'_>, outputs: &[LogOutput]) -> Result<Option<LogRotatio
     let files = outputs.iter().filter(|output| matches!(output, LogOutput::File(_))).count();
     if files != 1 {
         return Err(ConfigError::Rule(format!(
-            "--enable-log-rotation needs exactly one file among --log-outputs, not {files}: name \
-             the file to be rotated"
+            "--enable-log-rotation needs exactly one file in --log-outputs, found {files}"
         )));
     }
     let flag = "log-rotation-config-json";
@@ -89,7 +88,7 @@ fn rotation(get: &Getter<'_>, outputs: &[LogOutput]) -> Result<Option<LogRotatio
         invalid(&format!("an object such as {{\"maxsize\": 100, \"maxbackups\": 3}}: {error}"))
     })?;
     if json.localtime {
-        return Err(invalid("localtime false: the names of old files are in UTC"));
+        return Err(invalid("localtime false: rotated file names always use UTC"));
     }
     let megabytes = if json.maxsize == 0 { ROTATION_DEFAULT_MB } else { json.maxsize };
     let file_bytes_max = megabytes.checked_mul(1 << 20).ok_or_else(|| invalid("megabytes"))?;

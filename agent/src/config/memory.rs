@@ -54,13 +54,13 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_without_groups_has_its_memory() {
+    fn without_cgroups_the_total_memory_is_used() {
         let files = machine(&[("/proc/meminfo", "MemTotal:       16000 kB\nMemFree: 1 kB\n")]);
         assert_eq!(available_bytes(&files), 16_000 * 1024);
     }
 
     #[test]
-    fn the_tightest_group_around_the_process_counts() {
+    fn lowest_enclosing_cgroup_limit_is_used() {
         let files = machine(&[
             ("/proc/meminfo", "MemTotal:       16000 kB\n"),
             ("/proc/self/cgroup", "0::/system.slice/quorate.service\n"),
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unlimited_group_of_version_1_does_not_count() {
+    fn unlimited_cgroup_v1_is_ignored() {
         let files = machine(&[
             ("/proc/meminfo", "MemTotal:       16000 kB\n"),
             ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n"),
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_system_is_taken_for_a_small_one() {
+    fn unknown_memory_size_falls_back_to_a_small_default() {
         assert_eq!(available_bytes(&machine(&[])), UNKNOWN_BYTES);
     }
 }

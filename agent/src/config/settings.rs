@@ -105,7 +105,7 @@ impl Settings {
     pub(super) fn invalid(&self, flag: &str, mut expected: String) -> ConfigError {
         let source = self.given.get(flag).map(|setting| &setting.source);
         if self.text(flag).is_some_and(value::is_quoted) {
-            expected.push_str("; leave the quotes out");
+            expected.push_str("; remove the quotes");
         }
         ConfigError::Value {
             place: self.place(flag),
@@ -138,7 +138,7 @@ impl Settings {
     /// Moves an alias's value to the current flag name, and applies that flag's status.
     fn rename(&mut self, old: &Flag, name: &'static str) -> Result<(), ConfigError> {
         let place = self.place(old.name);
-        self.warnings.push(format!("{place} is an earlier name: use --{name}"));
+        self.warnings.push(format!("{place} is deprecated: use --{name}"));
         let Some(new) = flags::find(name) else { return Ok(()) };
         if self.is_given(name) && self.value(old)? != self.value(new)? {
             return Err(ConfigError::AliasConflict { old: place, new: self.place(name) });

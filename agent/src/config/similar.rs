@@ -20,7 +20,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn near_misses_are_known_again_and_others_are_not() {
+    fn only_near_misses_get_a_suggestion() {
         let flags = ["data-dir", "name", "listen-client-urls"];
         for (word, meant) in [
             ("data_dir", Some("data-dir")),

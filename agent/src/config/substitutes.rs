@@ -33,11 +33,11 @@ const RULES: [(&str, RangeInclusive<u64>, Substitute); 14] = [
     ("watch-progress-notify-interval", 1..=99_999_999, Use("100ms")),
     ("downgrade-check-time", 0..=0, Use("5s")),
     ("max-request-bytes", (1 << 30) + 1..=u64::MAX, Use("1073741824")),
-    ("max-request-bytes", 0..=0, Warn("refuses every write; leave it out for 1572864")),
+    ("max-request-bytes", 0..=0, Warn("rejects every write; omit the setting to use the default, 1572864")),
     (
         "max-txn-ops",
         0..=0,
-        Warn("refuses every transaction that does something; leave it out for 128"),
+        Warn("rejects every non-empty transaction; omit the setting to use the default, 128"),
     ),
 ];
 
@@ -60,7 +60,7 @@ pub(super) fn apply(settings: &mut Settings) -> Result<(), ConfigError> {
         }
         let (place, text) = (settings.place(name), settings.text(name).unwrap_or_default());
         let warning = match substitute {
-            Use(other) => format!("{place}: {text} is out of range, {other} is used"),
+            Use(other) => format!("{place}: {text} is out of range, using {other}"),
             Warn(effect) => format!("{place}: {text} {effect}"),
         };
         settings.warnings.push(warning);

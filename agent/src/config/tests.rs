@@ -58,7 +58,7 @@ fn printed(args: &[&str]) -> String {
 fn refused(args: &[&str], environment: &[(&str, &str)], files: &[(&str, &str)]) -> (String, u8) {
     match run(args, environment, files) {
         Err(error) => (error.to_string(), error.exit_code()),
-        Ok(request) => panic!("expected a refusal of {args:?}, not {request:?}"),
+        Ok(request) => panic!("expected an error for {args:?}, not {request:?}"),
     }
 }
 

@@ -51,7 +51,7 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
     let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
     match String::from_utf16(&units) {
         Ok(text) if bytes.len().is_multiple_of(2) && !text.contains('\0') => Ok(text),
-        _ => Err("it is neither UTF-8 nor whole UTF-16; save the file as UTF-8".to_owned()),
+        _ => Err("the file is neither UTF-8 nor valid UTF-16; save the file as UTF-8".to_owned()),
     }
 }
 
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn every_way_an_editor_saves_unicode_is_the_same_text() {
+    fn utf8_and_utf16_files_decode_to_the_same_text() {
         let marked = format!("\u{feff}{TEXT}");
         let files = [
             TEXT.as_bytes().to_vec(),
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_unicode_names_the_line_and_the_remedy() {
+    fn invalid_encoding_error_names_the_line_and_the_remedy() {
         let latin = decode(b"a: b\n# caf\xe9\n".to_vec());
         assert_eq!(latin, Err("line 2 is not UTF-8; save the file as UTF-8".to_owned()));
         for half in [&b"\xff\xfea"[..], b"\xff\xfe\0\0a\0\0\0", b"\xfe\xff\xd8\0"] {
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_end_is_not_read_to_it() {
+    fn endless_file_is_read_only_up_to_the_limit() {
         let error = read(Path::new("/dev/zero"), 100).expect_err("endless");
         assert_eq!(error.to_string(), "it has more than 100 bytes");
     }

@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_hosts_names_and_both_kinds_of_ip() {
+    fn parses_host_names_ipv4_and_ipv6() {
         let url = Url::parse(" http://[::1]:2379 ").unwrap();
         assert_eq!((url.host(), url.port(), url.authority()), ("::1", 2379, "[::1]:2379".into()));
         assert_eq!(Url::parse("http://node-1.example:1").unwrap().host(), "node-1.example");
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_is_wrong() {
+    fn invalid_url_error_gives_the_reason() {
         let cases = [
             ("foo", "a URL starts with http://, https://, unix:// or unixs://: foo"),
             ("http://a", "a URL needs host and port, as http://host:port: http://a"),

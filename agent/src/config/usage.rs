@@ -7,7 +7,7 @@ use super::error::ConfigError;
 /// Condenses a clap error to its first paragraph and its suggestion, if any.
 pub fn usage_error(error: &clap::Error, program: &str) -> ConfigError {
     if error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
-        return ConfigError::Usage(format!("which command? {program} --help lists them"));
+        return ConfigError::Usage(format!("missing command; {program} --help lists the commands"));
     }
     let text = error.render().to_string();
     let paragraph = text.lines().take_while(|line| !line.trim().is_empty());

@@ -150,7 +150,7 @@ mod tests {
     const SMALL: Kind = Kind::Integer { min: 1, max: 9 };
 
     #[test]
-    fn reads_what_go_reads() {
+    fn accepts_the_values_that_go_accepts() {
         assert_eq!(Value::parse(Kind::Bool, "T"), Ok(Value::Bool(true)));
         assert_eq!(Value::parse(SMALL, "0x9"), Ok(Value::Integer(9)));
         assert_eq!(Value::parse(Kind::Duration, "1ms"), Ok(Value::Duration(1_000_000)));
@@ -160,7 +160,7 @@ mod tests {
 
     /// Each as etcd 3.5.1 took it from a file.
     #[test]
-    fn whole_numbers_have_all_the_spellings_of_etcds_files() {
+    fn integers_accept_every_notation_of_etcd_config_files() {
         for (text, number) in [
             ("8.589934592e+09", 8_589_934_592),
             ("4_294_967_296", 4_294_967_296),
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_the_same_in_any_case() {
+    fn keywords_are_case_insensitive() {
         for word in ["yes", "Yes", "ON", "y", "TRUE", "t", "1"] {
             assert_eq!(boolean(word), Ok(true), "{word}");
         }
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_was_expected() {
+    fn error_says_what_was_expected() {
         let cases = [
             (SMALL, "10", "expected a whole number from 1 to 9"),
             (SMALL, "", "expected a whole number"),

@@ -150,22 +150,22 @@ fn remedy(word: &str, rest: &[String]) -> Option<String> {
     }
     if name == "etcdctl" || name == "etcdutl" {
         let command = rest.first().map_or("--help", String::as_str);
-        return Some(format!("{name} is a program of its own: type {name} {command}"));
+        return Some(format!("{name} is a separate program: run {name} {command}"));
     }
     if OF_ETCDCTL.contains(&name) {
-        return Some(format!("this program is the server, type etcdctl {name} for its data"));
+        return Some(format!("quorate is the server; for client commands run etcdctl {name}"));
     }
     if OF_ADMIN.contains(&name) {
-        return Some(format!("to ask a running member type quorate admin {name}"));
+        return Some(format!("to query a running member, run quorate admin {name}"));
     }
     if OF_SYSTEMCTL.contains(&name) {
-        return Some(format!("the service manager does that: type systemctl {name} quorate"));
+        return Some(format!("use the service manager: run systemctl {name} quorate"));
     }
     if let Some((flag, _)) = word.split_once('=').filter(|(flag, _)| flags::find(flag).is_some()) {
-        return Some(format!("a flag begins with dashes: type --{flag}=..."));
+        return Some(format!("flags start with dashes: use --{flag}=..."));
     }
     if FILES.iter().any(|ending| name.ends_with(ending)) {
-        return Some(format!("to read the settings from it type --config-file {word}"));
+        return Some(format!("to read settings from this file, use --config-file {word}"));
     }
     let meant = closest(
         name,

@@ -95,8 +95,8 @@ fn check_brackets(text: &str) -> Result<(), String> {
         }
         if level > BRACKET_LEVELS_MAX || opened > BRACKETS_MAX {
             return Err(format!(
-                "it has more than {BRACKETS_MAX} opening brackets, or {BRACKET_LEVELS_MAX} levels of them; \
-                 check that it is the right file"
+                "the file has more than {BRACKETS_MAX} opening brackets or {BRACKET_LEVELS_MAX} levels of \
+                 nesting; check that it is the right file"
             ));
         }
     }
@@ -154,7 +154,7 @@ impl<'de> Visitor<'de> for ShapeSeed<'_> {
     type Value = Shape;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a plain value, a list or a mapping")
+        f.write_str("a scalar, a list or a mapping")
     }
 
     fn visit_unit<E>(self) -> Result<Shape, E> {
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn mappings_keep_their_order_and_take_others_in() {
+    fn mappings_keep_their_order_and_support_merge_keys() {
         let merged = root("x: &x {a: 1}\n<<: *x\nb: [1.50, c]\n");
         let list = Node::Sequence(vec![number("1.50"), text("c")]);
         let x = Node::Mapping(vec![("a".into(), number("1"))]);
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn one_document_of_several_is_read() {
+    fn only_the_first_document_is_read() {
         let document = parse("---\na: 1\n---\nb: 2\n").expect("YAML");
         assert_eq!(document.root, Node::Mapping(vec![("a".into(), number("1"))]));
         assert!(document.has_more);

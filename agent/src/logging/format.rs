@@ -78,7 +78,7 @@ fn write(
 }
 
 fn json(value: &(impl serde::Serialize + ?Sized)) -> String {
-    serde_json::to_string(value).expect("text and maps with text keys are always JSON")
+    serde_json::to_string(value).expect("strings and maps with string keys always serialize to JSON")
 }
 
 /// The last directory and the file, as zap shortens it.
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn both_layouts_are_zaps() {
+    fn json_and_console_formats_match_zap() {
         let fields = [("n".to_owned(), 3.into()), ("of".to_owned(), "a\"b".into())];
         let fields = fields.into_iter().collect();
         let line = |format, fields: &Map<String, Value>| {
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn long_texts_are_cut_at_a_character() {
+    fn long_text_is_truncated_at_a_character_boundary() {
         let text = cut("é".repeat(TEXT_BYTES_MAX));
         assert_eq!(text.len(), TEXT_BYTES_MAX + 3);
         assert!(text.ends_with("é..."));

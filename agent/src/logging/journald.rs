@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_comes_while_the_journal_restarts_is_not_lost() {
+    fn line_logged_during_a_journal_restart_is_not_lost() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("socket");
         let first = UnixDatagram::bind(&path).unwrap();
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_too_long_for_a_datagram_is_cut() {
+    fn line_too_long_for_a_datagram_is_truncated() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("socket");
         let journal = UnixDatagram::bind(&path).unwrap();
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_without_a_journal_is_told_at_once() {
+    fn missing_journal_fails_at_open() {
         let directory = tempfile::tempdir().unwrap();
         assert!(Journal::open_at(&directory.path().join("none")).is_err());
     }

@@ -53,14 +53,14 @@ pub enum LogError {
     },
     /// There is no journal to write to.
     #[error(
-        "--log-outputs: cannot reach the journal of systemd: {0}; name stderr or a file instead"
+        "--log-outputs: cannot connect to the systemd journal: {0}; use stderr or a file instead"
     )]
     Journal(io::Error),
     /// A writer thread could not be spawned.
-    #[error("cannot start a thread for log lines: {0}")]
+    #[error("cannot start the log writer thread: {0}")]
     Thread(io::Error),
     /// Something else has taken the process's logger.
-    #[error("a logger is installed already")]
+    #[error("a logger is already installed")]
     Installed,
 }
 
@@ -213,7 +213,7 @@ fn trouble_line(format: LogFormat, trouble: String) -> Line {
         format,
         "warn",
         Location::caller(),
-        "old log files stay as they are: free the directory or give the member the right to it",
+        "cannot compress or delete old log files; check the log directory's free space and permissions",
         &[("error", trouble.into())],
     );
     Line { level: Level::WARN, text: text.into() }

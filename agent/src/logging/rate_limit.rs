@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_too_much_for_a_second_is_counted_and_told_in_the_next() {
+    fn lines_over_the_rate_limit_are_counted_and_reported_in_the_next_second() {
         let limiter = Limiter::default();
         let admitted = (0..100).filter(|_| limiter.admit_at(5).is_some()).count() as u64;
         assert_eq!(admitted, LINES_PER_SECOND_MAX);

@@ -155,7 +155,7 @@ impl Names {
                 self.directory.join(format!("{}-{stamp}{}", self.stem, self.extension))
             })
             .find(|path| !path.exists() && !with(path, COMPRESSED).exists())
-            .expect("a directory is not full of every time to come")
+            .expect("some later timestamp gives an unused file name")
     }
 
     /// The timestamp in `name`, if it is one of our rotated files.
@@ -268,13 +268,13 @@ mod tests {
     fn settle(file: &RotatingFile) {
         let deadline = Instant::now() + Duration::from_secs(20);
         while file.tidying.load(Ordering::Acquire) {
-            assert!(Instant::now() < deadline, "it is still tidying up");
+            assert!(Instant::now() < deadline, "cleanup did not finish in time");
             thread::yield_now();
         }
     }
 
     #[test]
-    fn a_full_file_is_put_aside_and_no_line_is_lost_or_split() {
+    fn full_file_is_rotated_without_losing_or_splitting_lines() {
         let directory = tempfile::tempdir().unwrap();
         write(directory.path(), ALL, &["1234\n", "5678\n", "9\n", "a line longer than a file\n"]);
         write(directory.path(), ALL, &["after a restart\n"]);
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn old_files_are_compressed_and_read_the_same() {
+    fn rotated_files_are_compressed_losslessly() {
         let directory = tempfile::tempdir().unwrap();
         write(directory.path(), LogRotation { compress: true, ..ALL }, &["123456789\n", "x\n"]);
         // The cleanup thread may have been busy during the rotation; reopening the file runs it again.
@@ -321,8 +321,8 @@ mod tests {
             }
             sender.send(file).unwrap();
         });
-        let file = written.recv_timeout(Duration::from_secs(20)).expect("it waits for nobody");
-        assert!(file.tidying.load(Ordering::Acquire), "it is still at it");
+        let file = written.recv_timeout(Duration::from_secs(20)).expect("writes must not wait for compression");
+        assert!(file.tidying.load(Ordering::Acquire), "cleanup is still running");
         assert_eq!(fs::read_to_string(&file.names.path).unwrap(), "line   19\n");
 
         fs::write(&slow, "long ago\n").unwrap();
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_newest_files_within_their_days_stay() {
+    fn old_files_are_deleted_by_count_and_age() {
         let directory = tempfile::tempdir().unwrap();
         let path = |name: &str| directory.path().join(name);
         let days = |days: u32| SystemTime::UNIX_EPOCH + 100 * DAY - days * DAY;
@@ -354,7 +354,7 @@ mod tests {
         assert_eq!(count(), 4);
         log.tidy(&LogRotation { files_max: Some(2), ..ALL }, days(0)).unwrap();
         assert_eq!(count(), 2);
-        assert!(others.iter().all(|name| path(name).exists()), "what is not ours stays");
+        assert!(others.iter().all(|name| path(name).exists()), "unrelated files are kept");
         let newest = &log.old_files().unwrap()[0].0;
         assert_eq!(*newest, stamp(days(0)));
     }
@@ -362,7 +362,7 @@ mod tests {
     /// Regression: the error was dropped silently, and one such file blocked the deletion of all older
     /// ones.
     #[test]
-    fn what_cannot_be_tidied_up_is_told_once_and_keeps_nothing_else_from_it() {
+    fn cleanup_error_is_reported_once_and_does_not_stop_other_cleanup() {
         let directory = tempfile::tempdir().unwrap();
         // A directory cannot be removed as a file, whoever tries.
         let stuck = directory.path().join("q-2026-01-02T03-04-05.678.log");
@@ -372,23 +372,23 @@ mod tests {
         let rotation = LogRotation { files_max: Some(0), ..ALL };
         let mut file = RotatingFile::open(&directory.path().join("q.log"), rotation).unwrap();
         settle(&file);
-        let trouble = file.trouble().expect("it is told");
+        let trouble = file.trouble().expect("the error is reported");
         assert!(trouble.starts_with(stuck.to_str().unwrap()), "{trouble}");
         assert!(!older.exists());
         file.tidy();
         settle(&file);
-        assert_eq!(file.trouble(), None, "told already");
+        assert_eq!(file.trouble(), None, "the error is reported only once");
         fs::remove_dir(&stuck).unwrap();
         file.tidy();
         settle(&file);
         fs::create_dir(&stuck).unwrap();
         file.tidy();
         settle(&file);
-        assert!(file.trouble().is_some(), "it had worked meanwhile");
+        assert!(file.trouble().is_some(), "a new error after a success is reported");
     }
 
     #[test]
-    fn two_files_of_one_moment_have_two_names() {
+    fn rotations_at_the_same_instant_get_different_names() {
         let directory = tempfile::tempdir().unwrap();
         let log = Names::of(&directory.path().join("log"));
         let first = log.unused(SystemTime::UNIX_EPOCH);

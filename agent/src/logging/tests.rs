@@ -45,7 +45,7 @@ fn an_event_is_a_json_line_with_its_fields() {
 }
 
 #[test]
-fn each_level_lets_through_what_is_as_important() {
+fn each_level_logs_events_at_or_above_it() {
     let directory = tempfile::tempdir().unwrap();
     let cases =
         [(LogLevel::Debug, 4), (LogLevel::Info, 3), (LogLevel::Warn, 2), (LogLevel::Error, 1)];
@@ -67,7 +67,7 @@ fn each_level_lets_through_what_is_as_important() {
 }
 
 #[test]
-fn a_log_file_that_cannot_be_opened_is_named() {
+fn open_error_names_the_log_file() {
     let config = to_file(std::path::Path::new("/nowhere/at/all"), LogLevel::Info);
     let Err(error) = Log::open(&config) else { panic!("opened /nowhere/at/all") };
     assert!(error.to_string().starts_with("--log-outputs: cannot open /nowhere/at/all: "));
@@ -107,7 +107,7 @@ impl Sink for Troubled {
 }
 
 #[test]
-fn the_trouble_of_a_sink_becomes_a_line_behind_the_next_one() {
+fn sink_error_is_logged_after_the_next_line() {
     let (written, lines) = channel();
     let sink = Troubled(written, Some("a file stays".to_owned()));
     let queue = Queue::start(Box::new(sink), LogFormat::Json).unwrap();
@@ -123,7 +123,7 @@ fn the_trouble_of_a_sink_becomes_a_line_behind_the_next_one() {
 
 /// etcd's issue 22214: a stalled log stopped the server.
 #[test]
-fn a_stalled_sink_costs_lines_and_never_time() {
+fn stalled_sink_drops_lines_and_never_blocks() {
     let (release, go) = channel::<()>();
     let (written, lines) = channel();
     let queue = Queue::start(Box::new(Stream(Stalled { go, written })), LogFormat::Json).unwrap();

@@ -66,10 +66,10 @@ impl ApplyMetrics {
 
 impl Collector for ApplyMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let help = "Batches of commands that took longer than --warning-apply-duration";
+        let help = "Number of apply batches that took longer than --warning-apply-duration";
         let slow = self.slow.load(Relaxed) as f64;
         counter(&mut encoder, "etcd_server_slow_apply", help, slow)?;
-        let help = "Seconds applying a batch of committed commands took";
+        let help = "Time to apply a batch of committed entries, in seconds";
         self.took.describe(&mut encoder, "quorate_apply_duration_seconds", help)
     }
 }

@@ -54,7 +54,7 @@ fn minor(version: &[u8]) -> Option<usize> {
 
 impl Collector for ClientVersionMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let help = "Requests by the release of the client";
+        let help = "Number of client requests by client API version";
         let mut family = encoder.encode_descriptor(
             "etcd_server_client_requests",
             help,
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_releases_that_can_exist_are_told_apart() {
+    fn only_plausible_client_versions_get_their_own_label() {
         assert_eq!(minor(b"3.4"), Some(4));
         assert_eq!(minor(b"3.31"), Some(31));
         for strange in

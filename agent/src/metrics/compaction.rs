@@ -54,20 +54,20 @@ impl Collector for CompactionMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let e = &mut encoder;
         let rows = self.rows.load(Relaxed) as f64;
-        let help = "Rows that compactions removed";
+        let help = "Number of database rows deleted by compaction";
         counter(e, "etcd_debugging_mvcc_db_compaction_keys", help, rows)?;
         let last = self.last_s.load(Relaxed) as f64;
-        let help = "When the rows of a compaction were removed last, seconds since the epoch";
+        let help = "Unix time in seconds at which the last compaction finished";
         gauge(e, "etcd_debugging_mvcc_db_compaction_last", help, last)?;
         self.steps.describe(
             e,
             "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
-            "Milliseconds a step of removing rows took, during which nothing was applied",
+            "Duration of one compaction batch, during which applying is paused, in milliseconds",
         )?;
         self.all.describe(
             e,
             "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-            "Milliseconds until all rows of a compaction were removed, pauses included",
+            "Total duration of a compaction including pauses, in milliseconds",
         )
     }
 }

@@ -52,18 +52,18 @@ impl Collector for ConsensusMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let e = &mut encoder;
         let failed = self.proposals_failed.load(Relaxed) as f64;
-        let help = "Proposals that came to nothing";
+        let help = "Number of failed proposals";
         counter(e, "etcd_server_proposals_failed", help, failed)?;
         let slow = self.reads_slow.load(Relaxed) as f64;
-        let help = "Linearizable reads that ran out of time";
+        let help = "Number of linearizable reads that timed out";
         counter(e, "etcd_server_slow_read_indexes", help, slow)?;
         let failed = self.reads_failed.load(Relaxed) as f64;
-        let help = "Linearizable reads that failed otherwise";
+        let help = "Number of linearizable reads that failed for a reason other than a timeout";
         counter(e, "etcd_server_read_indexes_failed", help, failed)?;
         let promoted = self.promoted.load(Relaxed) as f64;
-        let help = "Learners this member was asked to promote and that got their vote";
+        let help = "Number of successful learner promotions requested through this member";
         gauge(e, "etcd_server_learner_promote_successes", help, promoted)?;
-        let help = "Learners this member was asked to promote and that did not get their vote";
+        let help = "Number of failed learner promotions requested through this member";
         let name = "etcd_server_learner_promote_failures";
         let mut family = e.encode_descriptor(name, help, None, MetricType::Gauge)?;
         for (reason, count) in REASONS.iter().zip(&self.not_promoted) {

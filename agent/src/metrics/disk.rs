@@ -64,12 +64,12 @@ impl Collector for DiskMetrics {
         self.log_syncs.took.describe(
             &mut encoder,
             "etcd_disk_wal_fsync_duration_seconds",
-            "Seconds a sync of the raft log took: what a write waits for",
+            "Latency of raft log (WAL) fsync in seconds; every write waits for it",
         )?;
         self.commits.took.describe(
             &mut encoder,
             "etcd_disk_backend_commit_duration_seconds",
-            "Seconds a transaction of the database took, behind the answers",
+            "Latency of database commits in seconds; responses do not wait for them",
         )
     }
 }

@@ -129,7 +129,7 @@ impl GrpcMetrics {
     /// # Errors
     /// Those of the encoder.
     pub fn encode_calls(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
-        self.encode_family(encoder, "grpc_server_started", "Calls begun", |m| &m.started)?;
+        self.encode_family(encoder, "grpc_server_started", "Number of RPCs started", |m| &m.started)?;
         self.encode_handled(encoder)
     }
 
@@ -151,7 +151,7 @@ impl GrpcMetrics {
     fn encode_handled(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let mut family = encoder.encode_descriptor(
             "grpc_server_handled",
-            "Calls completed, by method and code",
+            "Number of RPCs completed, by method and status code",
             None,
             MetricType::Counter,
         )?;
@@ -189,7 +189,7 @@ impl GrpcMetrics {
         let Some(histograms) = &self.seconds else { return Ok(()) };
         let mut family = encoder.encode_descriptor(
             "grpc_server_handling_seconds",
-            "Seconds from the request to the end of its answer",
+            "RPC latency in seconds, from the request to the end of the response",
             None,
             MetricType::Histogram,
         )?;
@@ -203,10 +203,10 @@ impl GrpcMetrics {
 impl Collector for GrpcMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         self.encode_calls(&mut encoder)?;
-        self.encode_family(&mut encoder, "grpc_server_msg_received", "Messages received", |m| {
+        self.encode_family(&mut encoder, "grpc_server_msg_received", "Number of gRPC messages received", |m| {
             &m.received
         })?;
-        self.encode_family(&mut encoder, "grpc_server_msg_sent", "Messages sent", |m| &m.sent)?;
+        self.encode_family(&mut encoder, "grpc_server_msg_sent", "Number of gRPC messages sent", |m| &m.sent)?;
         self.encode_bytes(&mut encoder)?;
         self.requests.encode(&mut encoder)?;
         self.encode_seconds(&mut encoder)
@@ -270,7 +270,7 @@ mod tests {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(metrics));
         let mut text = String::new();
-        prometheus_client::encoding::text::encode(&mut text, &registry).expect("a String grows");
+        prometheus_client::encoding::text::encode(&mut text, &registry).expect("writing to a String cannot fail");
         let put = r#"grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary""#;
         for line in [
             format!("grpc_server_started_total{{{put}}} 2"),

@@ -63,10 +63,10 @@ impl Collector for HealthMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let e = &mut encoder;
         let healthy = self.successes.load(Relaxed) as f64;
-        gauge(e, "etcd_server_health_success", "Health checks answered well", healthy)?;
+        gauge(e, "etcd_server_health_success", "Number of successful health checks", healthy)?;
         let unhealthy = self.failures.load(Relaxed) as f64;
-        gauge(e, "etcd_server_health_failures", "Health checks answered badly", unhealthy)?;
-        let help = "Whether a check went well the last time";
+        gauge(e, "etcd_server_health_failures", "Number of failed health checks", unhealthy)?;
+        let help = "Result of the last run of each health check: 1 for success, 0 for failure";
         let mut family =
             e.encode_descriptor("etcd_server_healthcheck", help, None, MetricType::Gauge)?;
         for ((probe, name), checked) in self.made() {
@@ -74,7 +74,7 @@ impl Collector for HealthMetrics {
             let good = checked.was_good.load(Relaxed);
             ConstGauge::new(good).encode(family.encode_family(&labels)?)?;
         }
-        let help = "How often a check went well, and how often not";
+        let help = "Number of runs of each health check, by result";
         let mut family =
             e.encode_descriptor("etcd_server_healthchecks", help, None, MetricType::Counter)?;
         for ((probe, name), checked) in self.made() {

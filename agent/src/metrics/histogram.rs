@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_are_the_numbers_a_person_would_write() {
+    fn bucket_bounds_are_round_numbers() {
         let bounds = |histogram: Histogram| {
             histogram
                 .counts()

@@ -103,14 +103,14 @@ mod tests {
     }
 
     #[test]
-    fn the_ends_of_the_scale_hold_what_is_beyond_them() {
+    fn out_of_range_values_go_to_the_first_and_last_buckets() {
         assert_eq!(counts([]).quantile(0.5), Duration::ZERO);
         assert!(counts([Duration::from_nanos(1)]).quantile(0.99) < Duration::from_micros(16));
         assert_eq!(counts([Duration::from_secs(60)]).quantile(0.5).as_millis(), 8192);
     }
 
     #[test]
-    fn counts_of_a_while_are_those_that_came_in_it() {
+    fn difference_of_counts_covers_only_the_interval() {
         let ms = |ms: &[u64]| counts(ms.iter().copied().map(Duration::from_millis));
         assert_eq!(ms(&[1, 9, 9]).since(&ms(&[1])), ms(&[9, 9]));
     }

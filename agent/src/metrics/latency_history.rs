@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_hour_is_kept_and_what_goes_on_is_told() {
+    fn history_keeps_one_hour_and_includes_the_current_interval() {
         let (start, writes) = (Instant::now(), histogram());
         let history = LatencyHistory::new(start);
         let totals =

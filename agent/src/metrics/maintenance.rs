@@ -60,15 +60,15 @@ impl Drop for Defragmenting<'_> {
 impl Collector for MaintenanceMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let e = &mut encoder;
-        let help = "Seconds a digest of everything took";
+        let help = "Time to hash the whole store, in seconds";
         self.hash.describe(e, "etcd_mvcc_hash_duration_seconds", help)?;
-        let help = "Seconds a digest of the keys up to a revision took";
+        let help = "Time to hash the keys up to a revision, in seconds";
         self.hash_revision.describe(e, "etcd_mvcc_hash_rev_duration_seconds", help)?;
-        let help = "Seconds a snapshot for a client took, with sending it";
+        let help = "Time to create a snapshot and send it to a client, in seconds";
         self.snapshot.describe(e, "etcd_disk_backend_snapshot_duration_seconds", help)?;
-        let help = "Seconds a defragmentation took: giving free pages back";
+        let help = "Duration of defragmentation, which releases free pages, in seconds";
         self.defragment.describe(e, "etcd_disk_backend_defrag_duration_seconds", help)?;
-        let help = "Defragmentations under way";
+        let help = "Number of defragmentations in progress";
         gauge(e, "etcd_disk_defrag_inflight", help, self.defragmenting.load(Relaxed) as f64)
     }
 }

@@ -110,7 +110,7 @@ impl OperationMetrics {
 impl Collector for OperationMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let name = "etcd_server_apply_duration_seconds";
-        let help = "Seconds applying a committed command took, by what it does";
+        let help = "Time to apply a committed command, by operation, in seconds";
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
         for (word, outcomes) in WORDS.iter().zip(&self.applied) {
             for (success, histogram) in happened(outcomes) {
@@ -119,7 +119,7 @@ impl Collector for OperationMetrics {
             }
         }
         let name = "etcd_server_range_duration_seconds";
-        let help = "Seconds reading a range took, without what it waited for before";
+        let help = "Time to read a range, excluding earlier waits, in seconds";
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
         for (success, histogram) in happened(&self.ranges) {
             histogram.encode(family.encode_family(&[("success", success)])?)?;
@@ -148,12 +148,12 @@ mod tests {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(std::sync::Arc::new(metrics)));
         let mut page = String::new();
-        prometheus_client::encoding::text::encode(&mut page, &registry).expect("a String grows");
+        prometheus_client::encoding::text::encode(&mut page, &registry).expect("writing to a String cannot fail");
         page
     }
 
     #[test]
-    fn commands_are_counted_by_what_they_do_and_whether_they_did() {
+    fn commands_are_counted_by_operation_and_success() {
         let metrics = OperationMetrics::default();
         let put = Op::Put(PutRequest::default());
         let took = Duration::from_micros(150);

@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_of_the_window_is_found_and_older_ones_are_not() {
+    fn maximum_covers_only_the_window() {
         let recent_max = RecentMax::default();
         let ms = Duration::from_millis;
         recent_max.note_at(s(1), ms(900));
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_takes_the_place_of_one_that_is_long_over() {
+    fn slot_of_an_expired_second_is_reused() {
         let recent_max = RecentMax::default();
         recent_max.note_at(s(2), s(9));
         let later = s(2 + SECONDS as u64);

@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn time_goes_to_the_stage_that_ends() {
+    async fn elapsed_time_is_charged_to_the_stage_that_ends() {
         let ((), RequestTrace { spent, .. }) = timed(async {
             pass_ms(20);
             passed(Stage::Checks);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn requests_that_take_turns_on_one_thread_keep_their_own_time() {
+    async fn interleaved_requests_on_one_thread_keep_separate_times() {
         let one = timed(async {
             tokio::task::yield_now().await;
             passed(Stage::Quota);
@@ -151,12 +151,12 @@ mod tests {
         let ((_, one), (_, other)) = tokio::join!(one, other);
         let (one, other) = (one.spent, other.spent);
         assert_eq!(one.on(Stage::Read), None);
-        assert!(one.on(Stage::Quota).is_some_and(|ms| ms >= 20), "it waited meanwhile");
+        assert!(one.on(Stage::Quota).is_some_and(|ms| ms >= 20), "the request waited while the other one ran");
         assert_eq!(other.on(Stage::Quota), None);
     }
 
     #[tokio::test]
-    async fn a_request_within_a_request_leaves_the_outer_ones_time_alone() {
+    async fn nested_request_does_not_change_the_times_of_the_outer_request() {
         let ((), RequestTrace { spent: outer, .. }) = timed(async {
             let ((), RequestTrace { spent: inner, .. }) = timed(async {
                 pass_ms(20);

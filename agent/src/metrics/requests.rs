@@ -70,7 +70,7 @@ impl RequestMetrics {
     /// Encodes the histograms, omitting empty ones.
     pub fn encode(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let name = "etcd_server_request_duration_seconds";
-        let help = "Seconds from a unary request to its answer, by how it ended";
+        let help = "Latency of unary requests by outcome, in seconds";
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
         let methods = ALL.iter().map(|method| word(*method)).zip(&self.by_method);
         for (word, outcomes) in methods.chain([(READONLY_TXN.into(), &self.readonly_txns)]) {
@@ -100,7 +100,7 @@ mod tests {
     use transport::rpc::method::Kind;
 
     #[test]
-    fn requests_have_etcds_words() {
+    fn request_type_labels_match_etcd() {
         for (method, expected) in [
             (Method::Range, "Range"),
             (Method::Compact, "Compaction"),
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_counts_as_what_it_does() {
+    fn transaction_is_counted_as_read_or_write_by_its_operations() {
         let (metrics, took) = (RequestMetrics::new(), Duration::from_millis(3));
         metrics.took(Method::Txn, false, true, took);
         metrics.took(Method::Put, false, true, took);
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn no_two_calls_share_a_word() {
+    fn request_type_labels_are_unique() {
         let unary = || ALL.iter().filter(|method| method.kind() == Kind::Unary);
         let words: std::collections::BTreeSet<_> = unary().map(|method| word(*method)).collect();
         assert_eq!(words.len(), unary().count());

@@ -10,7 +10,7 @@ use rustix::mm::{MlockAllFlags, mlockall};
 /// When this process may not lock that much.
 pub fn lock() -> anyhow::Result<()> {
     mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT).context(
-        "--memory-mlock: cannot lock memory; raise the limit (LimitMEMLOCK=infinity in the \
-         service, ulimit -l) or leave the flag out",
+        "--memory-mlock: cannot lock memory; raise the limit (LimitMEMLOCK=infinity in the systemd unit, or \
+         ulimit -l) or remove the flag",
     )
 }

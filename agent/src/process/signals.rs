@@ -50,7 +50,7 @@ impl Signals {
             while asked.elapsed() < ONE_REQUEST {
                 self.next().await;
             }
-            eprintln!("quorate: stopped at once by a second signal");
+            eprintln!("quorate: received a second signal, exiting immediately");
             std::process::exit(1);
         });
     }

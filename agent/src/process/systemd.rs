@@ -80,7 +80,7 @@ fn line(stage: &Stage) -> String {
 
 fn send(states: &[NotifyState<'_>], what: &str) {
     if let Err(error) = sd_notify::notify(states) {
-        tracing::warn!(%error, "could not tell the service manager that the member {what}");
+        tracing::warn!(%error, "cannot notify the service manager that the member {what}");
     }
 }
 
@@ -98,7 +98,7 @@ mod tests {
 
     /// The reason for a refused start is known only just before the process exits.
     #[tokio::test]
-    async fn the_last_state_is_shown_although_nothing_follows_it() {
+    async fn final_state_is_reported_without_a_further_change() {
         let stage = |state| Stage { state, reason: String::new() };
         let (stages, followed) = watch::channel(stage(State::Starting));
         let mut shown = Vec::new();

@@ -34,21 +34,21 @@ pub fn give_up_root(config: &mut Config) {
     }
     let Err(reason) = start_again(config, &uid);
     config.warnings.push(format!(
-        "running as root: {reason:#}; give the member's files to a user and name it with --user or \
-         runAsUser, or set {VARIABLE}=0"
+        "running as root: {reason:#}; chown the member's files to a non-root user and select that user with \
+         --user or runAsUser, or set {VARIABLE}=0"
     ));
 }
 
 fn start_again(config: &Config, uid: &str) -> Result<Infallible> {
-    let uid = uid.parse().with_context(|| format!("{VARIABLE} is no user id"))?;
+    let uid = uid.parse().with_context(|| format!("{VARIABLE} is not a numeric user ID"))?;
     if let Some(what) = may_need_root(config) {
-        bail!("{what} may need it");
+        bail!("{what} may need root");
     }
     let owner = owner(&std::path::absolute(&config.data_dir)?, uid)?;
     let mut args = env::args_os();
     let mut command = Command::new(env::current_exe()?);
     command.arg0(args.next().unwrap_or_default()).args(args).uid(owner.uid()).gid(owner.gid());
-    Err(command.exec()).with_context(|| format!("cannot become user {}", owner.uid()))
+    Err(command.exec()).with_context(|| format!("cannot switch to user {}", owner.uid()))
 }
 
 /// Returns a use of something outside the data directory that may need root. That a key is readable today
@@ -73,7 +73,7 @@ fn may_need_root(config: &Config) -> Option<&'static str> {
         (config.wal_dir.is_some(), "--wal-dir"),
         (config.memory_lock, "--memory-mlock"),
         (config.log.outputs.iter().any(|it| matches!(it, LogOutput::File(_))), "a log file"),
-        (config.join.as_ref().is_some_and(|join| join.file.is_some()), "a file of seeds"),
+        (config.join.as_ref().is_some_and(|join| join.file.is_some()), "--join-seeds-file"),
         (matches!(boot.witness, Some(WitnessPlace::File(_))), "--witness"),
         (boot.restore_from.is_some(), "--restore-from"),
     ];
@@ -95,13 +95,13 @@ fn has_key_files(config: &Config) -> bool {
 
 /// The directory whose owner the member becomes: the data directory, or the one it will be made in.
 fn owner(data_dir: &Path, uid: u32) -> Result<Metadata> {
-    let mut nearest = data_dir.ancestors().find(|path| path.exists()).context("there is no /")?;
+    let mut nearest = data_dir.ancestors().find(|path| path.exists()).context("the root directory does not exist")?;
     let metadata = fs::metadata(nearest)?;
     // Create the directory for the user only within the image: data on a root-owned volume stays root's.
     let is_of_image = metadata.uid() == 0 && metadata.dev() == fs::metadata("/")?.dev();
     if nearest != data_dir && is_of_image {
         make(data_dir, uid)
-            .with_context(|| format!("cannot make {} for user {uid}", data_dir.display()))?;
+            .with_context(|| format!("cannot create {} for user {uid}", data_dir.display()))?;
         nearest = data_dir;
     }
     let owner = fs::metadata(nearest)?;
@@ -109,7 +109,7 @@ fn owner(data_dir: &Path, uid: u32) -> Result<Metadata> {
     for above in nearest.canonicalize()?.ancestors().chain(nearest.ancestors()) {
         let metadata = fs::metadata(above)?;
         let is_open = metadata.uid() == owner.uid() || metadata.mode() & OTHERS_ENTER != 0;
-        ensure!(is_open, "{} is closed to user {}", above.display(), owner.uid());
+        ensure!(is_open, "{} is not accessible to user {}", above.display(), owner.uid());
     }
     if nearest == data_dir {
         ensure_owned(data_dir, owner.uid(), DEPTH_MAX)?;

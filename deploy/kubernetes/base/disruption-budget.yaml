@@ -1,4 +1,4 @@
-# One member at a time, whatever the size: the next eviction waits until all are voters again.
+# Evict one member at a time at any cluster size: the next eviction waits until all members are voters again.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -8,12 +8,12 @@ kind: Role
 metadata:
   name: quorate
 rules:
-  # How many members are wanted: tells a scale-in from a restart.
+  # The desired replica count distinguishes a scale-in from a restart.
   - apiGroups: [apps]
     resources: [statefulsets]
     resourceNames: [quorate]
     verbs: [get]
-  # Which members still have a pod.
+  # To find out which members still have a pod.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]

@@ -11,7 +11,7 @@ spec:
       port: 2379
       targetPort: client
 ---
-# A DNS name for each member, ready or not: none gets ready before it has found the others.
+# A DNS name for each member, ready or not: a member becomes ready only after it has found its peers.
 apiVersion: v1
 kind: Service
 metadata:

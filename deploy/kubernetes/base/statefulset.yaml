@@ -5,7 +5,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: quorate-peers
-  # Started in order, the first pod would wait for a quorum, and the second for the first.
+  # OrderedReady would deadlock: the first pod waits for a quorum, and the second waits for the first.
   podManagementPolicy: Parallel
   minReadySeconds: 5
   selector:
@@ -19,7 +19,7 @@ spec:
       serviceAccountName: quorate
       # A Service named etcd would put ETCD_* variables into the environment.
       enableServiceLinks: false
-      # A stop takes seconds; on a scale-in, members wait for their turn to leave.
+      # A normal shutdown takes seconds, but on a scale-in members leave the cluster one at a time.
       terminationGracePeriodSeconds: 90
       securityContext:
         runAsNonRoot: true
@@ -77,7 +77,7 @@ spec:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
             - {name: metrics, containerPort: 2381}
-          # /livez depends on no other member: a lost quorum restarts nothing.
+          # /livez does not depend on other members, so quorum loss does not restart pods.
           startupProbe:
             httpGet: {path: /livez, port: metrics}
             periodSeconds: 2

@@ -28,7 +28,7 @@ pub async fn leave(
     let Empty {} = request::json(request).await?;
     match lifecycle.stage().state {
         State::Joining | State::Refused => {
-            let error = "there is no place in a cluster to leave yet: stop the process instead";
+            let error = "this process has not joined a cluster, so it cannot leave: stop the process instead";
             return Err(AdminError::new(StatusCode::SERVICE_UNAVAILABLE, "no-member", error));
         }
         State::Starting | State::Member | State::Leaving | State::Left => lifecycle.leave().await?,

@@ -65,7 +65,7 @@ pub async fn release_lock(
     request: &Request<Incoming>,
 ) -> Result<ReleaseResponse, AdminError> {
     let name = request::query(request, "name")
-        .ok_or_else(|| AdminError::bad_request("which lock? as in /v1/turn?name=restart"))?;
+        .ok_or_else(|| AdminError::bad_request("missing lock name; use for example /v1/turn?name=restart"))?;
     check_name(name)?;
     operator_lock::release(&*member(lifecycle)?, name, lifecycle.name()).await?;
     Ok(ReleaseResponse {})
@@ -77,6 +77,6 @@ fn check_name(name: &str) -> Result<(), AdminError> {
     }
     let max = operator_lock::NAME_BYTES_MAX;
     Err(AdminError::bad_request(format!(
-        "{name:?} is no name of a lock: expected 1 to {max} lower-case letters, digits and dashes"
+        "invalid lock name {name:?}: expected 1 to {max} lower-case letters, digits and dashes"
     )))
 }

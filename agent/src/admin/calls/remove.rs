@@ -45,7 +45,7 @@ pub async fn remove(
     let reason = match reason.parse() {
         Ok(reason @ (RemovalReason::ScaleIn | RemovalReason::Operator)) => reason,
         _ => {
-            let error = format!("{reason:?} is no reason: expected scale-in or operator");
+            let error = format!("invalid reason {reason:?}: expected scale-in or operator");
             return Err(AdminError::bad_request(error));
         }
     };
@@ -66,7 +66,7 @@ fn find(members: &[MemberInfo], whom: &str) -> Result<MemberId, AdminError> {
     match (named.next(), named.next()) {
         (Some(found), None) => Ok(found.id),
         (Some(_), Some(_)) => Err(AdminError::bad_request(format!(
-            "several members are called {whom:?}: use the id that quorate admin status shows"
+            "several members are named {whom:?}: use the member ID from quorate admin status"
         ))),
         (None, _) => Err(AdminError::new(
             StatusCode::NOT_FOUND,
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_is_found_by_id_or_by_a_name_that_only_it_has() {
+    fn member_is_found_by_id_or_unique_name() {
         let members = [info(0xa, "etcd-0"), info(0xb, "a"), info(0xc, "twin"), info(0xd, "twin")];
         for (whom, id) in [("000000000000000a", 0xa), ("etcd-0", 0xa), ("a", 0xa), ("b", 0xb)] {
             assert_eq!(find(&members, whom), Ok(MemberId(id)), "{whom}");

@@ -66,17 +66,17 @@ mod tests {
     }
 
     #[test]
-    fn a_new_cluster_agrees_on_what_its_leader_is() {
+    fn new_cluster_takes_the_version_of_its_leader() {
         assert_eq!(step("", "", "3.7.1", &[]), Step::Agree(version("3.7")));
         assert_eq!(step("3.7.0", "", "3.7.1", &[]), Step::Rest);
     }
 
     #[test]
-    fn the_version_goes_up_when_the_last_member_has() {
-        assert_eq!(step("3.6.0", "", "3.7.0", &[]), Step::Wait, "one has not answered");
+    fn cluster_version_rises_after_the_last_member_is_upgraded() {
+        assert_eq!(step("3.6.0", "", "3.7.0", &[]), Step::Wait, "one member has not responded");
         assert_eq!(step("3.6.0", "", "3.7.0", &["3.7.0", "3.6.5"]), Step::Wait);
         assert_eq!(step("3.6.0", "", "3.7.0", &["3.7.0", "3.7.2"]), Step::Agree(version("3.7")));
-        assert_eq!(step("3.7.0", "", "3.6.0", &["3.6.0", "3.6.0"]), Step::Rest, "never down");
+        assert_eq!(step("3.7.0", "", "3.6.0", &["3.6.0", "3.6.0"]), Step::Rest, "the version is never lowered without a downgrade");
     }
 
     #[test]
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_downgrade_was_given_up_the_version_goes_up_again() {
+    fn cluster_version_rises_again_after_a_canceled_downgrade() {
         assert_eq!(step("3.6.0", "", "3.7.0", &["3.7.0"; 3]), Step::Agree(version("3.7")));
     }
 }

@@ -32,7 +32,7 @@ pub async fn run(member: Arc<Member>, every: Duration) {
             Step::Agree(_) | Step::Complete => match take(&member, step).await {
                 Ok(()) => continue,
                 Err(error) => {
-                    tracing::debug!(%error, ?step, "could not be decided yet");
+                    tracing::debug!(%error, ?step, "cannot commit the cluster version change; retrying");
                     Some(RETRY)
                 }
             },
@@ -89,7 +89,7 @@ async fn take(member: &Member, step: Step) -> Result<(), Error> {
     match step {
         Step::Agree(version) => {
             member.node.propose_op(Op::ClusterVersion(version.to_string())).await?;
-            tracing::info!(%version, "decided the cluster version");
+            tracing::info!(%version, "set the cluster version");
         }
         Step::Complete => {
             member.node.propose_op(Op::Downgrade(None)).await?;

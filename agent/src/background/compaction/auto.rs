@@ -111,7 +111,7 @@ async fn compact(member: &Member, revision: i64) -> bool {
         // Already compacted by someone else.
         Err(Error::Compacted) => true,
         Err(error) => {
-            tracing::warn!(revision, %error, "could not compact; trying again later");
+            tracing::warn!(revision, %error, "auto compaction failed; retrying later");
             false
         }
     }
@@ -124,7 +124,7 @@ mod tests {
     const MINUTE_MS: u64 = 60_000;
 
     #[test]
-    fn each_mode_looks_as_often_as_etcd_does() {
+    fn check_interval_of_each_mode_matches_etcd() {
         let pause = |mode| Policy::new(mode).map(|policy| policy.pause());
         let minutes = |count| Some(Duration::from_millis(count * MINUTE_MS));
         let periodic = |hours: u64| AutoCompaction::Periodic(Duration::from_secs(hours * 3600));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn without_room_history_goes_before_its_turn_and_never_within_the_retention() {
+    fn nospace_compacts_early_but_respects_the_retention() {
         let mut policy = Policy::Periodic(Periodic::new(10 * MINUTE_MS));
         policy.look(0, 100, -1);
         policy.look(MINUTE_MS, 200, -1);
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn revisions_are_kept_by_number_whatever_the_time() {
+    fn revision_mode_ignores_time() {
         let mut policy = Policy::new(AutoCompaction::Revisions(10)).expect("a policy");
         assert_eq!(policy.look(0, 100, -1), Some(90));
         policy.compacted(0);

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_minutes_of_history_stay_and_compaction_comes_every_ten() {
+    fn ten_minute_retention_compacts_every_ten_minutes() {
         let mut world = World::new(10 * MINUTE_MS);
         world.pass(40, true, busy);
         assert_eq!(world.done, [(11, 1), (21, 11), (31, 21)]);
@@ -120,7 +120,7 @@ mod tests {
     /// Regression: a new leader waited for a whole retention, so a cluster whose leader changed more often
     /// than that never compacted.
     #[test]
-    fn a_member_that_comes_to_lead_knows_what_was_current_a_retention_ago() {
+    fn new_leader_compacts_from_samples_taken_as_a_follower() {
         let mut world = World::new(10 * MINUTE_MS);
         world.pass(30, false, busy);
         assert_eq!(world.done, []);
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_not_be_compacted_is_tried_again_with_the_next_sample() {
+    fn failed_compaction_is_retried_at_the_next_sample() {
         let mut periodic = Periodic::new(10 * MINUTE_MS);
         let step = periodic.sample_every_ms();
         assert_eq!(step, MINUTE_MS);
@@ -137,22 +137,22 @@ mod tests {
             assert_eq!(periodic.sample(now * step, 5, -1), None);
         }
         assert_eq!(periodic.sample(10 * step, 5, -1), Some(5));
-        assert_eq!(periodic.sample(11 * step, 5, -1), Some(5), "the first did not succeed");
+        assert_eq!(periodic.sample(11 * step, 5, -1), Some(5), "the first attempt failed");
         periodic.compacted(11 * step);
         assert_eq!(periodic.sample(12 * step, 6, -1), None);
     }
 
     #[test]
-    fn after_a_quiet_time_nothing_is_waited_for_but_the_retention() {
+    fn after_an_idle_period_compaction_waits_only_for_the_retention() {
         let mut world = World::new(10 * MINUTE_MS);
         world.pass(60, true, |_| 7);
-        assert_eq!(world.done, [(10, 7)], "there is nothing new to give up");
+        assert_eq!(world.done, [(10, 7)], "there is nothing new to compact");
         world.pass(30, true, |minute| if minute < 63 { 7 } else { 8 });
         assert_eq!(world.done[1..], [(73, 8)]);
     }
 
     #[test]
-    fn samples_do_not_pile_up() {
+    fn number_of_samples_is_bounded() {
         let mut periodic = Periodic::new(HOUR_MS);
         for now in 0..10_000 {
             periodic.sample(now * periodic.sample_every_ms(), now as i64, -1);
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn the_shortest_retention_has_a_pause() {
+    fn shortest_retention_has_a_nonzero_interval() {
         assert_eq!(Periodic::new(0).sample_every_ms(), 1);
     }
 }

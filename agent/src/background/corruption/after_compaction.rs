@@ -39,7 +39,7 @@ async fn follow(member: &Member, every: Duration) {
         match look(member, &mut open).await {
             Ok(Some(revision)) => done = revision,
             Ok(None) => {}
-            Err(error) => tracing::warn!(%error, "could not compare after a compaction"),
+            Err(error) => tracing::warn!(%error, "cannot compare hashes after a compaction"),
         }
     }
 }

@@ -28,7 +28,7 @@ mod tests {
     /// The initial check once asked one after the other: a member whose two neighbours were switched
     /// off waited ten minutes before it served.
     #[tokio::test(start_paused = true)]
-    async fn members_that_never_answer_cost_the_limit_once() {
+    async fn unresponsive_members_share_one_timeout() {
         const LIMIT: Duration = Duration::from_secs(10);
         let begin = Instant::now();
         let answers = ask_all((1..=5).map(MemberId), LIMIT, |id| async move {

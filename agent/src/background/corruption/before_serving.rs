@@ -25,9 +25,9 @@ const ASK_PAUSE: Duration = Duration::from_millis(500);
 /// This member's data differs from that of other members.
 #[derive(Debug, ThisError)]
 #[error(
-    "the data of this member ({own}) differs at revision {revision} from that of {others}, and no \
-     majority has what it has; replace this member, or start it without InitialCorruptCheck if the \
-     others are the ones that are wrong; its data stays untouched"
+    "data inconsistency: the hash of this member ({own}) at revision {revision} differs from that of \
+     {others}, and no majority shares it; replace this member, or start it without InitialCorruptCheck if \
+     the other members are the corrupt ones; the data was not modified"
 )]
 pub struct Differs {
     own: MemberId,
@@ -51,7 +51,7 @@ pub async fn check(node: &Node) -> anyhow::Result<()> {
         .collect();
     match judge(&voters(&node.members()), &hashes) {
         Agreement::Differ(wrong) if !wrong.contains(&node.member_id()) => {
-            tracing::error!(members = ?wrong, "hold other data than the majority, and this one");
+            tracing::error!(members = ?wrong, "data inconsistency: these members differ from the majority, which includes this member");
             Ok(())
         }
         Agreement::Differ(_) | Agreement::NoMajority => Err(Differs {
@@ -62,7 +62,7 @@ pub async fn check(node: &Node) -> anyhow::Result<()> {
         .into()),
         Agreement::Same => {
             let compared = hashes.len() - 1;
-            tracing::info!(compared, "no member that could be compared has other data");
+            tracing::info!(compared, "initial corruption check passed");
             Ok(())
         }
     }
@@ -86,9 +86,9 @@ async fn gather(node: &Node, own: HashKv, limit: Duration) -> BTreeMap<MemberId,
             match answer.unwrap_or(Err(Error::Timeout)) {
                 Ok(hash) if are_comparable(&hash, &own) => drop(hashes.insert(member, hash)),
                 Ok(_) | Err(Error::Compacted | Error::FutureRevision) => {
-                    tracing::info!(%member, "not at the same revision: not compared");
+                    tracing::info!(%member, "corruption check skipped a member that is at a different revision");
                 }
-                Err(error) => tracing::warn!(%member, %error, "not compared"),
+                Err(error) => tracing::warn!(%member, %error, "corruption check skipped a member that returned no hash"),
             }
         }
         let is_settled = judge(&voters(&members), &hashes) != Agreement::NoMajority
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_others_have_a_few_times_as_long_as_this_member_took() {
+    fn hash_timeout_is_a_multiple_of_the_local_hashing_time() {
         let seconds = Duration::from_secs;
         assert_eq!(answer_limit(Duration::ZERO), ANSWER_LIMIT_MIN);
         assert_eq!(answer_limit(seconds(20)), seconds(80));

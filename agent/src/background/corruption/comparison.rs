@@ -55,7 +55,7 @@ impl HashCheck {
                 Ok(hash) if are_comparable(&hash, &self.own) => drop(self.hashes.insert(*id, hash)),
                 // That member has compacted since; the next comparison covers it.
                 Ok(_) => {}
-                Err(error) => tracing::debug!(%id, %error, "no hash to compare with"),
+                Err(error) => tracing::debug!(%id, %error, "cannot get a member's hash for the corruption check"),
             }
         }
         self.hashes.retain(|id, _| ids.contains(id));
@@ -77,14 +77,15 @@ impl HashCheck {
             if suspect.0 == WHOLE_CLUSTER {
                 tracing::error!(
                     revision,
-                    "members hold different data and no majority agrees: the cluster refuses \
-                     requests; compare the members and restore a backup"
+                    "data inconsistency: the members' hashes differ and no majority agrees, so the cluster \
+                     rejects requests; compare the members and restore a backup"
                 );
             } else {
                 tracing::error!(
                     member = %suspect,
                     revision,
-                    "this member's data differs from the majority's: it is fenced; replace it"
+                    "data inconsistency: this member's data differs from the majority's, so it rejects \
+                     client requests; replace this member"
                 );
             }
             raise(member, suspect).await?;

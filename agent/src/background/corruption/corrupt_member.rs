@@ -36,7 +36,7 @@ pub async fn run(member: Arc<Member>) {
         member.node.stand_for_election(!is_fenced || is_needed);
         if is_fenced && current.is_self {
             match member.node.resign(&[]).await {
-                Ok(()) => tracing::warn!("this member is corrupt: leadership was given away"),
+                Ok(()) => tracing::warn!("transferred leadership because this member is corrupt"),
                 Err(error) => {
                     tracing::debug!(%error, "cannot transfer leadership; trying again");
                     member.node.waits().report(CORRUPT_LEADER, CORRUPT_LEADER_MESSAGE);
@@ -52,7 +52,7 @@ pub async fn run(member: Arc<Member>) {
             ended = alarms.changed() => if ended.is_err() { return },
             ended = leadership.changed() => if ended.is_err() { return },
             () = tokio::time::sleep(STAND_AFTER), if waits => {
-                tracing::warn!("this member is corrupt and stands: nobody else has been elected");
+                tracing::warn!("this member is corrupt but campaigns because no other member was elected leader");
                 is_needed = true;
             }
         }

@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn the_majority_of_all_voters_is_right() {
+    fn hash_of_the_majority_of_all_voters_wins() {
         for (voters, of, agreement) in [
             (3, &[7, 7, 7][..], Agreement::Same),
             (3, &[7, 7], Agreement::Same),
@@ -79,14 +79,14 @@ mod tests {
     }
 
     #[test]
-    fn a_learner_is_judged_and_has_no_say() {
+    fn learner_is_checked_but_does_not_count_toward_the_majority() {
         let voters = [1, 2, 3].map(MemberId);
         assert_eq!(judge(&voters, &hashes(&[7, 7, 7, 8])), differ(&[4]));
         assert_eq!(judge(&voters, &hashes(&[7, 8, 9, 8])), Agreement::NoMajority);
     }
 
     #[test]
-    fn hashes_of_different_revisions_or_compactions_say_nothing() {
+    fn hashes_of_different_revisions_or_compactions_are_not_comparable() {
         let one = HashKv { hash: 1, compact_revision: 5, hash_revision: 9 };
         assert!(are_comparable(&one, &HashKv { hash: 2, ..one }));
         assert!(!are_comparable(&one, &HashKv { compact_revision: 6, ..one }));

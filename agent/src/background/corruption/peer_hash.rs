@@ -46,7 +46,7 @@ impl Hashing {
         mut question: Bytes,
     ) -> Result<Bytes, Error> {
         if question.len() != QUESTION_BYTES {
-            return Err(Error::Internal("malformed question for a hash".to_owned()));
+            return Err(Error::Internal("malformed hash request".to_owned()));
         }
         let revision = question.get_i64_le();
         let store = store.ok_or(Error::Stopped)?;
@@ -85,7 +85,7 @@ fn encode(digest: HashKv) -> Bytes {
 
 fn decode(mut answer: Bytes) -> Result<HashKv, Error> {
     if answer.len() != ANSWER_BYTES {
-        return Err(Error::Internal("malformed hash from a member".to_owned()));
+        return Err(Error::Internal("malformed hash response from a member".to_owned()));
     }
     Ok(HashKv {
         hash: answer.get_u32_le(),
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_hash_travels_and_a_question_that_is_none_is_refused() {
+    async fn hash_round_trips_and_malformed_request_is_rejected() {
         let digest = HashKv { hash: u32::MAX, compact_revision: -1, hash_revision: i64::MAX };
         let encoded = encode(digest);
         assert_eq!(decode(encoded.clone()), Ok(digest));

@@ -19,7 +19,7 @@ pub async fn run(member: Arc<Member>, every: Option<Duration>) {
             continue;
         }
         if let Err(error) = compare(&member).await {
-            tracing::warn!(%error, "could not compare the members' data; trying again later");
+            tracing::warn!(%error, "periodic corruption check failed; retrying later");
         }
     }
 }

@@ -6,34 +6,35 @@ use super::{COUNT, Flag, Kind};
 #[rustfmt::skip]
 pub(super) const FEATURES: &[Flag] = &[
     Flag::new("corrupt-check-time", Kind::Duration, "0s", Works,
-        "How often members compare their data; 0 means never."),
+        "Interval between corruption checks across members; 0 disables them."),
     Flag::new("compact-hash-check-time", Kind::Duration, "1m", Works,
-        "How often the leader compares hashes taken at compactions."),
+        "Interval at which the leader compares the members' compaction hashes."),
     Flag::new("compaction-batch-limit", COUNT, "1000", Works,
-        "Revisions removed in one step of a compaction."),
+        "Maximum revisions deleted in one compaction batch."),
     Flag::new("compaction-sleep-interval", Kind::Duration, "10ms", Works,
-        "Pause between two steps of a compaction."),
+        "Pause between compaction batches."),
     Flag::new("watch-progress-notify-interval", Kind::Duration, "10m", Works,
-        "How often an idle watch that asked for it is told the revision."),
+        "Interval between progress notifications for idle watches that request them."),
     Flag::new("warning-apply-duration", Kind::Duration, "100ms", Works,
-        "Applying a batch of commands for longer is logged as slow; 0 means never."),
+        "Log a warning if applying a batch of entries takes longer than this; 0 disables the warning."),
     Flag::new("bootstrap-defrag-threshold-megabytes", COUNT, "0",
-        Ignored("freed pages are reused, the database needs no defragmentation"),
-        "Free space at the start beyond which the database is rewritten."),
+        Ignored("free pages are reused, so the database needs no defragmentation"),
+        "Defragment at startup if that frees at least this many megabytes."),
     Flag::new("max-learners", COUNT, "1", Works,
-        "Members without a vote the cluster may have at a time."),
+        "Maximum number of learners in the cluster."),
     Flag::new("downgrade-check-time", Kind::Duration, "5s", Works,
-        "How often the leader looks whether a downgrade is complete."),
+        "Interval at which the leader checks whether a downgrade is complete."),
     Flag::new("snapshot-catchup-entries", COUNT, "100000", Works,
-        "Log entries kept beyond those the database holds, while a member lags or is away."),
+        "Raft log entries to keep after they are in the database, so that a slow or unreachable member can \
+         catch up."),
 ];
 
 #[rustfmt::skip]
 pub(super) const UNSAFE: &[Flag] = &[
     Flag::new("force-new-cluster", Kind::Bool, "false", Works,
-        "Start as the only member of the cluster, with all data: for once, when the others are \
-         lost for good. quorate recover is the safer way."),
+        "Start as a single-member cluster with the existing data. Use once, when the other members are \
+         permanently lost. quorate recover is safer."),
     Flag::new("unsafe-no-fsync", Kind::Bool, "false",
-        Ignored("every write is on disk before it is answered"),
-        "Answer before writes are on disk."),
+        Ignored("every write is fsynced before it is acknowledged"),
+        "Acknowledge writes without fsync."),
 ];

@@ -115,8 +115,8 @@ impl Group {
             Self::Features => "Features",
             Self::Unsafe => "Unsafe",
             Self::General => "General",
-            Self::Quorate => "Quorate's own",
-            Self::Older => "Names from older lines of etcd",
+            Self::Quorate => "Quorate extensions",
+            Self::Older => "Flags from older etcd releases",
         }
     }
 }
@@ -187,7 +187,7 @@ mod tests {
     use crate::config::value::Value;
 
     #[test]
-    fn every_name_is_there_once() {
+    fn flag_names_are_unique() {
         let mut seen = HashSet::new();
         for flag in all() {
             assert!(seen.insert(flag.name), "--{} is defined twice", flag.name);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn every_default_is_a_value_of_its_kind() {
+    fn every_default_parses_as_the_type_of_its_flag() {
         for flag in all().filter(|flag| !flag.default.is_empty()) {
             let parsed = Value::parse(flag.kind, flag.default);
             assert!(parsed.is_ok(), "--{}: {parsed:?}", flag.name);
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn every_alias_names_a_flag_of_its_kind_that_is_no_alias() {
+    fn every_alias_points_to_a_real_flag_of_the_same_type() {
         for flag in all() {
             if let Status::AliasOf(name) = flag.status {
                 let target = find(name).unwrap_or_else(|| panic!("--{}: no --{name}", flag.name));
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn every_flag_explains_itself_in_a_sentence() {
+    fn every_flag_has_a_help_sentence() {
         for flag in all() {
             assert!(flag.help.ends_with('.') && flag.help.len() > 15, "--{}", flag.name);
         }

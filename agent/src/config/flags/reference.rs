@@ -112,7 +112,7 @@ fn names<'a>(parts: &[&'a str]) -> BTreeSet<&'a str> {
 }
 
 #[test]
-fn every_flag_of_every_line_of_etcd_is_in_the_tables() {
+fn every_flag_of_every_etcd_release_is_in_the_tables() {
     for (line, parts) in LINES {
         let unknown: Vec<_> = names(parts)
             .into_iter()
@@ -124,7 +124,7 @@ fn every_flag_of_every_line_of_etcd_is_in_the_tables() {
 
 /// A flag that is neither etcd's nor marked as ours is a typo, here or in the tables.
 #[test]
-fn every_flag_in_the_tables_is_etcds_or_said_to_be_our_own() {
+fn every_flag_is_from_etcd_or_listed_as_an_extension() {
     let parts: Vec<&str> = LINES.iter().flat_map(|(_, parts)| *parts).copied().collect();
     let etcds = names(&parts);
     for (group, flags) in GROUPS {

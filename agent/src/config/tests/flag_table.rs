@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn the_first_line_of_the_version_is_etcds() {
+fn version_output_starts_with_the_etcd_version() {
     for args in [["--version"], ["-version"], ["--version=true"]] {
         let text = printed(&args);
         let mut lines = text.lines();
@@ -13,7 +13,7 @@ fn the_first_line_of_the_version_is_etcds() {
 }
 
 #[test]
-fn help_names_every_flag_under_its_group() {
+fn help_lists_every_flag_and_group() {
     for args in [["--help"], ["-help"], ["-h"]] {
         let text = printed(&args);
         for flag in flags::all() {
@@ -27,17 +27,16 @@ fn help_names_every_flag_under_its_group() {
 }
 
 #[test]
-fn what_has_no_effect_is_accepted_with_a_warning() {
+fn ignored_and_deprecated_settings_are_accepted_with_a_warning() {
     let cases = [
         (
             "--max-wals=7",
-            "flag --max-wals has no effect: log segments are recycled, their number follows \
-             --snapshot-count",
+            "flag --max-wals has no effect: WAL segments are recycled, and --snapshot-count determines their \
+             number",
         ),
         (
             "--experimental-compaction-batch-limit=9",
-            "flag --experimental-compaction-batch-limit is an earlier name: use \
-             --compaction-batch-limit",
+            "flag --experimental-compaction-batch-limit is deprecated: use --compaction-batch-limit",
         ),
     ];
     for (arg, warning) in cases {
@@ -51,7 +50,7 @@ fn what_has_no_effect_is_accepted_with_a_warning() {
 }
 
 #[test]
-fn a_feature_gate_is_another_name_of_its_flag() {
+fn feature_gate_is_an_alias_of_its_flag() {
     let gate = |args: &[&str], name: &str| {
         let gates = of_args(args).feature_gates;
         gates.iter().find(|gate| gate.name == name).map(|gate| gate.is_on)
@@ -67,16 +66,16 @@ fn a_feature_gate_is_another_name_of_its_flag() {
     let warned = of_args(&["--feature-gates=PriorityRequest=true"]).warnings;
     assert_eq!(
         warned,
-        ["flag --feature-gates: PriorityRequest has no effect: no request is put before another"]
+        ["flag --feature-gates: PriorityRequest has no effect: requests are not prioritized"]
     );
 }
 
 #[test]
-fn a_bad_feature_gate_is_refused_in_a_line() {
+fn invalid_feature_gate_gives_a_one_line_error() {
     let refusals = [
         ("LeaseCheckpoint", "has no ="),
-        ("LeaseCheckpoint=maybe", "expected true or false for the gate LeaseCheckpoint"),
-        ("NoSuchGate=true", "there is no gate NoSuchGate; there are StopGRPCServiceOnDefrag, "),
+        ("LeaseCheckpoint=maybe", "expected true or false for feature gate LeaseCheckpoint"),
+        ("NoSuchGate=true", "unknown feature gate NoSuchGate; known gates: StopGRPCServiceOnDefrag, "),
     ];
     for (gates, reason) in refusals {
         let (line, code) = refused(&[&format!("--feature-gates={gates}")], &[], &[]);
@@ -86,7 +85,7 @@ fn a_bad_feature_gate_is_refused_in_a_line() {
     let flag = "--experimental-stop-grpc-service-on-defrag=false";
     let gate = "--feature-gates=StopGRPCServiceOnDefrag=true";
     let (line, code) = refused(&[flag, gate], &[], &[]);
-    let expected = "flag --experimental-stop-grpc-service-on-defrag and the gate \
-                    StopGRPCServiceOnDefrag of --feature-gates are one setting: keep the gate";
+    let expected = "flag --experimental-stop-grpc-service-on-defrag and the feature gate StopGRPCServiceOnDefrag in \
+     --feature-gates are the same setting: keep only the feature gate";
     assert_eq!((line.as_str(), code), (expected, 1));
 }

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn each_way_is_read_from_its_flags() {
+fn each_discovery_method_is_read_from_its_flags() {
     assert_eq!(
         of_args(&["--discovery=", "--initial-cluster=default=http://localhost:2380"]).discovery,
         None
@@ -30,7 +30,7 @@ fn each_way_is_read_from_its_flags() {
 }
 
 #[test]
-fn what_does_not_go_together_is_told() {
+fn conflicting_or_incomplete_discovery_flags_are_rejected() {
     for (args, expected) in [
         (
             &["--discovery=http://a:1/t", "--discovery-srv=b"][..],
@@ -48,13 +48,13 @@ fn what_does_not_go_together_is_told() {
 }
 
 #[test]
-fn a_proxy_has_the_flags_of_a_member() {
+fn proxy_mode_is_configured_with_member_flags() {
     let config = of_args(&["--proxy=readonly", "--proxy-refresh-interval=0"]);
     assert_eq!(config.proxy.mode, ProxyMode::ReadOnly);
-    assert_eq!(config.proxy.refresh, Duration::from_millis(100), "more often is a load");
+    assert_eq!(config.proxy.refresh, Duration::from_millis(100), "the refresh interval has a lower bound");
     assert_eq!(of_args(&[]).proxy.mode, ProxyMode::Off);
     let Ok(Request::Start(config)) = run(&["discovery", "--name=a"], &[], &[]) else {
-        panic!("it is one")
+        panic!("expected proxy settings")
     };
     assert!(config.web.discovery && !of_args(&[]).web.discovery);
 }

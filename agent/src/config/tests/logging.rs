@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn log_rotation_is_etcds_json() {
+fn log_rotation_accepts_etcd_json() {
     assert_eq!(of_args(&["--log-outputs=q.log"]).log.rotation, None);
     let rotated = |json: &str| {
         let json = format!("--log-rotation-config-json={json}");
@@ -26,7 +26,7 @@ fn log_rotation_is_etcds_json() {
 }
 
 #[test]
-fn log_rotation_that_cannot_be_is_refused_in_a_line() {
+fn invalid_log_rotation_gives_a_one_line_error() {
     let on = "--enable-log-rotation";
     for outputs in ["--log-outputs=stderr", "--log-outputs=a.log,b.log"] {
         let (line, code) = refused(&[on, outputs], &[], &[]);
@@ -44,7 +44,7 @@ fn log_rotation_that_cannot_be_is_refused_in_a_line() {
 }
 
 #[test]
-fn outputs_of_the_log_may_be_many_and_the_journal_is_one() {
+fn log_outputs_accept_several_values_including_the_journal() {
     let log = of_args(&["--log-outputs=systemd/journal,stdout,/var/log/q"]).log;
     assert_eq!(
         log.outputs,
@@ -54,7 +54,7 @@ fn outputs_of_the_log_may_be_many_and_the_journal_is_one() {
 
 /// Regression: the member creates that folder itself, and then rejected the partly created directory.
 #[test]
-fn a_log_directory_in_the_members_own_folder_is_refused_at_once() {
+fn wal_dir_inside_the_member_directory_is_rejected() {
     let here = std::env::current_dir().unwrap();
     for (data_dir, wal_dir) in [
         ("/var/lib/q", "/var/lib/q/member"),
@@ -65,7 +65,7 @@ fn a_log_directory_in_the_members_own_folder_is_refused_at_once() {
     ] {
         let args = [format!("--data-dir={data_dir}"), format!("--wal-dir={wal_dir}")];
         let (line, code) = refused(&[&args[0], &args[1]], &[], &[]);
-        let expected = "is in the folder that the member makes for itself";
+        let expected = "is inside the member subdirectory";
         assert!(line.starts_with("flag --wal-dir: ") && line.contains(expected), "{line}");
         assert_eq!(code, 1);
     }

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn an_empty_data_directory_needs_a_fitting_initial_cluster() {
+fn empty_data_directory_needs_a_matching_initial_cluster() {
     let cases: [(&[&str], &str); 4] = [
         (
             &["--name=a", "--initial-cluster=b=http://localhost:2380"],
@@ -43,9 +43,9 @@ fn a_joining_member_need_not_repeat_its_addresses() {
 }
 
 #[test]
-fn seeds_make_a_member_join_by_itself() {
+fn join_seeds_enable_automatic_join() {
     assert_eq!(of_args(&["--initial-cluster-state=existing"]).join, None);
-    assert_eq!(of_args(&["--join-seeds=", "--join-seeds-file="]).join, None, "empty is not given");
+    assert_eq!(of_args(&["--join-seeds=", "--join-seeds-file="]).join, None, "an empty value means unset");
     let config = of_args(&["--name=a", "--join-seeds=http://b:2380,http://a:2380"]);
     let urls = Url::parse_list("http://a:2380,http://b:2380").unwrap();
     assert_eq!(config.join, Some(JoinSeeds { urls, file: None }));
@@ -59,20 +59,20 @@ fn seeds_make_a_member_join_by_itself() {
 }
 
 #[test]
-fn one_that_joins_by_seeds_need_not_be_listed() {
+fn member_with_join_seeds_need_not_be_in_initial_cluster() {
     let existing = ["--name=a", "--initial-cluster-state=existing"];
     let (seeds, others) = ("--join-seeds=http://b:1", "--initial-cluster=b=http://b:1");
     let check = |more: &[&str]| of_args(&[&existing[..], more].concat()).check_bootstrap();
     assert_eq!(check(&[seeds]), Ok(()));
     assert_eq!(check(&[seeds, "--initial-cluster="]), Ok(()));
     assert_eq!(check(&[seeds, others]), Ok(()));
-    assert!(check(&[others]).is_err(), "without seeds the rule is etcd's");
+    assert!(check(&[others]).is_err(), "without seeds, etcd's rule applies");
     let founding = of_args(&["--name=a", seeds, others]).check_bootstrap();
-    assert!(founding.is_err(), "a founder is listed, seeds or not");
+    assert!(founding.is_err(), "an initial member must be listed even with seeds");
 }
 
 #[test]
-fn check_reads_what_a_start_would_and_starts_nothing() {
+fn check_parses_the_same_configuration_as_a_start() {
     let checked = |args: &[&str], variables: &[(&str, &str)]| run(args, variables, &[]);
     match checked(&["check", "--name=a"], &[("ETCD_DATA_DIR", "d")]) {
         Ok(Request::Check(config)) => {
@@ -94,7 +94,7 @@ fn check_reads_what_a_start_would_and_starts_nothing() {
 }
 
 #[test]
-fn the_admin_command_finds_the_socket_where_the_member_does() {
+fn admin_command_finds_the_socket_in_the_member_configuration() {
     let variables = [("ETCD_ADMIN_SOCKET", "/run/admin.sock"), ("ETCD_HEARTBEAT_INTERVAL", "x")];
     match run(&["admin", "status"], &variables, &[]) {
         Ok(Request::Admin(command)) => {
@@ -103,12 +103,12 @@ fn the_admin_command_finds_the_socket_where_the_member_does() {
         other => panic!("{other:?}"),
     }
     let (line, code) = refused(&["admin", "status"], &[("ETCD_ADMIN_SOCKET", "")], &[]);
-    let expected = "which member? name its socket with --socket or ETCD_ADMIN_SOCKET";
+    let expected = "no admin socket is configured; set --socket or ETCD_ADMIN_SOCKET";
     assert_eq!((line.as_str(), code), (expected, 2));
 }
 
 #[test]
-fn a_witness_decides_the_founding_under_boot_and_is_not_silently_ignored_without() {
+fn witness_controls_bootstrap_under_boot_and_causes_a_warning_otherwise() {
     let policy = |flags: &[&str]| match run(&[&["boot"], flags].concat(), &[], &[]) {
         Ok(Request::Start(config)) => Some(config.bootstrap_policy),
         _ => None,

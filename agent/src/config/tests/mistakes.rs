@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn each_mistake_on_the_line_gets_its_line() {
+fn each_command_line_mistake_has_its_own_error() {
     let cases: &[(&[&str], u8, &str)] = &[
         (&["--bogus"], 2, "flag provided but not defined: --bogus; quorate --help lists the flags"),
         (
@@ -75,8 +75,8 @@ fn each_mistake_on_the_line_gets_its_line() {
         (
             &["--listen-peer-urls=https://127.0.0.1:1"],
             1,
-            "flag --listen-peer-urls has https://127.0.0.1:1, and no certificate is given for it: \
-             give --peer-cert-file and --peer-key-file, or --peer-auto-tls",
+            "flag --listen-peer-urls has https://127.0.0.1:1, but no TLS certificate is configured for it: \
+             set --peer-cert-file and --peer-key-file, or --peer-auto-tls",
         ),
         (
             &["--listen-metrics-urls=unix://a:1"],
@@ -93,8 +93,8 @@ fn each_mistake_on_the_line_gets_its_line() {
         (
             &["--advertise-client-urls=http://:1"],
             2,
-            "invalid value \"http://:1\" for flag --advertise-client-urls: expected a host that \
-             others can reach in http://:1",
+            "invalid value \"http://:1\" for flag --advertise-client-urls: expected a reachable host in \
+             http://:1",
         ),
         (
             &["--initial-cluster=a"],
@@ -111,8 +111,8 @@ fn each_mistake_on_the_line_gets_its_line() {
         (
             &["--auto-compaction-mode=revision", "--auto-compaction-retention=1h"],
             2,
-            "invalid value \"1h\" for flag --auto-compaction-retention: expected a number of \
-             revisions, as --auto-compaction-mode says",
+            "invalid value \"1h\" for flag --auto-compaction-retention: expected a number of revisions, \
+             because --auto-compaction-mode is revision",
         ),
         (
             &["--log-level=loud"],
@@ -123,7 +123,8 @@ fn each_mistake_on_the_line_gets_its_line() {
         (
             &["--log-outputs=default,stdout"],
             2,
-            "invalid value \"default,stdout\" for flag --log-outputs: default stands alone",
+            "invalid value \"default,stdout\" for flag --log-outputs: default cannot be combined with other \
+             outputs",
         ),
         (
             &["--log-outputs="],
@@ -139,8 +140,8 @@ fn each_mistake_on_the_line_gets_its_line() {
         (
             &["--max-learners=2", "--experimental-max-learners=3"],
             1,
-            "flag --experimental-max-learners and flag --max-learners are two names of one \
-             setting and have different values; keep flag --max-learners",
+            "flag --experimental-max-learners and flag --max-learners are the same setting but have \
+             different values; keep only flag --max-learners",
         ),
     ];
     for (args, code, line) in cases {
@@ -149,19 +150,19 @@ fn each_mistake_on_the_line_gets_its_line() {
 }
 
 #[test]
-fn each_mistake_in_the_environment_gets_its_line() {
+fn each_environment_mistake_has_its_own_error() {
     let conflict = "environment variable ETCD_NAME conflicts with flag --name: unset one of them \
                     (a variable never overrides a flag, and is not silently ignored)";
     assert_eq!(refused(&["--name=a"], &[("ETCD_NAME", "a")], &[]), (conflict.to_owned(), 1));
     let value = "invalid value \"x\" for environment variable ETCD_HEARTBEAT_INTERVAL: expected a \
                  whole number of milliseconds";
     assert_eq!(refused(&[], &[("ETCD_HEARTBEAT_INTERVAL", "x")], &[]), (value.to_owned(), 1));
-    let half = "environment variable ETCD_CERT_FILE needs --key-file beside it";
+    let half = "environment variable ETCD_CERT_FILE also requires --key-file";
     assert_eq!(refused(&[], &[("ETCD_CERT_FILE", "x")], &[]), (half.to_owned(), 1));
 }
 
 #[test]
-fn each_mistake_in_the_file_gets_its_line() {
+fn each_config_file_mistake_has_its_own_error() {
     let cases = [
         (
             "heartbeat-interval: abc\n",
@@ -170,12 +171,11 @@ fn each_mistake_in_the_file_gets_its_line() {
         ),
         (
             "name: {a: b}\n",
-            "invalid value \"{a: b}\" for key name in q.yaml: expected one plain value or a list of \
-             them",
+            "invalid value \"{a: b}\" for key name in q.yaml: expected a scalar or a list of scalars",
         ),
         (
             "peer-transport-security:\n  cert-file: x\n",
-            "key peer-transport-security.cert-file in q.yaml needs --peer-key-file beside it",
+            "key peer-transport-security.cert-file in q.yaml also requires --peer-key-file",
         ),
         (
             "peer-transport-security:\n  allowed-cn: [x]\n  allowed-hostname: y\n",
@@ -187,7 +187,7 @@ fn each_mistake_in_the_file_gets_its_line() {
             "client-transport-security: 3\n",
             "invalid value \"3\" for key client-transport-security in q.yaml: expected a mapping",
         ),
-        ("- a\n", "config file q.yaml: expected flag names with their values, as in name: node-1"),
+        ("- a\n", "config file q.yaml: expected a mapping of flag names to values, such as name: node-1"),
         (
             "quota-backend-bytes: 8GB\n",
             "invalid value \"8GB\" for key quota-backend-bytes in q.yaml: expected a whole number, \
@@ -204,6 +204,6 @@ fn each_mistake_in_the_file_gets_its_line() {
     let missing = refused(&["--config-file=none"], &[], &[]);
     assert_eq!(
         missing,
-        ("config file none: there is no such file; name it from / on".to_owned(), 1)
+        ("config file none: no such file; check the path, or use an absolute path".to_owned(), 1)
     );
 }

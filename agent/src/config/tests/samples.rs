@@ -6,7 +6,7 @@ use super::*;
 const OURS: &str = include_str!("../../../../deploy/quorate.yaml");
 
 #[test]
-fn our_own_sample_starts_one_member_on_loopback() {
+fn packaged_config_starts_one_member_on_loopback() {
     let config = of_file(OURS);
     assert_eq!(config.warnings, [""; 0]);
     assert_eq!(config.check_bootstrap(), Ok(()));
@@ -17,13 +17,13 @@ fn our_own_sample_starts_one_member_on_loopback() {
 }
 
 #[test]
-fn one_line_of_our_sample_turns_self_healing_on_for_a_start_and_a_check() {
+fn one_line_in_the_packaged_config_enables_self_healing_for_start_and_check() {
     assert!(!of_file(OURS).boot.is_on);
     let text = OURS.replace("#self-healing: true", "self-healing: true");
     let files = [("q.yaml", text.as_str())];
     let booted = config(&["boot", "--config-file=q.yaml"], &[], &files);
     let Ok(Request::Check(checked)) = run(&["check", "--config-file=q.yaml"], &[], &files) else {
-        panic!("the check is refused");
+        panic!("quorate check rejected the configuration");
     };
     for config in [of_file(&text), *checked] {
         assert!(config.boot.is_on && config.join.is_some() && config.warnings.is_empty());
@@ -51,7 +51,7 @@ fn admin_commands_default_to_the_socket_of_the_packaged_service() {
 /// In the sample, a commented-out setting follows `#` directly, or after two spaces in a section; prose
 /// follows one space.
 #[test]
-fn every_setting_that_our_sample_proposes_is_known() {
+fn every_commented_setting_in_the_packaged_config_is_valid() {
     let taken_up = |line: &str| {
         let setting = line.strip_prefix('#').filter(|rest| {
             let indent = rest.len() - rest.trim_start().len();
@@ -62,22 +62,22 @@ fn every_setting_that_our_sample_proposes_is_known() {
     let text: String = OURS.lines().map(taken_up).collect();
     assert!(text.contains("\n  cert-file: ") && text.contains("\nlog-level: "), "{text}");
     let settings = file::parse("q.yaml", &|_| Ok(text.clone())).unwrap();
-    let warning = "initial-cluster stands more than once in q.yaml: the last one counts";
+    let warning = "initial-cluster appears more than once in q.yaml: the last value is used";
     assert_eq!(settings.warnings, [warning]);
 }
 
 #[test]
-fn of_what_stands_twice_the_last_counts_and_that_is_said() {
+fn duplicate_key_uses_the_last_value_with_a_warning() {
     let text = "client-transport-security:\n  client-cert-auth: true\n  trusted-ca-file: a\n\
                 name: a\nclient-transport-security:\n  auto-tls: false\nname: b\n";
     let config = of_file(text);
     assert_eq!((config.name.as_str(), config.certificates.client.is_some()), ("b", false));
-    let said = config.warnings.iter().filter(|line| line.contains("stands more than once"));
+    let said = config.warnings.iter().filter(|line| line.contains("appears more than once"));
     assert_eq!(said.count(), 2, "{:?}", config.warnings);
 }
 
 #[test]
-fn numbers_are_texts_where_texts_are_meant() {
+fn numeric_looking_values_of_string_settings_are_kept_verbatim() {
     assert_eq!(of_file("initial-cluster-token: 2024.10\n").cluster_token, "2024.10");
     for name in ["853e1", "0123", "4_294", "yes", "2024-01-01", "0x10", "1.50"] {
         let config = of_file(&format!("name: {name}\n"));
@@ -87,7 +87,7 @@ fn numbers_are_texts_where_texts_are_meant() {
 }
 
 #[test]
-fn numbers_are_numbers_however_they_are_spelled() {
+fn numbers_are_accepted_in_every_yaml_notation() {
     for (text, bytes) in [
         ("8.589934592e+09", 8_589_934_592),
         ("4_294_967_296", 4_294_967_296),
@@ -104,7 +104,7 @@ fn numbers_are_numbers_however_they_are_spelled() {
 }
 
 #[test]
-fn words_count_in_any_case_and_so_do_keys() {
+fn keys_and_keywords_are_case_insensitive() {
     for word in ["no", "off", "False", "N"] {
         assert!(!of_file(&format!("pre-vote: {word}\n")).timing.pre_vote, "{word}");
     }
@@ -124,7 +124,7 @@ fn words_count_in_any_case_and_so_do_keys() {
 
 /// The keys and values of the file that etcd's releases carry as their sample, 3.5 and 3.7 together.
 #[test]
-fn the_values_of_etcds_own_sample_start_a_member() {
+fn etcd_sample_config_is_accepted() {
     let config = of_file(
         "name: 'default'\ndata-dir:\nwal-dir:\nsnapshot-count: 10000\nheartbeat-interval: 100\n\
          election-timeout: 1000\nquota-backend-bytes: 0\nlisten-peer-urls: http://localhost:2380\n\
@@ -151,7 +151,7 @@ fn the_values_of_etcds_own_sample_start_a_member() {
 }
 
 #[test]
-fn what_costs_nothing_to_go_without_stops_no_start() {
+fn harmless_unsupported_settings_only_cause_a_warning() {
     for setting in [
         "enable-pprof: true",
         "unsafe-no-fsync: true",
@@ -167,7 +167,7 @@ fn what_costs_nothing_to_go_without_stops_no_start() {
 }
 
 #[test]
-fn numbers_nobody_can_mean_give_way_with_a_warning() {
+fn out_of_range_numbers_are_replaced_with_a_warning() {
     let config = of_file(
         "snapshot-count: 0\nbcrypt-cost: 99\nmax-concurrent-streams: 0\nmax-request-bytes: \
          4294967296\nself-signed-cert-validity: 0\nexperimental-watch-progress-notify-interval: 0\n\
@@ -179,18 +179,18 @@ fn numbers_nobody_can_mean_give_way_with_a_warning() {
     assert_eq!(config.watch_progress_interval, Duration::from_secs(600));
     assert_eq!(config.tuning.compaction_rows_max, 1000);
     assert_eq!(config.downgrade_check, Duration::from_secs(5));
-    let warning = "key bcrypt-cost in q.yaml: 99 is out of range, 10 is used".to_owned();
+    let warning = "key bcrypt-cost in q.yaml: 99 is out of range, using 10".to_owned();
     assert!(config.warnings.contains(&warning), "{:?}", config.warnings);
 
     let config = of_file("max-txn-ops: 0\nmax-learners: 0\n");
     assert_eq!((config.limits.txn_ops_max, config.limits.learners_max), (0, 0));
-    let warning = "key max-txn-ops in q.yaml: 0 refuses every transaction that does something; \
-                   leave it out for 128";
+    let warning = "key max-txn-ops in q.yaml: 0 rejects every non-empty transaction; omit the setting to use the default, \
+     128";
     assert_eq!(config.warnings, [warning]);
 }
 
 #[test]
-fn misspelled_names_are_told_with_the_right_one() {
+fn misspelled_keys_and_variables_get_a_suggestion() {
     assert_eq!(
         of_file("data_dir: /x\npeer-transport-security:\n  certfile: c\n").warnings,
         [
@@ -207,17 +207,17 @@ fn misspelled_names_are_told_with_the_right_one() {
 }
 
 #[test]
-fn a_file_of_variables_may_come_from_windows_or_keep_its_quotes() {
+fn environment_values_with_crlf_or_quotes_are_handled() {
     let config = config_of(&[("ETCD_NAME", "a\r"), ("ETCD_HEARTBEAT_INTERVAL", "50\r")]);
     assert_eq!((config.name.as_str(), config.timing.heartbeat_ms), ("a", 50));
     let warnings = config_of(&[("ETCD_DATA_DIR", "\"/x\"")]).warnings;
-    assert!(warnings[0].ends_with("leave them out"), "{warnings:?}");
+    assert!(warnings[0].ends_with("remove them"), "{warnings:?}");
     let (line, _) = refused(&[], &[("ETCD_HEARTBEAT_INTERVAL", "'50'")], &[]);
-    assert!(line.ends_with("milliseconds; leave the quotes out"), "{line}");
+    assert!(line.ends_with("milliseconds; remove the quotes"), "{line}");
 }
 
 #[test]
-fn what_looks_like_a_space_is_told_with_the_remedy() {
+fn tabs_and_no_break_spaces_get_a_hint() {
     let text = "client-transport-security:\n\tcert-file: c\n";
     let (line, _) = refused(&["--config-file=q.yaml"], &[], &[("q.yaml", text)]);
     assert!(
@@ -226,20 +226,20 @@ fn what_looks_like_a_space_is_told_with_the_remedy() {
     );
     assert_eq!(of_file("name:\ta\t\n").name, "a");
     let (line, _) = refused(&["--config-file=q.yaml"], &[], &[("q.yaml", "name:\u{a0}a\nb: c\n")]);
-    assert!(line.ends_with("line 1 has a no-break space, type an ordinary one"), "{line}");
+    assert!(line.ends_with("line 1 has a no-break space, replace it with a normal space"), "{line}");
 }
 
 #[test]
-fn of_several_documents_the_first_counts_and_a_warning_says_so() {
+fn only_the_first_yaml_document_is_used_with_a_warning() {
     let config = of_file("---\nname: a\n---\nname: b\n");
     assert_eq!((config.name.as_str(), config.warnings.len()), ("a", 1));
 }
 
 #[test]
-fn who_listens_to_others_and_tells_them_localhost_is_warned() {
+fn listening_on_all_addresses_while_advertising_localhost_warns() {
     let config = of_file("listen-client-urls: http://0.0.0.0:2379\n");
-    let warning = "key listen-client-urls in q.yaml is for other machines, but clients there are \
-                   told to use localhost: give --advertise-client-urls";
+    let warning = "key listen-client-urls in q.yaml listens on all addresses, but localhost is advertised to clients: set \
+     --advertise-client-urls";
     assert_eq!(config.warnings, [warning]);
     let both = "listen-peer-urls: http://[::]:2380\ninitial-advertise-peer-urls: http://a:2380\n";
     assert!(of_file(both).warnings.is_empty());

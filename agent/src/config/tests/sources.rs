@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn without_flags_the_defaults_are_etcds() {
+fn defaults_match_etcd() {
     let config = of_args(&[]);
     assert_eq!(config.name, "default");
     assert_eq!(config.data_dir, Path::new("default.etcd"));
@@ -21,7 +21,7 @@ fn without_flags_the_defaults_are_etcds() {
 }
 
 #[test]
-fn gos_notations_mean_the_same() {
+fn go_flag_notations_are_equivalent() {
     let spellings: [&[&str]; 4] =
         [&["-name", "a"], &["--name", "a"], &["--name=a"], &["--name", "b", "-name=a"]];
     for args in spellings {
@@ -34,7 +34,7 @@ fn gos_notations_mean_the_same() {
 }
 
 #[test]
-fn a_name_makes_the_data_directory_and_the_founder() {
+fn name_determines_the_default_data_dir_and_initial_cluster() {
     let config = of_args(&["--name", "a", "--initial-advertise-peer-urls", "http://10.0.0.1:1"]);
     assert_eq!(config.data_dir, Path::new("a.etcd"));
     assert_eq!(config.founding_members[0].name, "a");
@@ -42,7 +42,7 @@ fn a_name_makes_the_data_directory_and_the_founder() {
 }
 
 #[test]
-fn variables_and_file_say_what_flags_say() {
+fn variables_and_config_file_are_equivalent_to_flags() {
     let by_flag = of_args(&["--name=a", "--heartbeat-interval=50", "--log-outputs=stdout,/tmp/l"]);
     let variables = [
         ("ETCD_NAME", "a"),
@@ -57,7 +57,7 @@ fn variables_and_file_say_what_flags_say() {
 }
 
 #[test]
-fn a_file_makes_flags_and_variables_ignored() {
+fn config_file_overrides_flags_and_variables() {
     let files = [("f", "name: of-file\n")];
     let variables = [("ETCD_NAME", "of-variable"), ("ETCD_HEARTBEAT_INTERVAL", "x")];
     let args = ["--config-file=f", "--election-timeout=x", "--name=of-flag"];
@@ -107,7 +107,7 @@ fn retention_is_hours_a_duration_or_revisions() {
 }
 
 #[test]
-fn numbers_have_their_meanings_at_the_edges() {
+fn boundary_values_have_their_special_meanings() {
     assert_eq!(of_args(&["--quota-backend-bytes=-1"]).limits.quota, Quota::Unlimited);
     assert_eq!(of_args(&["--quota-backend-bytes=0x10"]).limits.quota, Quota::Bytes(16));
     assert_eq!(of_args(&["--grpc-keepalive-interval=0"]).keepalive.interval, None);
@@ -135,7 +135,7 @@ fn disk_flags_reach_the_configuration() {
     assert_eq!(config.tuning.batch_interval, Duration::from_millis(7));
     assert_eq!((config.tuning.batch_rows_max, config.memory_lock), (3, true));
     assert!(!config.strict_reconfig_check);
-    assert_eq!(of_args(&["--wal-dir="]).wal_dir, None, "empty is not given");
+    assert_eq!(of_args(&["--wal-dir="]).wal_dir, None, "an empty value means unset");
 }
 
 #[test]

@@ -3,13 +3,13 @@
 use super::*;
 
 #[test]
-fn localhost_and_its_address_are_the_same_place() {
+fn localhost_equals_the_loopback_address() {
     let args = ["--name=a", "--initial-cluster=a=http://127.0.0.1:2380"];
     assert_eq!(of_args(&args).check_bootstrap(), Ok(()));
 }
 
 #[test]
-fn certificates_belong_to_the_port_they_are_named_for() {
+fn certificate_flags_apply_only_to_their_own_port() {
     let config = of_args(&[
         "--listen-client-urls=https://127.0.0.1:1",
         "--advertise-client-urls=https://127.0.0.1:1",
@@ -24,8 +24,8 @@ fn certificates_belong_to_the_port_they_are_named_for() {
         "--self-signed-cert-validity=3",
         "--tls-min-version=TLS1.3",
     ]);
-    let warning = "--peer-cert-allowed-cn keeps nobody out: who connects is not asked for a \
-                   certificate; give --peer-trusted-ca-file or --peer-client-cert-auth";
+    let warning = "--peer-cert-allowed-cn is not enforced because no client certificate is requested; set \
+     --peer-trusted-ca-file or --peer-client-cert-auth";
     assert_eq!(config.warnings, [warning]);
     let client = config.certificates.client.expect("given");
     let pair = KeyPair { cert: "c.pem".into(), key: "k.pem".into() };
@@ -42,7 +42,7 @@ fn certificates_belong_to_the_port_they_are_named_for() {
 }
 
 #[test]
-fn old_names_of_authorities_demand_certificates() {
+fn deprecated_ca_flags_require_client_certificates() {
     let config = of_args(&["--cert-file=c", "--key-file=k", "--ca-file=ca"]);
     let client = config.certificates.client.expect("given");
     assert!(client.names_users);
@@ -50,12 +50,12 @@ fn old_names_of_authorities_demand_certificates() {
 }
 
 #[test]
-fn a_certificate_that_serves_nothing_is_worth_a_warning() {
+fn unused_certificate_causes_a_warning() {
     let warnings = of_args(&["--cert-file=c", "--key-file=k", "--client-cert-auth"]).warnings;
-    let place = "--listen-client-urls has http://localhost:2379: connections there are plain";
+    let place = "--listen-client-urls has http://localhost:2379: connections to it are not encrypted";
     let expected = [
-        format!("{place}, the certificate of --cert-file is not used"),
-        format!("{place}, --client-cert-auth does not hold for them"),
+        format!("{place}, --cert-file is not used"),
+        format!("{place}, --client-cert-auth does not apply to them"),
     ];
     assert_eq!(warnings, expected);
     let warnings = of_args(&["--client-cert-auth", "--client-crl-file=x"]).warnings;
@@ -64,12 +64,12 @@ fn a_certificate_that_serves_nothing_is_worth_a_warning() {
 }
 
 #[test]
-fn what_tells_certificates_apart_where_none_is_asked_for_is_worth_a_warning() {
+fn certificate_restrictions_without_client_auth_cause_a_warning() {
     let listen = "--listen-peer-urls=https://127.0.0.1:1";
     let given = [listen, "--peer-cert-file=c", "--peer-key-file=k", "--peer-crl-file=x"];
     let of = |more: &[&str]| of_args(&[&given[..], more].concat()).warnings;
     let keeps_out = |warnings: Vec<String>| {
-        let told = warnings.into_iter().filter(|text| text.contains("keeps nobody out"));
+        let told = warnings.into_iter().filter(|text| text.contains("is not enforced"));
         told.map(|text| text.split(' ').next().unwrap_or_default().to_owned()).collect::<Vec<_>>()
     };
     let flags = ["--peer-crl-file", "--peer-cert-allowed-cn"];
@@ -113,7 +113,7 @@ fn unsupported_suites_are_skipped_with_one_warning() {
 }
 
 #[test]
-fn clients_may_come_in_by_a_file() {
+fn client_urls_may_be_unix_sockets() {
     let config = of_args(&[
         "--listen-client-urls=unix:///run/q.sock,http://127.0.0.1:1",
         "--advertise-client-urls=unix:///run/q.sock",

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn words_for_what_happens_anyway_are_left_out() {
+fn redundant_start_words_are_ignored() {
     for args in [
         &["start", "--name=a"][..],
         &["server", "--name", "a"],
@@ -17,14 +17,14 @@ fn words_for_what_happens_anyway_are_left_out() {
 }
 
 #[test]
-fn a_flag_with_nothing_behind_it_is_its_default_where_etcd_starts_with_that() {
+fn empty_flag_value_means_the_default_where_etcd_accepts_it() {
     let given = of_args(&["--log-level=", "--metrics=", "--auth-token=", "--name=default"]);
     assert_eq!(format!("{given:?}"), format!("{:?}", of_args(&["--name=default"])));
     assert!(refused(&["--quota-backend-bytes="], &[], &[]).0.contains("quota-backend-bytes"));
 }
 
 #[test]
-fn version_and_help_are_words_too() {
+fn version_and_help_work_as_subcommands() {
     assert_eq!(printed(&["version"]), printed(&["--version"]));
     assert_eq!(printed(&["help"]), printed(&["--help"]));
     assert_eq!(printed(&["check", "help"]), printed(&["--help"]));
@@ -33,19 +33,19 @@ fn version_and_help_are_words_too() {
 }
 
 #[test]
-fn other_words_are_answered_with_what_to_type() {
+fn unknown_arguments_get_a_hint() {
     for (args, remedy) in [
-        (&["etcdctl", "get", "a"][..], "type etcdctl get"),
-        (&["put", "a", "b"], "type etcdctl put"),
-        (&["member", "list"], "type etcdctl member"),
-        (&["status"], "type quorate admin status"),
-        (&["stop"], "type systemctl stop quorate"),
-        (&["name=a"], "type --name=..."),
-        (&["/etc/quorate.yaml"], "type --config-file /etc/quorate.yaml"),
+        (&["etcdctl", "get", "a"][..], "run etcdctl get"),
+        (&["put", "a", "b"], "run etcdctl put"),
+        (&["member", "list"], "run etcdctl member"),
+        (&["status"], "run quorate admin status"),
+        (&["stop"], "run systemctl stop quorate"),
+        (&["name=a"], "use --name=..."),
+        (&["/etc/quorate.yaml"], "use --config-file /etc/quorate.yaml"),
         (&["versoin"], "did you mean quorate version?"),
         (&["strat", "--name=a"], "did you mean quorate start?"),
         (&["--pre-vote", "no"], "join it to its flag, as in --pre-vote=no"),
-        (&["--name", "--data-dir", "/x"], "flag --name has taken --data-dir for its value"),
+        (&["--name", "--data-dir", "/x"], "flag --name took --data-dir as its value"),
     ] {
         let (line, code) = refused(args, &[], &[]);
         assert!(line.contains("is not a flag; ") && line.contains(remedy), "{args:?}: {line}");
@@ -54,7 +54,7 @@ fn other_words_are_answered_with_what_to_type() {
 }
 
 #[test]
-fn near_misses_of_flags_are_told_with_the_right_one() {
+fn misspelled_flags_get_a_suggestion() {
     for (given, meant) in [
         ("--data_dir=/x", "--data-dir"),
         ("--config=/x", "--config-file"),

@@ -1,4 +1,4 @@
-# No disks: a member's data goes with its pod. For caches, tests and demonstrations.
+# No persistent volumes: a member's data is deleted with its pod. For caches, tests and demonstrations.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-# For production: a node for each member, spread over zones, with room for archived data.
+# For production: a node for each member, spread over zones, with disk space for archived data.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

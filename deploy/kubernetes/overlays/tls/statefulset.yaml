@@ -17,7 +17,7 @@ spec:
             - {name: ETCD_PEER_KEY_FILE, value: /etc/quorate/peer/tls.key}
             - {name: ETCD_PEER_TRUSTED_CA_FILE, value: /etc/quorate/peer/ca.crt}
             - {name: ETCD_PEER_CLIENT_CERT_AUTH, value: "true"}
-            # A new pod connects before DNS has its address. Peers have an authority of their own instead.
+            # A new pod connects before DNS has its address. A separate peer CA restricts access instead.
             - {name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION, value: "true"}
           # Whole directories, without subPath: renewed certificates arrive without a restart.
           volumeMounts:
