@@ -15,7 +15,7 @@ use crate::failure::Failure;
 /// [`Failure::Child`] for a non-zero exit code, [`Failure::Other`] if the program cannot start or is killed by a
 /// signal.
 pub async fn run(words: &[OsString], variables: &[(&str, OsString)]) -> Result<(), Failure> {
-    let (program, arguments) = words.split_first().expect("a program is named");
+    let (program, arguments) = words.split_first().expect("the command is not empty");
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
     command.envs(variables.iter().map(|(name, value)| (name, value)));

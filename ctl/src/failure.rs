@@ -94,8 +94,8 @@ pub fn explained(error: &CallError) -> String {
         // A rejected certificate appears as either error, depending on whether the TLS alert is read before the next
         // write.
         let remedy = match why.contains("broken pipe") || why.contains("fatal alert") {
-            true => "does it speak TLS, or want a certificate? See --cacert, --cert and --key",
-            false => "is the cluster running, and --endpoints right?",
+            true => "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key",
+            false => "is the cluster running, and is --endpoints correct?",
         };
         return CallError::Late(format!("{why}{comma}{remedy}")).to_string();
     }
@@ -181,24 +181,24 @@ const CODES: [&str; 17] = [
 ];
 
 const REMEDIES: [(Known, &str); 15] = [
-    (Known::UserEmpty, "authentication is on: give --user NAME[:PASSWORD]"),
+    (Known::UserEmpty, "authentication is enabled: pass --user NAME[:PASSWORD]"),
     (Known::AuthFailed, "see --user and --password"),
-    (Known::PermissionDenied, "ask as another user, or have a role granted"),
-    (Known::RootUserNotExist, "first: user add root"),
+    (Known::PermissionDenied, "use another --user, or grant this user a role with the permission"),
+    (Known::RootUserNotExist, "run user add root first"),
     (
         Known::NoSpace,
         "delete keys and compact; the alarm clears itself (on etcd, also: defrag, alarm disarm)",
     ),
-    (Known::Compacted, "the history begins later: give a newer revision"),
-    (Known::NoLeader, "a majority of the members must run: see endpoint status --cluster"),
+    (Known::Compacted, "use a revision at or after the last compaction"),
+    (Known::NoLeader, "a quorum of members must be running: see endpoint status --cluster"),
     (Known::LeaseNotFound, "it has expired or was revoked: see lease list"),
     (Known::MemberNotFound, "see member list"),
-    (Known::BadLeaderTransferee, "give the id of another member that votes: see member list"),
-    (Known::MemberNotEnoughStarted, "start the members that were added before"),
+    (Known::BadLeaderTransferee, "pass the ID of another voting member: see member list"),
+    (Known::MemberNotEnoughStarted, "start the previously added members first"),
     (Known::Unhealthy, "try again when all members are connected"),
-    (Known::LearnerNotReady, "try again when it has caught up"),
-    (Known::RequestTooLarge, "see --max-request-bytes of the members"),
-    (Known::DuplicateKey, "a transaction changes each key once"),
+    (Known::LearnerNotReady, "try again when the learner has caught up"),
+    (Known::RequestTooLarge, "see the members' --max-request-bytes"),
+    (Known::DuplicateKey, "a transaction may modify each key only once"),
 ];
 
 #[cfg(test)]
@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_with_a_name_are_said_bare_and_others_with_their_code() {
+    fn known_errors_are_printed_bare_and_others_with_their_code() {
         let status = |code, message: &str| CallError::Status { code, message: message.to_owned() };
         let text = "etcdserver: member not found";
         assert_eq!(plain(&status(5, text)), text);
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn who_came_too_late_is_told_why() {
+    fn timeout_error_includes_its_cause() {
         let late = CallError::Late("a:1: Connection refused (os error 111)".to_owned());
         let text = explained(&late);
         assert!(text.starts_with("context deadline exceeded (a:1: Connection refused; "), "{text}");

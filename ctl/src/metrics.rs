@@ -20,7 +20,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(10);
 /// When the request fails or times out.
 pub async fn page(target: &Target, endpoint: &str) -> Result<String, String> {
     let page = timeout(ANSWER_MAX, fetch(target, endpoint)).await;
-    page.map_err(|_| format!("{endpoint} does not answer"))?.map_err(|error| error.to_string())
+    page.map_err(|_| format!("{endpoint} did not respond"))?.map_err(|error| error.to_string())
 }
 
 /// The values of all series of a metric, regardless of labels.
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_found_by_the_whole_name() {
+    fn metrics_are_matched_by_their_full_name() {
         let page = "# HELP a b\na 1.5e3\na{x=\"} \"} 2\na_total 7\nab{} 3\n";
         assert_eq!(values(page, "a").collect::<Vec<_>>(), [1500.0, 2.0]);
         assert_eq!(values(page, "none").count(), 0);

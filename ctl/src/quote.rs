@@ -28,14 +28,14 @@ fn push(text: &mut String, letter: char) {
         '\0'..='\x7f' => push_hex(text, letter as u8),
         _ if is_visible(letter) => text.push(letter),
         '\u{80}'..='\u{ffff}' => {
-            write!(text, "\\u{:04x}", letter as u32).expect("a string takes all")
+            write!(text, "\\u{:04x}", letter as u32).expect("writing to a string cannot fail")
         }
-        _ => write!(text, "\\U{:08x}", letter as u32).expect("a string takes all"),
+        _ => write!(text, "\\U{:08x}", letter as u32).expect("writing to a string cannot fail"),
     }
 }
 
 fn push_hex(text: &mut String, byte: u8) {
-    write!(text, "\\x{byte:02x}").expect("a string takes all");
+    write!(text, "\\x{byte:02x}").expect("writing to a string cannot fail");
 }
 
 /// Whether a character is printable. Rust exposes this only through `escape_debug`; a leading letter stops it from also
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cannot_be_seen_is_escaped() {
+    fn unprintable_characters_are_escaped() {
         let text = "k\u{1}\u{7f}\u{e9}e\u{301}\u{2028}\u{a0}\u{1f600} \"q\" \\\t";
         let expected = "\"k\\x01\\x7f\u{e9}e\u{301}\\u2028\\u00a0\u{1f600} \\\"q\\\" \\\\\\t\"";
         assert_eq!(quoted(text), expected);
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_quoted_is_read_back() {
+    fn quoting_round_trips() {
         let bytes = b"a\xff\x00\"\\\n\xe2\x80\xa8z";
         let text = quoted(bytes) + ") rest";
         assert_eq!(unquoted(text.as_bytes()), Some((bytes.to_vec(), &b") rest"[..])));
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn broken_quotes_are_none() {
+    fn malformed_quotes_are_rejected() {
         for text in
             [&b""[..], b"a", b"\"a", b"\"\\", b"\"\\x4\"", b"\"\\q\"", b"\"\\ud800\"", b"`a"]
         {

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_prefix_ends_behind_its_last_key() {
+    fn prefix_range_ends_after_its_last_key() {
         assert_eq!(after(b"a"), "b");
         assert_eq!(after(b"a\xff\xff"), "b");
         assert_eq!(after(b"\xff"), "\0");

@@ -95,7 +95,7 @@ impl Target {
         let client = Client::new(channels.collect::<Result<_, _>>()?);
         if let Some(token) = &self.token {
             let token = HeaderValue::from_str(token);
-            let token = token.map_err(|_| Failure::Arguments("--auth-jwt-token is none".into()))?;
+            let token = token.map_err(|_| Failure::Arguments("--auth-jwt-token contains invalid characters".into()))?;
             client.add_metadata("token", &token);
         }
         let session = Session::new(client, self);
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn brackets_around_the_list_go_and_those_of_ipv6_stay() {
+    fn list_brackets_are_stripped_and_ipv6_brackets_kept() {
         let plain = |list: &str| {
             without_brackets(&Vec::from_iter(list.split(',').map(str::to_owned))).join(",")
         };

@@ -102,6 +102,6 @@ impl<'a> Tenure<'a> {
 /// When the stream is broken.
 pub async fn renew(stream: &mut Stream, lease: i64) -> Result<LeaseKeepAliveResponse, CallError> {
     stream.send(encode(&LeaseKeepAliveRequest { id: lease }))?;
-    let message = stream.next().await?.ok_or(CallError::Reply("the renewals ended"))?;
-    LeaseKeepAliveResponse::decode(message).map_err(|_| CallError::Reply("it cannot be read"))
+    let message = stream.next().await?.ok_or(CallError::Reply("the lease keep-alive stream ended"))?;
+    LeaseKeepAliveResponse::decode(message).map_err(|_| CallError::Reply("cannot decode the response"))
 }

@@ -50,7 +50,7 @@ impl<'a> Watcher<'a> {
             match stream.next().await {
                 Ok(Some(message)) => {
                     let response = WatchResponse::decode(message);
-                    let response = response.map_err(|_| CallError::Reply("it cannot be read"))?;
+                    let response = response.map_err(|_| CallError::Reply("cannot decode the response"))?;
                     self.advance(&response);
                     if !response.created || response.canceled {
                         return Ok(response);
@@ -63,7 +63,7 @@ impl<'a> Watcher<'a> {
                 }
             }
         }
-        Err(CallError::Late("the connection broke too often".to_owned()))
+        Err(CallError::Late("the connection was lost too many times".to_owned()))
     }
 
     /// Requests a progress notification, which arrives as a response without events.
@@ -91,7 +91,7 @@ impl<'a> Watcher<'a> {
                 Err(error) => return Err(error),
             }
         }
-        Err(CallError::Late("no member is there".to_owned()))
+        Err(CallError::Late("no member is reachable".to_owned()))
     }
 
     /// Records the revision from which to resume.

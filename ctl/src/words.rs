@@ -19,7 +19,7 @@ pub fn split(line: &[u8]) -> Result<Vec<OsString>, String> {
                 Some(end) => {
                     let (word, _) = unquoted(rest).ok_or_else(|| {
                         let text = String::from_utf8_lossy(&rest[..end + 2]);
-                        format!("{text} has an escape that does not exist")
+                        format!("{text} contains an invalid escape sequence")
                     })?;
                     words.push(OsString::from_vec(word));
                     rest = &after[end + 1..];
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quotes_hold_words_together() {
+    fn quotes_group_words() {
         let cases: [(&[u8], &[&str]); 6] = [
             (b" put  a 1 ", &["put", "a", "1"]),
             (br#"put "a b" 'c d'"#, &["put", "a b", "c d"]),

@@ -12,7 +12,7 @@ const URL: &str = "http://localhost:2380";
 fn main() -> Result<(), Box<dyn Error>> {
     let mut args = std::env::args().skip(1).map(PathBuf::from);
     let (Some(file), Some(data_dir)) = (args.next(), args.next()) else {
-        return Err("name the file and the directory to make".into());
+        return Err("expected two arguments: the snapshot file and the data directory to create".into());
     };
     let begin = Instant::now();
     let source = BackupFile::open(&file)?;

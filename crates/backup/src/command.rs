@@ -10,71 +10,71 @@ use crate::founders::Founders;
 use crate::restore::{Restore, Restored};
 use crate::status::{Format, Status};
 
-/// What is done with the file of a backup.
+/// Commands for snapshot files.
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub enum Snapshot {
-    /// Make the data directory of a member out of a backup of etcd or of Quorate
+    /// Restore a member's data directory from an etcd or Quorate snapshot
     Restore(RestoreFlags),
-    /// Tell what is in the file of a backup
+    /// Print the hash, revision, key count and size of a snapshot file
     Status(StatusFlags),
 }
 
-/// The words after `snapshot restore`.
+/// The arguments of `snapshot restore`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub struct RestoreFlags {
-    /// The backup
+    /// Snapshot file
     #[arg(value_name = "file")]
     file: PathBuf,
     #[command(flatten)]
     member: MemberFlags,
 }
 
-/// The member that a restore makes, whatever it is made of.
+/// Settings of the restored member, shared by `snapshot restore` and `backup restore`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub struct MemberFlags {
-    /// The data directory to make; missing or empty
+    /// Data directory to create; must be missing or empty
     #[arg(long, value_name = "path")]
     data_dir: PathBuf,
-    /// A directory for the raft log, on a disk of its own
+    /// Separate directory for the WAL
     #[arg(long, value_name = "path")]
     wal_dir: Option<PathBuf>,
-    /// The name of this member
+    /// Name of this member
     #[arg(long, value_name = "text", default_value = "default")]
     name: String,
     /// All members of the new cluster, as name=url,name=url
     #[arg(long, value_name = "list", default_value = "default=http://localhost:2380")]
     initial_cluster: String,
-    /// Keeps clusters apart that are made of the same members
+    /// Token that distinguishes clusters with the same initial members
     #[arg(long, value_name = "text", default_value = "etcd-cluster")]
     initial_cluster_token: String,
-    /// Where the other members reach this one
+    /// Peer URLs of this member
     #[arg(long, value_name = "list", default_value = "http://localhost:2380")]
     initial_advertise_peer_urls: String,
-    /// Take the file although its sum is wrong or missing, as that of a copied database is
+    /// Ignore a wrong or missing checksum; required for a database copied from a data directory
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
         default_value_t = false, hide_default_value = true, value_name = "bool",
         hide_possible_values = true)]
     skip_hash_check: bool,
-    /// How much higher the revision is to be than in the backup, so that it never seems to go back
+    /// Increase the revision by this amount, so that clients never see it go back; requires --mark-compacted
     #[arg(long, value_name = "number", default_value_t = 0)]
     bump_revision: u64,
-    /// Give up everything before the new revision, so that watchers begin anew; with --bump-revision
+    /// Mark the new revision as compacted, so that watchers resynchronize; requires --bump-revision
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
         default_value_t = false, hide_default_value = true, value_name = "bool",
         hide_possible_values = true)]
     mark_compacted: bool,
-    /// Taken from etcd's command lines and without effect: nothing is mapped
+    /// Accepted for compatibility with etcdutl; has no effect
     #[arg(long, value_name = "bytes", default_value_t = 0, hide_default_value = true)]
     initial_memory_map_size: u64,
 }
 
-/// The words after `snapshot status`.
+/// The arguments of `snapshot status`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub struct StatusFlags {
-    /// The backup
+    /// Snapshot file
     #[arg(value_name = "file")]
     file: PathBuf,
-    /// How it is printed
+    /// Output format
     #[arg(long, short, value_name = "format", value_enum, default_value_t)]
     write_out: Format,
 }
@@ -123,7 +123,7 @@ impl MemberFlags {
     /// The summary line printed after a successful restore.
     pub fn told(&self, restored: &Restored) -> String {
         format!(
-            "restored revision {} ({} versions of keys) into {}: member {} ({}) of cluster {:x}\n",
+            "restored revision {} ({} key versions) into {}: member {} ({}) of cluster {:x}\n",
             restored.revision,
             restored.rows,
             self.data_dir.display(),

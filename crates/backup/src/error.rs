@@ -30,7 +30,8 @@ pub enum RestoreError {
     Convert(#[from] WriteError),
     /// There is not enough disk space; nothing was written.
     #[error(
-        "{} needs about {needed_mb} MB, and its disk has {free_mb} MB free; free some, or choose another disk",
+        "not enough disk space: {} needs about {needed_mb} MB, but only {free_mb} MB are free; free some \
+         space or choose another disk",
         path.display()
     )]
     NoRoom {
@@ -42,7 +43,7 @@ pub enum RestoreError {
         free_mb: u64,
     },
     /// `--bump-revision` would overflow the revision, a signed 64-bit number.
-    #[error("--bump-revision {bump} is too much: the backup ends at revision {revision}")]
+    #[error("--bump-revision {bump} is too large: adding it to the backup's revision {revision} overflows")]
     Bump {
         /// The requested increase.
         bump: u64,
@@ -50,7 +51,7 @@ pub enum RestoreError {
         revision: i64,
     },
     /// The backups do not hold the revision.
-    #[error("the backups do not hold revision {wanted}; the nearest is {found}")]
+    #[error("the backups do not contain revision {wanted}; the nearest is {found}")]
     Unreached {
         /// The requested revision.
         wanted: i64,
@@ -58,7 +59,7 @@ pub enum RestoreError {
         found: i64,
     },
     /// Only one of `--bump-revision` and `--mark-compacted` was given; etcd requires both.
-    #[error("--mark-compacted and a --bump-revision above 0 go together: give both, or none")]
+    #[error("--mark-compacted and a --bump-revision above 0 must be used together")]
     BumpAlone,
     /// The WAL directory contains unrelated files.
     #[error("--wal-dir {} is not empty; choose an empty directory", .0.display())]

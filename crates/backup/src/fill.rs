@@ -89,7 +89,7 @@ fn write_rows(source: &Source<'_>, database: &mut WholeDatabase) -> Result<Fille
         let reading = scope.spawn(move || read_rows(source, &sender));
         let written = write_batches(batches, database);
         // The reader cannot block forever: its send fails once the receiver is dropped.
-        let read = reading.join().expect("a panic of the reader is reported by its hook");
+        let read = reading.join().expect("the reader thread does not panic");
         read?;
         Ok(written?)
     })

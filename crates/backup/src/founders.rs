@@ -161,26 +161,26 @@ mod tests {
     const THREE: &str = "b=http://10.0.0.2:2380,a=http://10.0.0.1:2380,c=http://10.0.0.3:2380";
 
     #[test]
-    fn members_have_the_ids_that_etcd_gives_them() {
+    fn member_ids_match_etcd() {
         let url = "http://localhost:2380";
         let default = format!("default={url}");
         let founders = Founders::parse("default", &default, "etcd-cluster", url).expect("valid");
         assert_eq!(founders.own.to_string(), "8e9e05c52164694d");
         let of = |name, url| Founders::parse(name, THREE, "t", url).expect("valid");
         let (a, b) = (of("a", "http://10.0.0.1:2380"), of("b", "http://10.0.0.2:2380"));
-        assert_eq!(a.members, b.members, "whoever reads the list");
+        assert_eq!(a.members, b.members, "every member derives the same IDs");
         assert_eq!((a.own, b.own), (a.members[0].id, a.members[1].id));
     }
 
     #[test]
-    fn a_name_in_one_flag_matches_its_address_in_the_other() {
+    fn hostname_in_one_flag_matches_its_ip_address_in_the_other() {
         let of = |advertised| Founders::parse("a", "a=http://127.0.0.1:2380", "t", advertised);
         assert_eq!(of("http://localhost:2380"), Ok(of("http://127.0.0.1:2380").expect("equal")));
         assert!(of("http://localhost:2381").is_err() && of("https://localhost:2380").is_err());
     }
 
     #[test]
-    fn flags_that_contradict_each_other_are_named() {
+    fn error_names_the_conflicting_flags() {
         let url = "http://10.0.0.1:2380";
         for (name, cluster, advertised, expected) in [
             ("d", THREE, url, "couldn't find local name \"d\""),

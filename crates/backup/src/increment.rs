@@ -91,7 +91,7 @@ impl Trailer {
                 return Ok(trailer);
             }
         }
-        Err(ReadError::content(path, "it has no trailer"))
+        Err(ReadError::content(path, "the incremental backup has no trailer"))
     }
 
     /// Appends the trailer, which ends an incremental backup.
@@ -160,7 +160,7 @@ impl Frames {
             PUT => Frame::Row(self.row(RowKind::Put, body)?),
             DELETE => Frame::Row(self.row(RowKind::Delete, body)?),
             TRAILER => Frame::Trailer(Trailer::decode(&body[..])?),
-            _ => return Err(io::Error::other(format!("a frame is of the unknown kind {kind}"))),
+            _ => return Err(io::Error::other(format!("unknown frame kind {kind}"))),
         }))
     }
 
@@ -170,7 +170,7 @@ impl Frames {
         let revision = match self.last {
             Some(last) if last.main == main => Revision::new(main, last.sub + 1),
             Some(last) if last.main + 1 != main => {
-                return Err(io::Error::other(format!("revision {main} follows {}", last.main)));
+                return Err(io::Error::other(format!("revisions are out of order: {main} follows {}", last.main)));
             }
             _ => Revision::new(main, 0),
         };

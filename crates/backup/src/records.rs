@@ -131,7 +131,7 @@ pub(crate) fn conf_state(members: &[MemberInfo]) -> Vec<u8> {
 }
 
 fn json(value: &impl Serialize) -> Vec<u8> {
-    serde_json::to_vec(value).expect("numbers, texts and lists of them are JSON")
+    serde_json::to_vec(value).expect("numbers, strings and lists serialize to JSON")
 }
 
 /// The cluster version to record in the file: `version`, capped at `form`. etcd 3.6 and later read it from the file and
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     fn text(bytes: Vec<u8>) -> String {
-        String::from_utf8(bytes).expect("JSON is text")
+        String::from_utf8(bytes).expect("JSON is UTF-8")
     }
 
     fn member(id: u64) -> MemberInfo {
@@ -163,7 +163,7 @@ mod tests {
 
     /// The expected bytes are those of a database that etcd 3.4.23 wrote.
     #[test]
-    fn rows_are_the_bytes_that_etcd_writes() {
+    fn row_encoding_matches_etcd() {
         let record = b"\n\x01l\x10\x07\x18\x07 \x01*\x011";
         let written =
             ExportedRow { revision: Revision::new(7, 0), kind: RowKind::Put, record, key: b"l" };
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_revision_is_read_as_it_is_written_and_nothing_else() {
+    fn revision_round_trips_and_invalid_bytes_are_rejected() {
         let key = revision(Revision::new(0x0102, 3));
         assert_eq!(parse_revision(&key), Some((Revision::new(0x0102, 3), false)));
         assert_eq!(
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn members_are_the_json_that_etcd_writes() {
+    fn member_json_matches_etcd() {
         let full = MemberInfo {
             name: "m1".to_owned(),
             client_urls: vec!["http://127.0.0.1:2379".to_owned()],
@@ -225,21 +225,21 @@ mod tests {
     }
 
     #[test]
-    fn leases_are_the_bytes_that_etcd_writes() {
+    fn lease_encoding_matches_etcd() {
         let id = 0x7f94_a1ff_4d42_670c;
         let lease = Lease { id, ttl_s: 1_000, remaining_ttl_s: 0 };
         assert_eq!(lease.encode_to_vec(), b"\x08\x8c\xce\x89\xea\xf4\xbf\xa8\xca\x7f\x10\xe8\x07");
     }
 
     #[test]
-    fn a_cluster_claims_no_more_than_the_form_of_the_file() {
+    fn cluster_version_is_capped_at_the_file_format_version() {
         assert_eq!(cluster_version("3.7.0", "3.5.0"), "3.5.0");
         assert_eq!(cluster_version("3.4.0", "3.5.0"), "3.4.0");
         assert_eq!(cluster_version("garbage", "3.5.0"), "3.5.0");
     }
 
     #[test]
-    fn a_store_names_its_version_since_3_6() {
+    fn storage_version_is_written_since_3_6() {
         let named = ["3.5.0", "3.6.0", "3.7.0"].map(has_storage_version);
         assert_eq!(named, [false, true, true]);
     }

@@ -23,7 +23,7 @@ pub fn bytes_free(path: &Path) -> Result<u64, ReadError> {
         std::path::absolute(path).map_err(|error| ReadError::io("finding", path, error))?;
     let there = absolute.ancestors().find(|place| place.exists()).unwrap_or(Path::new("/"));
     let room = rustix::fs::statvfs(there)
-        .map_err(|error| ReadError::io("looking at the disk of", there, error.into()))?;
+        .map_err(|error| ReadError::io("checking the free disk space of", there, error.into()))?;
     Ok(room.f_bavail.saturating_mul(room.f_frsize))
 }
 
@@ -70,7 +70,7 @@ mod tests {
     use crate::records::revision;
 
     #[test]
-    fn a_disk_that_is_too_small_is_told_by_what_the_rows_will_take() {
+    fn required_disk_space_is_estimated_from_the_rows() {
         let place = tempfile::tempdir().expect("a directory");
         let mut writer = bolt::Writer::new(Cursor::new(Vec::new())).expect("memory");
         let mut bucket = writer.bucket(b"key").expect("a name");
@@ -89,8 +89,8 @@ mod tests {
         let source = Source::open(&file, None).expect("readable");
         let checked = |free_mb: u64| check(&source, &path, free_mb << 20).expect("readable");
         assert_eq!(checked(40), Ok(()));
-        assert_eq!(checked(22), Ok(()), "less than twice the file, and enough");
-        let error = checked(19).expect_err("10 MB of values, and what the log takes");
+        assert_eq!(checked(22), Ok(()), "enough space, although less than twice the file size");
+        let error = checked(19).expect_err("10 MB of values plus the WAL do not fit");
         assert!((19 << 20..21 << 20).contains(&error.needed_bytes), "{error:?}");
         assert!(bytes_free(&place.path().join("not/there")).expect("a disk") > 0);
     }

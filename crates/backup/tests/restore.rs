@@ -1,4 +1,4 @@
-//! Restores of files that are made here pair by pair, down to those that etcd writes once in a year.
+//! Restores of snapshot files built row by row, including edge cases that etcd rarely writes.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -39,9 +39,9 @@ fn deletion(name: &str, main: i64) -> Pair {
     ([&key(main, 0)[..], b"t"].concat(), Record::encode(&record).as_bytes().to_vec())
 }
 
-struct Place(TempDir);
+struct Fixture(TempDir);
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -79,7 +79,7 @@ impl Place {
         }
     }
 
-    /// Restores the file and loads what came of it.
+    /// Restores the file and loads the resulting store.
     fn restored(&self) -> (Restored, Store) {
         let restored = self.restore().run().unwrap();
         (restored, load(&self.path("data")))
@@ -93,8 +93,8 @@ fn load(data_dir: &Path) -> Store {
 }
 
 #[test]
-fn an_empty_store_begins_at_the_first_revision() {
-    let place = Place::new();
+fn empty_snapshot_restores_at_the_first_revision() {
+    let place = Fixture::new();
     place.file(&[], None);
     let (restored, store) = place.restored();
     assert_eq!((restored.revision, restored.rows, store.current_revision()), (1, 0, 1));
@@ -102,22 +102,22 @@ fn an_empty_store_begins_at_the_first_revision() {
 }
 
 #[test]
-fn a_deletion_may_be_the_newest_and_a_lease_may_be_gone() {
-    let place = Place::new();
+fn restore_accepts_a_trailing_tombstone_and_a_missing_lease() {
+    let place = Fixture::new();
     place.file(&[put("a", 2, 1, 77), put("b", 3, 1, 0), deletion("b", 4)], None);
     let (restored, store) = place.restored();
     assert_eq!((restored.revision, store.current_revision(), restored.rows), (4, 4, 3));
-    assert!(store.leases().is_empty(), "the key keeps the name of its lease, as in etcd");
+    assert!(store.leases().is_empty(), "the key keeps its lease ID, as in etcd");
 }
 
 #[test]
-fn compaction_may_have_left_nothing_or_not_be_through() {
-    let place = Place::new();
+fn restore_accepts_a_fully_or_partly_compacted_history() {
+    let place = Fixture::new();
     place.file(&[], Some(9));
     let (_, store) = place.restored();
     assert_eq!((store.current_revision(), store.compact_revision()), (9, 9));
 
-    let place = Place::new();
+    let place = Fixture::new();
     let rows: Vec<Pair> = (2..1002).map(|main| put("a", main, main - 1, 0)).collect();
     place.file(&rows, Some(900));
     let (restored, store) = place.restored();
@@ -126,8 +126,8 @@ fn compaction_may_have_left_nothing_or_not_be_through() {
 }
 
 #[test]
-fn a_restore_from_the_same_file_is_in_the_same_cluster_and_no_other_one_is() {
-    let place = Place::new();
+fn restores_share_a_cluster_only_when_made_from_the_same_file() {
+    let place = Fixture::new();
     place.file(&[put("a", 2, 1, 0)], None);
     let cluster = |name: &str, bump_revision| {
         let data_dir = place.path(name);
@@ -141,8 +141,8 @@ fn a_restore_from_the_same_file_is_in_the_same_cluster_and_no_other_one_is() {
 }
 
 #[test]
-fn what_is_wrong_leaves_no_trace() {
-    let place = Place::new();
+fn failed_restore_leaves_no_files() {
+    let place = Fixture::new();
     let good = place.file(&[put("a", 2, 1, 0)], None);
     let refused = |restore: Restore, expected: &str| {
         let error = restore.run().unwrap_err();
@@ -152,15 +152,15 @@ fn what_is_wrong_leaves_no_trace() {
     let without_sum = || Restore { skip_hash_check: true, ..place.restore() };
 
     fs::write(place.path("backup.db"), &good[..good.len() - 33]).unwrap();
-    refused(place.restore(), "was cut");
+    refused(place.restore(), "is truncated");
     // The third page is the free list, the next one has the key.
     let mut damaged = good.clone();
     damaged[3 * 4096 + 8] = 0x77;
     fs::write(place.path("backup.db"), &damaged).unwrap();
     refused(place.restore(), "SHA-256");
-    refused(without_sum(), "page 3: its kind");
+    refused(without_sum(), "page 3: unknown page type");
     place.file(&[put("a", 2, 1, 0)], None);
-    refused(Restore { bump_revision: Some(u64::MAX), ..place.restore() }, "is too much");
+    refused(Restore { bump_revision: Some(u64::MAX), ..place.restore() }, "is too large");
     refused(Restore { file: place.path("none"), ..place.restore() }, "No such file");
 
     fs::create_dir(place.path("logs")).unwrap();
@@ -169,8 +169,8 @@ fn what_is_wrong_leaves_no_trace() {
 }
 
 #[test]
-fn a_place_that_is_taken_is_left_alone() {
-    let place = Place::new();
+fn occupied_directory_is_left_unchanged() {
+    let place = Fixture::new();
     place.file(&[put("a", 2, 1, 0)], None);
     fs::create_dir(place.path("data")).unwrap();
     fs::write(place.path("data/mine"), "text").unwrap();
@@ -182,7 +182,7 @@ fn a_place_that_is_taken_is_left_alone() {
     let restore = Restore { wal_dir: Some(logs.clone()), ..place.restore() };
     restore.run().unwrap();
     let log = place.path("data/member/wal");
-    assert!(fs::read_link(log).unwrap().starts_with(&logs), "the log has its own disk");
+    assert!(fs::read_link(log).unwrap().starts_with(&logs), "the WAL is in its own directory");
     let running = DataDir::open(place.path("data")).unwrap();
     let error = restore.run().unwrap_err();
     assert!(matches!(error, RestoreError::Place(_)), "{error}");

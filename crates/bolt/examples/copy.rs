@@ -11,7 +11,7 @@ use bolt::{Reader, Writer};
 fn main() -> io::Result<()> {
     let mut paths = env::args_os().skip(1);
     let (Some(from), Some(to), None) = (paths.next(), paths.next(), paths.next()) else {
-        return Err(Error::other("name two files: copy FROM TO"));
+        return Err(Error::other("usage: copy FROM TO"));
     };
     let reader = Reader::open(from).map_err(Error::other)?;
     copy(&reader, Path::new(&to))

@@ -9,7 +9,7 @@ use bolt::{ReadError, Reader};
 
 fn main() -> ExitCode {
     let Some(path) = env::args().nth(1) else {
-        eprintln!("name the file: dump FILE");
+        eprintln!("usage: dump FILE");
         return ExitCode::FAILURE;
     };
     match Reader::open(path).map_err(io::Error::other).and_then(|reader| dump(&reader)) {

@@ -12,7 +12,7 @@ const PAIRS: u64 = 1_000_000;
 const VALUE_BYTES: usize = 256;
 
 fn main() -> io::Result<()> {
-    let path = env::args().nth(1).ok_or_else(|| io::Error::other("name the file"))?;
+    let path = env::args().nth(1).ok_or_else(|| io::Error::other("usage: write_bench FILE"))?;
     let start = Instant::now();
     let size_bytes = write(&path).map_err(io::Error::other)?;
     println!("written {PAIRS} pairs, {size_bytes} bytes, in {:?}, synced", start.elapsed());

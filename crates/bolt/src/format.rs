@@ -212,13 +212,13 @@ impl Meta {
     /// Decodes a meta page. The error describes why it is invalid.
     pub fn from_bytes(bytes: &[u8; META_BYTES]) -> Result<Self, String> {
         if u32_at(bytes, 0) != MAGIC {
-            return Err("it does not begin with bbolt's number".to_owned());
+            return Err("wrong magic number".to_owned());
         }
         if u32_at(bytes, 4) != VERSION {
-            return Err(format!("it has version {}, known is {VERSION}", u32_at(bytes, 4)));
+            return Err(format!("unsupported version {} (expected {VERSION})", u32_at(bytes, 4)));
         }
         if u64_at(bytes, 56) != fnv64a(&bytes[..56]) {
-            return Err("its checksum is wrong".to_owned());
+            return Err("checksum mismatch".to_owned());
         }
         let freelist = u64_at(bytes, 32);
         Ok(Self {
@@ -263,7 +263,7 @@ mod tests {
     ];
 
     #[test]
-    fn a_meta_of_etcd_is_read_and_written_alike() {
+    fn etcd_meta_page_round_trips() {
         let meta = Meta::from_bytes(&META_OF_ETCD).unwrap();
         let expected = Meta {
             page_bytes: 4096,
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn each_changed_bit_of_a_meta_is_noticed() {
+    fn every_bit_flip_in_a_meta_page_is_detected() {
         for bit in 0..META_BYTES * 8 {
             let mut bytes = META_OF_ETCD;
             bytes[bit / 8] ^= 1 << (bit % 8);
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn headers_and_elements_survive_their_encoding() {
+    fn headers_and_elements_round_trip() {
         let header = PageHeader { id: PageId(7), kind: Kind::Branch, count: 3, overflow: 9 };
         assert_eq!(PageHeader::from_bytes(&header.to_bytes()), Ok(header));
         let leaf = LeafElement { flags: 1, position: 2, key_bytes: 3, value_bytes: 4 };

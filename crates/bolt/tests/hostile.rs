@@ -1,6 +1,6 @@
-//! Files that are cut or changed are refused or read, without panic and without end.
+//! Truncated or corrupted files are rejected or read, without a panic or an endless loop.
 
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on ends")]
+#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
@@ -32,7 +32,7 @@ fn file(bytes: &[u8]) -> NamedTempFile {
     file
 }
 
-/// Reads all there is, until an error; the number of bytes that came out.
+/// Reads everything up to the first error, and returns the number of bytes read.
 fn read_all(bytes: &[u8]) -> Result<usize, ReadError> {
     let file = file(bytes);
     let reader = Reader::open(file.path())?;
@@ -51,10 +51,10 @@ fn damage(bytes: &mut [u8], at: usize, field: &[u8]) {
     bytes[at..at + field.len()].copy_from_slice(field);
 }
 
-/// The page of the first one of that kind: branch 1, leaf 2, free list 16.
+/// The first page of this type: 1 for branch, 2 for leaf, 16 for freelist.
 fn page_of(bytes: &[u8], kind: u8) -> usize {
     let page = bytes.chunks(PAGE_BYTES).position(|page| page[8] == kind);
-    page.expect("the file has one") * PAGE_BYTES
+    page.expect("the file has a page of this type") * PAGE_BYTES
 }
 
 fn message(bytes: &[u8]) -> String {
@@ -62,7 +62,7 @@ fn message(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn a_file_cut_anywhere_is_refused() {
+fn file_truncated_anywhere_is_rejected() {
     let bytes = valid();
     assert!(read_all(&bytes).is_ok());
     for pages in 0..bytes.len() / PAGE_BYTES {
@@ -74,7 +74,7 @@ fn a_file_cut_anywhere_is_refused() {
 }
 
 #[test]
-fn any_bit_of_a_header_or_an_element_may_flip() {
+fn bit_flips_in_headers_and_elements_do_not_panic() {
     let bytes = valid();
     let mut refused = 0;
     let kinds = [1, 2, 16].map(|kind| page_of(&bytes, kind));
@@ -93,7 +93,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
     #[test]
-    fn any_bytes_may_be_anything(changes in prop::collection::vec((any::<u32>(), any::<u32>()), 1..12)) {
+    fn arbitrary_byte_changes_do_not_panic(changes in prop::collection::vec((any::<u32>(), any::<u32>()), 1..12)) {
         let mut bytes = valid();
         for (at, with) in changes {
             let at = at as usize % (bytes.len() - 4);
@@ -106,7 +106,7 @@ proptest! {
     }
 
     #[test]
-    fn elements_may_be_anything(
+    fn arbitrary_elements_do_not_panic(
         page in any::<u16>(),
         changes in prop::collection::btree_map(0_usize..64, any::<u8>(), 1..6),
     ) {
@@ -122,16 +122,16 @@ proptest! {
 }
 
 #[test]
-fn a_branch_that_leads_to_itself_is_refused() {
+fn branch_that_points_to_itself_is_rejected() {
     let mut bytes = valid();
     let page = page_of(&bytes, 1);
     damage(&mut bytes, page + 16 + 8, &((page / PAGE_BYTES) as u64).to_le_bytes());
     let error = message(&bytes);
-    assert!(error.contains("lead in a circle"), "{error}");
+    assert!(error.contains("form a cycle"), "{error}");
 }
 
 #[test]
-fn a_page_that_two_lead_to_is_refused() {
+fn page_with_two_parents_is_rejected() {
     let mut bytes = valid();
     let page = page_of(&bytes, 1);
     let first: [u8; 8] = bytes[page + 24..page + 32].try_into().unwrap();
@@ -143,41 +143,41 @@ fn a_page_that_two_lead_to_is_refused() {
 }
 
 #[test]
-fn a_page_that_is_in_use_and_free_is_refused() {
+fn page_that_is_both_in_use_and_free_is_rejected() {
     let mut bytes = valid();
     let leaf = (page_of(&bytes, 2) / PAGE_BYTES) as u64;
     let list = page_of(&bytes, 16);
     damage(&mut bytes, list + 10, &1_u16.to_le_bytes());
     damage(&mut bytes, list + 16, &leaf.to_le_bytes());
     let error = message(&bytes);
-    assert!(error.contains(&format!("page {leaf}: it is in use twice")), "{error}");
+    assert!(error.contains(&format!("page {leaf}: page is in use twice")), "{error}");
 }
 
 #[test]
-fn messages_name_the_page_and_what_is_wrong() {
+fn errors_name_the_page_and_the_defect() {
     let bytes = valid();
     let leaf = page_of(&bytes, 2) + PAGE_BYTES;
     let number = leaf / PAGE_BYTES;
     let cases: [(usize, &[u8], &str); 7] = [
-        (0, &[9], "it says it is page 9"),
-        (8, &[3], "its kind 0x3 is unknown"),
-        (8, &[4], "it is neither branch nor leaf"),
-        (10, &[0, 0], "it is empty"),
-        (12, &[255, 255, 255, 255], "it goes on behind the end of the file"),
-        (16, &[2], "an element in it has unknown flags 0x2"),
-        (16 + 4, &[0], "its elements overlap"),
+        (0, &[9], "header has page ID 9"),
+        (8, &[3], "unknown page type 0x3"),
+        (8, &[4], "page is neither branch nor leaf"),
+        (10, &[0, 0], "page is empty"),
+        (12, &[255, 255, 255, 255], "page extends past the end of the file"),
+        (16, &[2], "an element has unknown flags 0x2"),
+        (16 + 4, &[0], "elements overlap"),
     ];
     for (at, field, reason) in cases {
         let mut bytes = bytes.clone();
         damage(&mut bytes, leaf + at, field);
         let error = message(&bytes);
         assert!(error.contains(&format!("page {number}: {reason}")), "{error}");
-        assert!(error.ends_with("; take another copy") && !error.contains('\n'), "{error}");
+        assert!(error.ends_with("; use another copy") && !error.contains('\n'), "{error}");
     }
 }
 
 #[test]
-fn what_is_no_bolt_file_is_refused() {
+fn non_bolt_file_is_rejected() {
     for bytes in [&b""[..], b"short", &[0; 8192], &[0xff; 8192]] {
         let error = read_all(bytes).unwrap_err();
         assert!(matches!(error, ReadError::NotBolt { .. }), "{error}");
@@ -187,7 +187,7 @@ fn what_is_no_bolt_file_is_refused() {
 }
 
 #[test]
-fn one_damaged_meta_is_made_up_for_by_the_other() {
+fn one_damaged_meta_page_falls_back_to_the_other() {
     let bytes = valid();
     let whole = read_all(&bytes).unwrap();
     for meta in [0, PAGE_BYTES] {

@@ -1,6 +1,6 @@
-//! What is written is read again, in files whose every page is accounted for.
+//! Written data reads back unchanged, and every page of the file is accounted for.
 
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on ends")]
+#![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -17,7 +17,7 @@ type Buckets = BTreeMap<Vec<u8>, Pairs>;
 fn write(buckets: &Buckets) -> NamedTempFile {
     let file = NamedTempFile::new().unwrap();
     let mut writer = Writer::new(file.reopen().unwrap()).unwrap();
-    // Not in order of their names.
+    // Write the buckets in reverse name order.
     for (name, pairs) in buckets.iter().rev() {
         let mut bucket = writer.bucket(name).unwrap();
         pairs.iter().for_each(|(key, value)| bucket.put(key, value).unwrap());
@@ -38,7 +38,7 @@ fn read(reader: &Reader) -> Buckets {
     names.into_iter().map(|name| (name.clone(), pairs(&name))).collect()
 }
 
-/// Fewest children of any branch, as the headers of all pages say.
+/// The smallest child count of any branch page, according to the page headers.
 fn fewest_children(file: &NamedTempFile) -> Option<u16> {
     let bytes = std::fs::read(file.path()).unwrap();
     let (mut page, mut fewest) = (0, None::<u16>);
@@ -52,12 +52,12 @@ fn fewest_children(file: &NamedTempFile) -> Option<u16> {
     fewest
 }
 
-/// Writes, reads, compares and checks; the number of pages.
+/// Writes, reads back, compares and checks the file. Returns its number of pages.
 fn round_trip(buckets: &Buckets) -> u64 {
     let file = write(buckets);
-    assert!(fewest_children(&file).is_none_or(|fewest| fewest >= 2), "bbolt needs two");
+    assert!(fewest_children(&file).is_none_or(|fewest| fewest >= 2), "bbolt requires two children per branch");
     let reader = Reader::open(file.path()).unwrap();
-    assert!(read(&reader) == *buckets, "the file holds something else");
+    assert!(read(&reader) == *buckets, "the file's contents differ");
     let census = reader.check().unwrap();
     assert_eq!(census.keys, buckets.values().map(|pairs| pairs.len() as u64).sum::<u64>());
     assert_eq!(census.buckets, buckets.len() as u64);
@@ -81,7 +81,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn any_buckets_are_read_as_they_were_written(
+    fn arbitrary_buckets_round_trip(
         buckets in btree_map(
             vec(any::<u8>(), 1..40),
             btree_map(vec(any::<u8>(), 1..60), vec(any::<u8>(), 0..400), 0..40),
@@ -92,7 +92,7 @@ proptest! {
     }
 
     #[test]
-    fn any_lengths_are_read_as_they_were_written(
+    fn arbitrary_lengths_round_trip(
         lengths in vec((key_bytes(), 0_usize..20_000), 1..40)
     ) {
         let pairs = lengths.iter().enumerate().map(|(at, (key_bytes, value_bytes))| {
@@ -105,20 +105,20 @@ proptest! {
 }
 
 #[test]
-fn a_file_without_buckets_and_buckets_without_pairs_are_valid() {
+fn empty_files_and_empty_buckets_are_valid() {
     assert_eq!(round_trip(&Buckets::new()), 4);
     let names = ["key", "meta", "auth"].map(|name| (name.as_bytes().to_vec(), Pairs::new()));
     assert_eq!(round_trip(&names.into()), 4 + 3);
 }
 
 #[test]
-fn three_levels_of_pages_hang_together() {
+fn three_level_tree_round_trips() {
     let pages = round_trip(&one_bucket(numbered(30_000, &[7; 24])));
-    assert!(pages > 300, "two levels hold that many pairs: {pages}");
+    assert!(pages > 300, "too few pages for three levels: {pages}");
 }
 
 #[test]
-fn each_number_of_pages_gives_a_tree_of_branches_with_two_children() {
+fn branches_have_at_least_two_children_for_any_page_count() {
     // 90 % of a page holds three values of 1100 bytes, and one branch 183 children with such keys.
     for count in (0..14).chain(545..565).chain(1_095..1_115) {
         round_trip(&one_bucket(numbered(count, &[1; 1_100])));
@@ -126,7 +126,7 @@ fn each_number_of_pages_gives_a_tree_of_branches_with_two_children() {
 }
 
 #[test]
-fn the_longest_keys_make_branches_of_two() {
+fn longest_keys_still_give_two_children_per_branch() {
     for count in 1..40_u8 {
         let pairs = (0..count).map(|first| {
             let mut key = vec![b'k'; KEY_BYTES_MAX];
@@ -138,7 +138,7 @@ fn the_longest_keys_make_branches_of_two() {
 }
 
 #[test]
-fn values_around_the_size_of_pages_are_kept() {
+fn values_near_the_page_size_round_trip() {
     for pages in [1, 2, 3] {
         for value_bytes in pages * 4096 - 80..=pages * 4096 + 80 {
             round_trip(&one_bucket(numbered(3, &vec![b'v'; value_bytes])));
@@ -153,7 +153,7 @@ fn values_around_the_size_of_pages_are_kept() {
 }
 
 #[test]
-fn as_many_buckets_as_may_be_are_listed_and_one_more_is_refused() {
+fn bucket_limit_is_accepted_and_one_more_is_rejected() {
     let mut writer = Writer::new(Cursor::new(Vec::new())).unwrap();
     for number in 0..BUCKETS_MAX as u32 {
         writer.bucket(&number.to_be_bytes()).unwrap().finish().unwrap();
@@ -174,7 +174,7 @@ fn a_missing_bucket_is_none() {
 }
 
 #[test]
-fn what_the_format_cannot_hold_is_refused_and_changes_nothing() {
+fn invalid_input_is_rejected_and_changes_nothing() {
     let file = NamedTempFile::new().unwrap();
     let mut writer = Writer::new(file.reopen().unwrap()).unwrap();
     assert!(matches!(writer.bucket(b"").err(), Some(WriteError::KeyLength { bytes: 0 })));
@@ -199,14 +199,14 @@ fn what_the_format_cannot_hold_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn a_bucket_that_was_given_up_spoils_the_file() {
+fn abandoned_bucket_fails_the_file() {
     let mut writer = Writer::new(Cursor::new(Vec::new())).unwrap();
     drop(writer.bucket(b"key").unwrap());
     assert!(matches!(writer.bucket(b"lease").err(), Some(WriteError::Unfinished { .. })));
     assert!(matches!(writer.finish().err(), Some(WriteError::Unfinished { .. })));
 }
 
-/// A disk that takes so many bytes.
+/// A file that fails with "disk full" after `left` bytes.
 struct Full {
     file: File,
     left: usize,
@@ -240,7 +240,7 @@ fn a_full_disk_leaves_no_file_that_looks_complete() {
         let mut bucket = writer.bucket(b"key")?;
         for (key, value) in numbered(2_000, &[1; 1_000]) {
             if let Err(error) = bucket.put(&key, &value) {
-                // Room that is found later does not make up for what was lost.
+                // Space that becomes free later does not repair the failed write.
                 assert!(bucket.put(b"\xff", b"").is_ok() || bucket.finish().is_err());
                 assert!(writer.finish().is_err());
                 return Err(error);

@@ -139,9 +139,9 @@ impl Channel {
         check_head(&response)?;
         let mut body = response.into_body();
         let reply = receive(&mut body, keep).await?;
-        let trailers = body.trailers().await?.ok_or(CallError::Reply("no trailers"))?;
+        let trailers = body.trailers().await?.ok_or(CallError::Reply("missing gRPC trailers"))?;
         check_trailers(&trailers)?; // first: a failed call has no message
-        reply.ok_or(CallError::Reply("not one whole message"))
+        reply.ok_or(CallError::Reply("expected exactly one complete message"))
     }
 
     fn request(&self, method: Method) -> Request<()> {

@@ -84,7 +84,7 @@ impl Client {
         let asked = timeout(within, self.ask_until(R::METHOD, R::READS, encode(request), &last));
         let bytes = asked.await.unwrap_or_else(|_| Err(CallError::Late(last.take())))?;
         let message = R::Response::decode(bytes.clone());
-        let message = message.map_err(|_| CallError::Reply("it cannot be read"))?;
+        let message = message.map_err(|_| CallError::Reply("cannot decode the response"))?;
         Ok(Answer { method: R::METHOD, bytes, message })
     }
 
@@ -187,7 +187,7 @@ impl Client {
     }
 
     fn use_token(&self, token: &str) -> Result<(), CallError> {
-        let value = HeaderValue::from_str(token).map_err(|_| CallError::Reply("no token"))?;
+        let value = HeaderValue::from_str(token).map_err(|_| CallError::Reply("the response has no auth token"))?;
         self.add_metadata("token", &value);
         self.token.replace(Some(token.to_owned()));
         Ok(())

@@ -46,7 +46,7 @@ impl Credentials {
         let token = AuthenticateResponse::decode(reply.message).ok().map(|answer| answer.token);
         let token = token.filter(|token| !token.is_empty());
         let token = token.and_then(|token| HeaderValue::from_str(&token).ok());
-        self.token = Some(token.ok_or_else(|| given(format!("{endpoint} gave no token")))?);
+        self.token = Some(token.ok_or_else(|| given(format!("{endpoint} returned no auth token")))?);
         Ok(self)
     }
 
@@ -68,7 +68,7 @@ impl Credentials {
             }
         };
         if (scheme == "https") != self.tls.is_some() {
-            let text = format!("endpoint {endpoint}: https needs --cacert, http must not have it");
+            let text = format!("endpoint {endpoint}: https requires --cacert, and http does not allow it");
             return Err(given(text));
         }
         Ok((scheme, address))
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn endpoints_without_a_scheme_have_that_of_the_credentials() {
+    fn endpoint_without_a_scheme_follows_the_credentials() {
         let plain = Credentials::default();
         let host = ("http", Address::Host("a:1".to_owned()));
         assert_eq!(plain.address("a:1").unwrap(), host);

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_what_prost_wrote() {
+    fn finds_fields_encoded_by_prost() {
         let header =
             ResponseHeader { cluster_id: u64::MAX, member_id: 7, revision: 300, raft_term: 2 };
         let message = PutResponse { header: Some(header), prev_kv: None }.encode_to_vec();
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn cut_messages_end_the_walk() {
+    fn iteration_stops_at_a_truncated_message() {
         assert_eq!(Fields::new(&[0x0a, 0x05, 1, 2]).next(), None);
         assert_eq!(Fields::new(&[0x80; 11]).next(), None);
     }

@@ -16,7 +16,7 @@ pub fn encode(message: &impl Message) -> Bytes {
     let length = message.encoded_len();
     let mut frame = BytesMut::with_capacity(PREFIX_BYTES + length);
     frame.put_u8(0);
-    frame.put_u32(u32::try_from(length).expect("the generator's requests are far below 4 GiB"));
+    frame.put_u32(u32::try_from(length).expect("requests are far below 4 GiB"));
     message.encode(&mut frame).expect("the buffer grows as needed");
     frame.freeze()
 }
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_survive_any_cut() {
+    fn messages_are_reassembled_from_chunks_of_any_size() {
         let sizes = [0, 1, 300, 5];
         let bytes: Vec<u8> = sizes.iter().flat_map(|&size| encode(&request(size))).collect();
         for piece_bytes in 1..bytes.len() {

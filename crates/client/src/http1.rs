@@ -75,7 +75,7 @@ impl Response {
         match Limited::new(self.body, bytes_max).collect().await {
             Ok(body) => Ok(body.to_bytes()),
             Err(error) if error.is::<LengthLimitError>() => {
-                Err(CallError::Reply("it is too large"))
+                Err(CallError::Reply("the response is too large"))
             }
             Err(error) => Err(failed(&self.address, &*error)),
         }

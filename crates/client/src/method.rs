@@ -84,7 +84,7 @@ impl Method {
     pub fn schema(self) -> &'static api::schema::Call {
         let (service, method) =
             self.name().trim_start_matches('/').split_once('/').expect("a service and a method");
-        api::schema::call(service, method).expect("every method is one of the API")
+        api::schema::call(service, method).expect("every method is in the API schema")
     }
 }
 

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_lose_their_encoding() {
+    fn status_messages_are_percent_decoded() {
         assert_eq!(decoded(b"a%3A 100% %c3%a9 %zz%4"), "a: 100% \u{e9} %zz%4");
     }
 

@@ -12,21 +12,21 @@ const HEAD: &str = "\
 .\\\" Written by `cargo xtask docs` from the commands in ctl/src; do not edit.
 .TH QUORATECTL 1 \"\" Quorate
 .SH NAME
-quoratectl \\- ask and operate a cluster of Quorate or etcd
+quoratectl \\- command-line client for Quorate and etcd
 .SH SYNOPSIS
 \\fBquoratectl\\fR [\\fIflags\\fR] \\fIcommand\\fR
 .SH DESCRIPTION
-The commands, flags and outputs are those of etcdctl. Called as etcdctl it says that name.
+The commands, flags and outputs match etcdctl. When invoked as etcdctl, it uses that name in its output.
 .SH COMMANDS
 ";
 
 const REST: &str = "\
 .SH ENVIRONMENT
-Each flag for all commands is read from ETCDCTL_ and its name, as ETCDCTL_ENDPOINTS, when it is not typed.
+A global flag that is not on the command line is read from ETCDCTL_<FLAG>, for example ETCDCTL_ENDPOINTS.
 ETCDCTL_API=2 selects the commands of the v2 API instead; the help then lists those.
 .SH EXIT STATUS
-0 when all went well, 1 when it was refused, 2 without a connection, 3 for input that cannot be read, 4 for what does
-not exist, 5 when it ended too early, 6 when the output cannot be written, 128 for wrong arguments.
+0 on success, 1 if the request failed or timed out, 2 if connecting or authenticating failed, 3 for invalid input, 4 for an
+unsupported option value, 5 if interrupted, 6 if the output cannot be written, 128 for invalid arguments.
 .SH SEE ALSO
 .BR quorate (1),
 https://github.com/quorate/quorate
@@ -35,7 +35,7 @@ https://github.com/quorate/quorate
 fn page() -> String {
     let all = Global::augment_args(Command::new("flags"));
     let flags: String = all.get_arguments().map(flag).collect();
-    format!("{HEAD}{}.SH FLAGS FOR ALL COMMANDS\n{flags}{REST}", commands(&complete(), ""))
+    format!("{HEAD}{}.SH GLOBAL FLAGS\n{flags}{REST}", commands(&complete(), ""))
 }
 
 fn commands(of: &Command, before: &str) -> String {
@@ -72,7 +72,7 @@ fn escaped(text: &str) -> String {
 
 /// With `QUORATE_DOCS=write` in the environment this writes the page: `cargo xtask docs`.
 #[test]
-fn the_man_page_of_the_tool_has_its_commands() {
+fn checked_in_man_page_is_up_to_date() {
     if std::env::var_os("QUORATE_DOCS").is_some_and(|mode| mode == "write") {
         std::fs::write(PATH, page()).unwrap();
     }

@@ -7,14 +7,14 @@ use clap::{ArgAction, Args};
 
 use super::values;
 
-/// Flags for every command; each is also read from the variable ETCDCTL_<FLAG>.
+/// Global flags; each can also be set with the environment variable ETCDCTL_<FLAG>.
 #[derive(Args, Clone, Debug)]
 pub struct Global {
-    /// Members to ask, separated by commas
+    /// Client endpoints, separated by commas
     #[arg(long, global = true, hide = true, value_delimiter = ',', value_name = "HOST:PORT")]
     #[arg(default_value = "127.0.0.1:2379")]
     pub endpoints: Vec<String>,
-    /// Output: simple, fields, json, protobuf or table
+    /// Output format: simple, fields, json, protobuf or table
     #[arg(
         short,
         long,
@@ -24,68 +24,68 @@ pub struct Global {
         value_name = "FORMAT"
     )]
     pub write_out: String,
-    /// Show keys and values as hex
+    /// Print keys and values in hexadecimal
     #[arg(long, global = true, hide = true)]
     pub hex: bool,
-    /// Longest time to connect and log in
+    /// Timeout for connecting and authenticating
     #[arg(long, global = true, hide = true, default_value = "2s", value_parser = values::duration)]
     #[arg(value_name = "TIME")]
     pub dial_timeout: Duration,
-    /// Longest time of a call: 5s, but for backups, which have no limit
+    /// Timeout for each request; 5s by default, unlimited for snapshots
     #[arg(long, global = true, hide = true, value_parser = values::duration, value_name = "TIME")]
     pub command_timeout: Option<Duration>,
-    /// How often a connection is asked whether it is still there; not more often than every 10s
+    /// Interval between keepalive pings; values below 10s are raised to 10s
     #[arg(long, global = true, hide = true, default_value = "2s", value_parser = values::duration)]
     #[arg(value_name = "TIME")]
     pub keepalive_time: Duration,
-    /// When a connection that does not answer is given up
+    /// Time to wait for a keepalive response before closing the connection
     #[arg(long, global = true, hide = true, default_value = "6s", value_parser = values::duration)]
     #[arg(value_name = "TIME")]
     pub keepalive_timeout: Duration,
-    /// Longest request that is sent
+    /// Maximum request size
     #[arg(long, global = true, hide = true, default_value = "2097152", value_name = "BYTES")]
     pub max_request_bytes: usize,
-    /// Longest answer that is taken; without effect, as there is no limit
+    /// Maximum response size; has no effect, because responses are not limited
     #[arg(long, global = true, hide = true, default_value = "2147483647", value_name = "BYTES")]
     pub max_recv_bytes: usize,
-    /// No TLS for endpoints without a scheme, unless certificates are named
+    /// Use no TLS for endpoints without a scheme, unless certificates are given
     #[arg(long, global = true, hide = true, action = ArgAction::Set, default_value = "true")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     #[arg(value_parser = values::switch, value_name = "BOOL")]
     pub insecure_transport: bool,
-    /// Take endpoints without TLS, too, that a domain names
+    /// Accept SRV records of endpoints without TLS
     #[arg(long, global = true, hide = true, action = ArgAction::Set, default_value = "true")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     #[arg(value_parser = values::switch, value_name = "BOOL")]
     pub insecure_discovery: bool,
-    /// Trust every certificate of a member: only to try things out
+    /// Skip verification of server certificates; insecure, for testing only
     #[arg(long, global = true, hide = true)]
     pub insecure_skip_tls_verify: bool,
-    /// Certificate to show to members
+    /// TLS client certificate
     #[arg(long, global = true, hide = true, value_name = "FILE", value_parser = values::path())]
     pub cert: Option<PathBuf>,
-    /// Its key
+    /// Private key of the client certificate
     #[arg(long, global = true, hide = true, value_name = "FILE", value_parser = values::path())]
     pub key: Option<PathBuf>,
-    /// Authorities that vouch for members; without it those of the system
+    /// CA certificates that verify the servers; the system's CAs by default
     #[arg(long, global = true, hide = true, value_name = "FILE", value_parser = values::path())]
     pub cacert: Option<PathBuf>,
-    /// Who is asking; without a password it is asked for
+    /// User to authenticate as; prompts for a missing password
     #[arg(long, global = true, hide = true, default_value = "", value_name = "NAME[:PASSWORD]")]
     pub user: String,
-    /// The password of --user, which is then all name
+    /// Password of --user; if set, all of --user is the name, including any colon
     #[arg(long, global = true, hide = true, value_name = "PASSWORD")]
     pub password: Option<String>,
-    /// A token instead of user and password
+    /// JWT to authenticate with instead of a user and password
     #[arg(long, global = true, hide = true, default_value = "", value_name = "TOKEN")]
     pub auth_jwt_token: String,
-    /// Domain whose SRV records name the endpoints
+    /// Domain whose SRV records list the endpoints
     #[arg(short, long, global = true, hide = true, default_value = "", value_name = "DOMAIN")]
     pub discovery_srv: String,
-    /// What the service's name ends with there
+    /// Suffix of the SRV service name
     #[arg(long, global = true, hide = true, default_value = "", value_name = "NAME")]
     pub discovery_srv_name: String,
-    /// Print these flags, as variables, before anything is done
+    /// Print the global flags as environment variables before running the command
     #[arg(long, global = true, hide = true)]
     pub debug: bool,
 }

@@ -45,7 +45,7 @@ fn unknown_command(name: &str, error: &Error) -> String {
     };
     let remedy = match similar {
         _ if is_first_command(name) && crate::v2::has_command(name) => {
-            "it is a command of the v2 API: set ETCDCTL_API=2".to_owned()
+            "it is a v2 API command: set ETCDCTL_API=2".to_owned()
         }
         Some(similar) => format!("did you mean {similar}?"),
         None => format!("see {program} --help"),
@@ -62,7 +62,7 @@ fn is_first_command(name: &str) -> bool {
 }
 
 fn unknown_flag(word: &str) -> String {
-    let remedy = "see --help; before keys and values that begin with a dash comes --";
+    let remedy = "see --help; put -- before keys and values that begin with a dash";
     match word.strip_prefix('-').filter(|rest| !rest.starts_with('-')) {
         Some(rest) => {
             let letter = rest.chars().next().unwrap_or('-');

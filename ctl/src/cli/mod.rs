@@ -35,7 +35,7 @@ pub enum Request {
     Run(Box<Global>, commands::Command),
 }
 
-/// Ask and operate a cluster, with the commands and outputs of etcdctl
+/// Command-line client for Quorate and etcd, with the commands and output of etcdctl
 #[derive(Parser)]
 #[command(name = program::name(), version, infer_subcommands = true, args_override_self = true)]
 struct Tool {
@@ -72,7 +72,7 @@ fn parse(words: &[OsString]) -> Result<Tool, clap::Error> {
     let mut matches = definition().try_get_matches_from(words)?;
     let from_environment = environment::flags(&matches);
     if !from_environment.is_empty() {
-        let (program, rest) = words.split_first().expect("it has a flag, so it has a name");
+        let (program, rest) = words.split_first().expect("a command line with a flag starts with the program name");
         let words = std::iter::once(program).chain(&from_environment).chain(rest);
         matches = definition().try_get_matches_from(words)?;
     }
@@ -150,13 +150,13 @@ mod tests {
     }
 
     #[test]
-    fn the_definition_holds_together() {
+    fn clap_definition_is_valid() {
         definition().debug_assert();
         complete().debug_assert();
     }
 
     #[test]
-    fn flags_are_taken_anywhere_and_the_last_one_counts() {
+    fn flags_are_accepted_anywhere_and_the_last_one_wins() {
         let words = ["x", "-w", "json", "--endpoints=a:1,b:2", "get", "k", "-wfields", "--hex=0"];
         let tool = read(&words).unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(tool.global.endpoints, ["a:1", "b:2"]);
@@ -164,20 +164,20 @@ mod tests {
     }
 
     #[test]
-    fn endpoints_on_both_sides_of_the_command_add_up() {
+    fn endpoints_before_and_after_the_command_are_merged() {
         let tool = read(&["x", "--endpoints=a:1", "get", "k", "--endpoints=b:2"]);
         assert_eq!(tool.unwrap_or_else(|error| panic!("{error}")).global.endpoints, ["a:1", "b:2"]);
     }
 
     #[test]
-    fn negative_numbers_are_values_and_short_names_of_commands_do() {
+    fn negative_numbers_are_values_and_command_prefixes_are_accepted() {
         for words in [&["x", "get", "a", "--limit", "-1"][..], &["x", "mem", "list"]] {
             assert!(read(words).is_ok(), "{words:?}");
         }
     }
 
     #[test]
-    fn the_flags_for_all_can_be_listed() {
+    fn global_flags_can_be_listed() {
         let text = options();
         assert!(text.contains("--endpoints") && text.contains("--keepalive-time"), "{text}");
     }

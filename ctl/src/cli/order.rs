@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn every_flag_of_every_command_may_stand_before_it() {
+    fn every_flag_may_precede_its_command() {
         let tool = Tool::command();
         for path in paths(&tool) {
             let names: Vec<&str> = path[1..].iter().map(|command| command.get_name()).collect();
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_not_taken_for_commands() {
+    fn flag_values_are_not_parsed_as_commands() {
         let tool = Tool::command();
         for (typed, expected) in [
             ("--user get put a b", "put --user get a b"),
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn recover_gets_its_endpoints_wherever_they_stand() {
+    fn recover_receives_endpoints_from_any_position() {
         let tool = Tool::command();
         for typed in [
             "--endpoints a --hex -data-dir d recover -y",

@@ -28,7 +28,7 @@ pub fn switch(text: &str) -> Result<bool, String> {
 /// # Errors
 /// When the text is not a duration, or is negative.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let wrong = || format!("time: invalid duration {text:?} (as 5s, 100ms or 1m30s)");
+    let wrong = || format!("time: invalid duration {text:?} (examples: 5s, 100ms, 1m30s)");
     if text == "0" {
         return Ok(Duration::ZERO);
     }
@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_gos() {
+    fn durations_use_go_syntax() {
         let times = [("5s", 5_000), ("1m30s", 90_000), ("1.5s", 1_500), ("100ms", 100), ("0", 0)];
         for (text, milliseconds) in times {
             assert_eq!(duration(text), Ok(Duration::from_millis(milliseconds)), "{text}");
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_that_are_none_are_explained_in_gos_words() {
+    fn invalid_numbers_give_go_error_messages() {
         assert_eq!((number("0x10"), number("-1")), (Ok(16), Ok(-1)));
         let text = "strconv.ParseInt: parsing \"zz\": invalid syntax";
         assert_eq!(hex("zz"), Err(text.to_owned()));

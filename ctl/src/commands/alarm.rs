@@ -14,12 +14,12 @@ use crate::failure::Failure;
 use crate::output::{MESSAGE, field};
 use crate::session::Session;
 
-/// Alarms.
+/// The subcommands of `alarm`.
 #[derive(Subcommand, Debug)]
 pub enum Alarm {
-    /// List them
+    /// List all alarms
     List(Nothing),
-    /// Take all of them back, and print which they were
+    /// Clear all alarms and print the cleared ones
     Disarm(Nothing),
 }
 

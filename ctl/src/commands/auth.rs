@@ -16,14 +16,14 @@ use crate::session::Session;
 
 const ROOT: &str = "root";
 
-/// Authentication.
+/// The subcommands of `auth`.
 #[derive(Subcommand, Debug)]
 pub enum Auth {
-    /// Let in only users with a password or certificate; needs a user root
+    /// Enable authentication; the user root must exist
     Enable(Nothing),
-    /// Let everybody in again
+    /// Disable authentication
     Disable(Nothing),
-    /// Whether it is on
+    /// Print whether authentication is enabled
     Status(Nothing),
 }
 

@@ -9,13 +9,13 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::usage;
 
-/// Forgets what keys were before a revision.
+/// Discards the key history before a revision.
 #[derive(Args, Debug)]
 #[command(override_usage = usage("compaction [flags] <revision>"))]
 pub struct Compaction {
     #[arg(hide = true, allow_negative_numbers = true)]
     words: Vec<String>,
-    /// Wait until it is gone from the disks too
+    /// Wait until the old revisions are physically removed
     #[arg(long)]
     physical: bool,
 }

@@ -8,13 +8,13 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::program;
 
-/// A shell.
+/// The arguments of `completion`.
 #[derive(Args, Debug)]
 pub struct Completion {
     /// bash, zsh, fish, powershell or elvish
     #[arg(value_enum)]
     shell: Shell,
-    /// Offer commands and flags without their help
+    /// Complete commands and flags without descriptions
     #[arg(long)]
     no_descriptions: bool,
 }

@@ -12,15 +12,15 @@ use crate::failure::{Failure, plain};
 use crate::output::complain;
 use crate::program;
 
-/// Has the members behind the endpoints give back room on their disks, one after the other.
+/// Defragments the members at the endpoints, one at a time.
 #[derive(Args, Debug)]
 pub struct Defrag {
     #[command(flatten)]
     nothing: Nothing,
-    /// All members, not only the endpoints
+    /// Use all members of the cluster instead of only the endpoints
     #[arg(long)]
     cluster: bool,
-    /// The data directory of a stopped member, of etcd or of Quorate, instead of the endpoints
+    /// Defragment the data directory of a stopped etcd or Quorate member instead of the endpoints
     #[arg(long, value_name = "DIR", required = program::name() == "etcdutl")]
     data_dir: Option<PathBuf>,
 }

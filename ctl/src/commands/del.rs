@@ -14,22 +14,22 @@ use crate::output::{MESSAGE, Pairs, field, pair_fields};
 use crate::program::usage;
 use crate::ranges;
 
-/// Deletes keys, and prints how many there were.
+/// Deletes keys and prints how many were deleted.
 #[derive(Args, Debug)]
 #[command(override_usage = usage("del [flags] <key> [range_end]"))]
 pub struct Del {
     #[arg(hide = true)]
     words: Vec<OsString>,
-    /// All keys that begin with the key
+    /// Delete all keys with this prefix
     #[arg(long)]
     prefix: bool,
-    /// All keys from the key on
+    /// Delete all keys greater than or equal to the key
     #[arg(long)]
     from_key: bool,
-    /// Says that a range is meant; range_end says so too
+    /// Delete a range of keys; implied by range_end
     #[arg(long)]
     range: bool,
-    /// Print what was deleted
+    /// Print the deleted key-value pairs
     #[arg(long)]
     prev_kv: bool,
 }

@@ -10,20 +10,20 @@ use crate::failure::Failure;
 use crate::output::BARE;
 use crate::program::usage;
 
-/// The way back to the release before.
+/// The subcommands of `downgrade`.
 #[derive(Subcommand, Debug)]
 pub enum Downgrade {
-    /// Ask whether the cluster can go back to a version, as 3.6
+    /// Check whether the cluster can be downgraded to a version, such as 3.6
     #[command(override_usage = usage("downgrade validate <version>"))]
     Validate(Version),
-    /// Begin to go back to it
+    /// Start a downgrade to a version
     #[command(override_usage = usage("downgrade enable <version>"))]
     Enable(Version),
-    /// Stay after all
+    /// Cancel the downgrade in progress
     Cancel(Nothing),
 }
 
-/// Where to.
+/// The target version of a downgrade.
 #[derive(Args, Debug)]
 pub struct Version {
     #[arg(hide = true)]
@@ -36,7 +36,7 @@ impl Version {
             Ok([version]) if version.is_empty() => Err(wrong("target version not provided")),
             Ok([version]) => Ok(version),
             Err(words) if words.is_empty() => {
-                Err(wrong("TARGET_VERSION not provided (the release before, as 3.6)"))
+                Err(wrong("TARGET_VERSION not provided (the previous minor version, such as 3.6)"))
             }
             Err(_) => Err(wrong("too many arguments")),
         }

@@ -21,13 +21,13 @@ use crate::tenure::Tenure;
 /// The candidate's lease TTL: other candidates can win this many seconds after this process dies.
 const TTL_S: i64 = 60;
 
-/// An election, and our proposal.
+/// The arguments of `elect`.
 #[derive(Args, Debug)]
 #[command(override_usage = usage("elect [flags] <election> [proposal]"))]
 pub struct Elect {
     #[arg(hide = true)]
     words: Vec<OsString>,
-    /// Only print who is elected, and who comes after
+    /// Observe the election and print each leader, without campaigning
     #[arg(short, long)]
     listen: bool,
 }
@@ -90,7 +90,7 @@ async fn observe(context: &mut Context, election: Bytes) -> Result<(), Failure> 
         };
         let message = message.ok_or_else(|| Failure::Other("elect: observer lost".to_owned()))?;
         let elected = LeaderResponse::decode(message);
-        let elected = elected.map_err(|_| CallError::Reply("it cannot be read"))?;
+        let elected = elected.map_err(|_| CallError::Reply("cannot decode the response"))?;
         // Print the leader key in the format of `get`.
         let kvs = elected.kv.into_iter().collect();
         let found = RangeResponse { header: elected.header, kvs, ..RangeResponse::default() };

@@ -23,49 +23,49 @@ use crate::session::Session;
 pub struct Get {
     #[arg(hide = true)]
     words: Vec<OsString>,
-    /// l (linearizable) sees every write that was answered; s (serializable) asks one member alone
+    /// l (linearizable) sees every acknowledged write; s (serializable) reads from one member and may be stale
     #[arg(long, default_value = "l", value_name = "l|s")]
     consistency: String,
-    /// ASCEND or DESCEND
+    /// Sort order: ASCEND or DESCEND
     #[arg(long, default_value = "", value_name = "ORDER")]
     order: String,
-    /// CREATE, KEY, MODIFY, VALUE or VERSION
+    /// Sort target: CREATE, KEY, MODIFY, VALUE or VERSION
     #[arg(long, default_value = "", value_name = "WHAT")]
     sort_by: String,
-    /// At most so many keys
+    /// Maximum number of keys
     #[arg(long, default_value = "0", value_parser = number, value_name = "COUNT")]
     limit: i64,
-    /// All keys that begin with the key
+    /// Get all keys with this prefix
     #[arg(long)]
     prefix: bool,
-    /// All keys from the key on
+    /// Get all keys greater than or equal to the key
     #[arg(long)]
     from_key: bool,
-    /// As it was at this revision
+    /// Read at this revision
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     rev: i64,
-    /// Without the values
+    /// Get only the keys
     #[arg(long)]
     keys_only: bool,
-    /// Only how many there are; with --write-out fields
+    /// Get only the number of keys; requires --write-out fields
     #[arg(long)]
     count_only: bool,
-    /// Without the keys; with --write-out simple
+    /// Print only the values; requires --write-out simple
     #[arg(long)]
     print_value_only: bool,
     /// Only keys created at this revision or later
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     min_create_rev: i64,
-    /// Only keys created at this revision or before
+    /// Only keys created at this revision or earlier
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     max_create_rev: i64,
-    /// Only keys changed at this revision or later
+    /// Only keys modified at this revision or later
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     min_mod_rev: i64,
-    /// Only keys changed at this revision or before
+    /// Only keys modified at this revision or earlier
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     max_mod_rev: i64,
-    /// Have the keys sent in pieces, which spares the member's memory; etcd can since 3.7
+    /// Stream the keys in chunks, which uses less server memory; etcd supports this since 3.7
     #[arg(long)]
     stream: bool,
 }
@@ -177,7 +177,7 @@ async fn streamed(
     let mut message = RangeResponse::default();
     while let Some(next) = session.next_of(&mut stream).await? {
         let piece = Fields::bytes(&next, PIECE).unwrap_or_default();
-        message.merge(piece).map_err(|_| CallError::Reply("it cannot be read"))?;
+        message.merge(piece).map_err(|_| CallError::Reply("cannot decode the response"))?;
     }
     Ok(Answer { method: Method::Range, bytes: message.encode_to_vec().into(), message })
 }

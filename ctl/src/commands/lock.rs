@@ -24,7 +24,7 @@ use crate::tenure::Tenure;
 pub struct Lock {
     #[arg(hide = true)]
     words: Vec<OsString>,
-    /// Seconds after which the lock is free when we are gone
+    /// Session TTL: the lock is released this many seconds after this process dies
     #[arg(long, default_value = "10", value_parser = number, value_name = "SECONDS")]
     ttl: i64,
 }
@@ -42,7 +42,7 @@ impl Lock {
         let request = LockRequest { name: bytes(name.clone()), lease: tenure.lease };
         let work = hold(&session, &request, program, &mut context.printer);
         // A command started under the lock keeps running if the lease expires.
-        let lost = "session expired (others may have the lock now)";
+        let lost = "session expired (another client may hold the lock now)";
         tenure.during(work, lost, !program.is_empty()).await
     }
 }

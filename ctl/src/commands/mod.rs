@@ -39,111 +39,112 @@ use clap::Subcommand;
 use crate::context::Context;
 use crate::failure::Failure;
 
-/// What can be done.
+/// The top-level commands.
 #[derive(Subcommand, Debug)]
 pub enum Command {
-    /// Read a key, or the keys of a range
+    /// Read a key or a range of keys
     Get(get::Get),
     /// Write a key
     ///
-    /// Without a value, all of stdin is the value. Before keys and values that begin with a dash comes --.
+    /// Without a value argument, the value is read from stdin. Put -- before keys and values that begin with a dash.
     Put(put::Put),
-    /// Delete a key, or the keys of a range
+    /// Delete a key or a range of keys
     Del(del::Del),
-    /// Read and write several keys in one step, with conditions, from stdin
+    /// Run a transaction read from stdin
     ///
-    /// Stdin has three parts: conditions; what to do when they hold; what to do when not. Each has one thing a line and
-    /// ends with an empty line.
+    /// The input has three sections: comparisons, success requests and failure requests. Each section has one item per
+    /// line and ends with an empty line.
     ///
-    /// A condition is mod("key") > "0", with create, mod, version, value or lease, and =, !=, < or >. What to do is a get,
-    /// put or del with the flags that it has as a command.
+    /// A comparison looks like mod("key") > "0", with create, mod, version, value or lease, and =, !=, < or >. A
+    /// request is a get, put or del with that command's flags.
     Txn(txn::Txn),
-    /// Forget the history before a revision
+    /// Compact the key history before a revision
     Compaction(compaction::Compaction),
-    /// Print changes of keys as they happen
+    /// Watch keys and print their changes
     ///
-    /// Goes on until interrupted. A program behind -- is run for each change, which it finds in ETCD_WATCH_REVISION,
-    /// ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE.
+    /// Runs until interrupted. A program given after -- is run for each event, with ETCD_WATCH_REVISION,
+    /// ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE set.
     ///
-    /// The key may also be in ETCDCTL_WATCH_KEY, and range_end in ETCDCTL_WATCH_RANGE_END.
+    /// The key can also be set in ETCDCTL_WATCH_KEY, and range_end in ETCDCTL_WATCH_RANGE_END.
     Watch(watch::Watch),
-    /// Leases: keys that go when nobody renews them
+    /// Grant, renew, revoke and list leases
     #[command(subcommand)]
     Lease(lease::Lease),
-    /// Take a lock, and hold it while a program runs or until interrupted
+    /// Acquire a lock and hold it while a program runs, or until interrupted
     ///
-    /// The program has ETCD_LOCK_KEY and ETCD_LOCK_REV, and its exit code is ours. Without one the key of the lock is
-    /// printed when it is held.
+    /// The program gets ETCD_LOCK_KEY and ETCD_LOCK_REV, and this command exits with the program's exit code. Without a
+    /// program, the lock's key is printed once the lock is acquired.
     Lock(lock::Lock),
-    /// Take part in an election, or watch it
+    /// Campaign in or observe a leader election
     ///
-    /// With a proposal, prints it once elected, and holds the office until interrupted.
+    /// With a proposal, prints the proposal once elected and stays leader until interrupted.
     Elect(elect::Elect),
-    /// The members of the cluster
+    /// Add, remove, update, promote and list members
     #[command(subcommand)]
     Member(member::Member),
-    /// The whole cluster on one screen, and what to do
+    /// Show the cluster's status and recommended actions
     ///
-    /// Members, leader, lag, sizes, alarms and ends of certificates. Ends with 0 when there is nothing to do.
+    /// Shows members, leader, lag, database sizes, alarms and certificate expiry. Exits with 0 if no action is needed.
     Status(status::Status),
-    /// Each endpoint by itself: health, status, hash of its keys
+    /// Query each endpoint's health, status or key hash
     Endpoint(endpoint::Endpoint),
-    /// Alarms: list them, take them back
+    /// List and clear alarms
     #[command(subcommand)]
     Alarm(alarm::Alarm),
-    /// Have members give back room on their disks
+    /// Defragment members to release disk space
     Defrag(defrag::Defrag),
-    /// Hand the leadership to another member
+    /// Transfer leadership to another member
     MoveLeader(move_leader::MoveLeader),
-    /// Go back to the release before
+    /// Downgrade the cluster to the previous minor version
     #[command(subcommand)]
     Downgrade(downgrade::Downgrade),
-    /// Full and incremental backups in a directory or in S3, and restores to a point in time
+    /// Manage full and incremental backups in a directory or S3, with point-in-time restore
     ///
-    /// For s3:// these are read: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_ENDPOINT_URL, AWS_REGION, AWS_CA_BUNDLE and
-    /// AWS_VIRTUAL_HOSTED_STYLE_REQUEST.
+    /// For s3://, these environment variables are read: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_ENDPOINT_URL,
+    /// AWS_REGION, AWS_CA_BUNDLE and AWS_VIRTUAL_HOSTED_STYLE_REQUEST.
     #[command(subcommand)]
     Backup(backup::Backup),
-    /// One backup in one file
+    /// Save, restore and inspect snapshot files
     #[command(subcommand)]
     Snapshot(snapshot::Snapshot),
     #[command(flatten)]
     Offline(offline::Offline),
-    /// Make a stopped member the only one of its cluster, when a majority is lost for good
+    /// Recover from permanent quorum loss by making a stopped member a single-member cluster
     ///
-    /// Runs quorate recover: quorate recover --help tells its flags.
+    /// Runs quorate recover; see quorate recover --help for the flags.
     Recover(recover::Recover),
-    /// Copy keys to another cluster, and go on with every change
+    /// Continuously mirror keys to another cluster
     ///
-    /// Prints every 30 s how many there were. Leases are not copied.
+    /// Prints the number of mirrored keys every 30 s. Leases are not copied.
     MakeMirror(make_mirror::MakeMirror),
-    /// Move a running cluster from etcd to Quorate or back, with its revisions, leases and users
+    /// Migrate a running cluster from etcd to Quorate or back, with its revisions, leases and users
     ///
-    /// While the target does not run, saves a snapshot to start it from. Then replays every revision and reports the lag.
-    /// The same command resumes. To switch, stop the clients and run it with --finish.
+    /// If the target is not running, saves a snapshot to start it from. Then replays every revision and reports the
+    /// lag. Rerun the same command to resume. To switch over, stop the clients and run it with --finish.
     Migrate(Box<migrate::Migrate>),
-    /// Turn authentication on and off
+    /// Enable or disable authentication
     #[command(subcommand)]
     Auth(auth::Auth),
-    /// Users, their passwords and roles
+    /// Manage users, their passwords and roles
     #[command(subcommand)]
     User(user::User),
-    /// Roles and what they may do
+    /// Manage roles and their permissions
     #[command(subcommand)]
     Role(role::Role),
-    /// Certificates for members and clients, from an authority of your own
+    /// Create member and client certificates with a private CA
     ///
-    /// All are in one directory. Whoever has its ca.key can let anybody in: members and clients need only ca.pem.
+    /// All files are kept in one directory. Keep ca.key secret: it can issue certificates that the cluster trusts.
+    /// Members and clients need only ca.pem from the CA.
     #[command(subcommand)]
     Tls(tls::Tls),
-    /// Measure the cluster, or look into the data of a stopped etcd
+    /// Benchmark the cluster, or check a stopped etcd member's data
     #[command(subcommand)]
     Check(check::Check),
-    /// Print a script that completes commands in a shell
+    /// Print a shell completion script
     ///
-    /// For this session of bash: source <(quoratectl completion bash)
+    /// For the current bash session: source <(quoratectl completion bash)
     Completion(completion::Completion),
-    /// List the flags for all commands
+    /// List the global flags
     Options,
     /// Print the version
     Version(version::Version),
@@ -190,7 +191,7 @@ impl Command {
     }
 }
 
-/// The words behind a command that takes none. etcdctl lets most of them pass.
+/// Extra arguments of a command that takes none. etcdctl ignores them for most commands.
 #[derive(clap::Args, Debug)]
 pub struct Nothing {
     #[arg(hide = true)]

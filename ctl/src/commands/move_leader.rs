@@ -16,7 +16,7 @@ use crate::program::usage;
 /// The maximum connections to try per endpoint. Behind a gateway, each may reach a different member.
 const CONNECTIONS_MAX: usize = 16;
 
-/// Hands the leadership to the member with this id. One of the endpoints must be the leader's.
+/// Transfers leadership to the member with this ID. The endpoints must include the leader.
 #[derive(Args, Debug)]
 #[command(override_usage = usage("move-leader <member id>"))]
 pub struct MoveLeader {
@@ -56,7 +56,7 @@ impl MoveLeader {
             }
         }
         let endpoints = target.endpoints.join(" ");
-        let remedy = "name all members with --endpoints";
+        let remedy = "list all members in --endpoints";
         Err(wrong(format!("no leader endpoint given at [{endpoints}] ({remedy})")))
     }
 }

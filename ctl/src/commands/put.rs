@@ -23,16 +23,16 @@ const WORDS: &str = "put command needs 1 argument and input from stdin or 2 argu
 pub struct Put {
     #[arg(hide = true)]
     words: Vec<OsString>,
-    /// Lease the key goes with, as its hex id
+    /// ID of the lease to attach the key to, in hexadecimal
     #[arg(long, default_value = "0", value_name = "LEASE")]
     lease: String,
-    /// Print what was there before
+    /// Print the previous key-value pair
     #[arg(long)]
     prev_kv: bool,
-    /// Keep the value, change the lease
+    /// Keep the key's current value
     #[arg(long)]
     ignore_value: bool,
-    /// Keep the lease, change the value
+    /// Keep the key's current lease
     #[arg(long)]
     ignore_lease: bool,
 }

@@ -12,7 +12,7 @@ use crate::failure::Failure;
 /// The server binary, which performs the recovery.
 const STORE: &str = "quorate";
 
-/// Hands the words to `quorate recover`, which knows what a member was started with.
+/// Passes the arguments to `quorate recover`, which reads the member's configuration.
 #[derive(Args, Debug)]
 #[command(disable_help_flag = true)]
 pub struct Recover {
@@ -27,7 +27,7 @@ impl Recover {
         let program = program.unwrap_or_else(|| STORE.into());
         let error = Command::new(&program).arg("recover").args(self.words).exec();
         Err(Failure::Other(format!(
-            "cannot run {} recover: {error}; run it where the store is installed",
+            "cannot run {} recover: {error}; run this command on a host where the quorate server is installed",
             program.display()
         )))
     }

@@ -14,71 +14,71 @@ use crate::output::BARE;
 use crate::password;
 use crate::program::usage;
 
-/// Users.
+/// The subcommands of `user`.
 #[derive(Subcommand, Debug)]
 pub enum User {
-    /// Make one
+    /// Add a user
     #[command(override_usage = usage("user add [flags] <name>[:<password>]"))]
     Add(Add),
-    /// Delete one
+    /// Delete a user
     #[command(override_usage = usage("user delete <name>"))]
     Delete(Words),
-    /// Print the roles of one
+    /// Print the roles of a user
     #[command(override_usage = usage("user get [flags] <name>"))]
     Get(Get),
-    /// List them
+    /// List all users
     List(Nothing),
-    /// Change the password of one
+    /// Change the password of a user
     #[command(override_usage = usage("user passwd [flags] <name>"))]
     Passwd(Passwd),
-    /// Give a role to a user
+    /// Grant a role to a user
     #[command(override_usage = usage("user grant-role <user> <role>"))]
     GrantRole(Words),
-    /// Take a role from a user
+    /// Revoke a role from a user
     #[command(override_usage = usage("user revoke-role <user> <role>"))]
     RevokeRole(Words),
 }
 
-/// Names.
+/// User and role name arguments.
 #[derive(Args, Debug)]
 pub struct Words {
     #[arg(hide = true)]
     words: Vec<String>,
 }
 
-/// A new user.
+/// The arguments of `user add`.
 #[derive(Args, Debug)]
 pub struct Add {
     #[command(flatten)]
     names: Words,
-    /// Ask for the password; false reads a line of stdin
+    /// Prompt for the password; if false, read it as one line from stdin
     #[arg(long, action = ArgAction::Set, default_value = "true", value_name = "BOOL")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     interactive: bool,
-    /// The password; the name may have a colon then
+    /// Password of the new user; if set, the name may contain a colon
     #[arg(long, default_value = "", value_name = "PASSWORD")]
     new_user_password: String,
-    /// Lets in only by certificate
+    /// Create a user without a password, who can authenticate only by client certificate
     #[arg(long)]
     no_password: bool,
 }
 
-/// One user.
+/// The arguments of `user get`.
 #[derive(Args, Debug)]
 pub struct Get {
     #[command(flatten)]
     names: Words,
-    /// Also what the roles may do
+    /// Also print the permissions of the user's roles
     #[arg(long)]
     detail: bool,
 }
 
-/// A new password.
+/// The arguments of `user passwd`.
 #[derive(Args, Debug)]
 pub struct Passwd {
     #[command(flatten)]
     names: Words,
-    /// Ask for the password; false reads a line of stdin
+    /// Prompt for the password; if false, read it as one line from stdin
     #[arg(long, action = ArgAction::Set, default_value = "true", value_name = "BOOL")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     interactive: bool,

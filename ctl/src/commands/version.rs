@@ -8,7 +8,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::program;
 
-/// The release, and the version of etcd's API that is spoken.
+/// Prints the version of this tool and of the etcd API that it implements.
 #[derive(Args, Debug)]
 pub struct Version {
     #[command(flatten)]

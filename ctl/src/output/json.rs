@@ -36,7 +36,7 @@ pub fn text(value: &str) -> String {
             '\r' => text.push_str("\\r"),
             '\t' => text.push_str("\\t"),
             '\0'..=' ' | '<' | '>' | '&' | '\u{2028}' | '\u{2029}' if letter != ' ' => {
-                write!(text, "\\u{:04x}", letter as u32).expect("a string takes all");
+                write!(text, "\\u{:04x}", letter as u32).expect("writing to a string cannot fail");
             }
             _ => text.push(letter),
         }
@@ -116,7 +116,7 @@ impl Json {
     }
 
     fn push(&mut self, text: std::fmt::Arguments<'_>) {
-        self.text.write_fmt(text).expect("a string takes all");
+        self.text.write_fmt(text).expect("writing to a string cannot fail");
     }
 }
 
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn zeros_are_left_out_and_choices_have_a_name() {
+    fn zero_values_are_omitted_and_oneofs_are_named() {
         let deleted =
             DeleteRangeResponse { header: Some(ResponseHeader::default()), ..Default::default() };
         let response = Some(Response::ResponseDeleteRange(deleted));

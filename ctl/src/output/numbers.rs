@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_have_two_digits() {
+    fn sizes_have_two_significant_digits() {
         let sizes = [(9, "9 B"), (999, "999 B"), (20_480, "20 kB"), (1_100_000, "1.1 MB")];
         for (bytes, expected) in sizes {
             assert_eq!(size(bytes), expected);
@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn times_have_the_largest_unit() {
+    fn durations_use_the_largest_unit() {
         let times = [
             (0, "0s"),
             (7, "7ns"),

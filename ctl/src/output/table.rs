@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn titles_stand_in_the_middle_and_cells_to_the_right() {
+    fn titles_are_centered_and_cells_right_aligned() {
         let expected = "\
 +-------+------+
 |  ID   | NAME |
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn long_cells_have_several_lines() {
+    fn long_cells_are_wrapped() {
         let cell = "memberID:8630161756594109333 alarm:NOSPACE ";
         assert_eq!(wrapped(cell), ["memberID:8630161756594109333", "alarm:NOSPACE "]);
         assert_eq!(wrapped(""), [""]);

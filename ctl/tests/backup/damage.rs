@@ -1,4 +1,4 @@
-//! Damaged objects, killed processes, wrong flags.
+//! Damaged backups, killed processes and invalid flags.
 
 use std::fs;
 use std::path::PathBuf;
@@ -60,7 +60,7 @@ pub async fn retention(server: Server) {
     site.run("backup verify --from STORE");
 }
 
-/// Kills a command as soon as it has begun to write. Looks without a pause: that lasts milliseconds.
+/// Kills a command as soon as it starts to write. Polls without sleeping, because the write takes milliseconds.
 fn kill_when(site: &Site, line: &str, has_begun: impl Fn() -> bool) {
     let mut process = Process::start(&mut site.command(0, line), site.path("killed.log"));
     let start = Instant::now();
@@ -101,7 +101,7 @@ pub async fn mistakes(server: Server) {
         ("--time 2001-01-01T00:00:00+02:00", "before that time"),
         ("--time yesterday", "with its zone"),
         ("--id 12", "no backup 12"),
-        ("--bump-revision 5", "go together"),
+        ("--bump-revision 5", "must be used together"),
     ] {
         site.refuses(&format!("backup restore --from STORE --data-dir d {flags}"), expected);
     }

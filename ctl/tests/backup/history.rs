@@ -1,4 +1,4 @@
-//! What is in backups, from our member and from etcd.
+//! The contents of backups taken from Quorate and from etcd.
 
 use quorate_tests::Server;
 
@@ -127,7 +127,8 @@ pub async fn lines(server: Server) {
 
 pub async fn wiped_and_compacted(server: Server) {
     let mut site = Site::start(&server).await;
-    // After the first: another value, other create revisions, none of the keys, compacted just at the backup.
+    // Compared with the first history: a different value, different create revisions, no common keys, and compaction
+    // exactly at the backup's revision.
     let histories = [
         "a 1,b 1",
         "a 1,b 2,c 1",
@@ -154,7 +155,7 @@ pub async fn expired_time(server: Server) {
     restored.run("backup create --to STORE --keep 1");
     let time = expired["time"].as_str().unwrap();
     let line = format!("backup restore --from STORE --data-dir d --time {time}");
-    site.refuses(&line, "--line 1 takes");
+    site.refuses(&line, "--line 1 selects");
     assert_eq!(site.json(&format!("{line} --line 1"))["id"], first["id"]);
 }
 

@@ -1,4 +1,4 @@
-//! A bucket of MinIO on loopback, over TLS with an authority of the test's own.
+//! Backups to MinIO on loopback, over TLS with a CA that the test creates.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use crate::site::{Process, Site, bound_to_test, until};
 const KEY: &str = "test-key";
 const SECRET: &str = "test-secret";
 
-/// The one that is named, or the one that `cargo xtask test` installs.
+/// The binary in `QUORATE_TEST_MINIO`, or the one that `cargo xtask test` installs.
 fn minio() -> PathBuf {
     let installed = || Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("s3/bin/minio");
     std::env::var_os("QUORATE_TEST_MINIO").map_or_else(installed, PathBuf::from)
@@ -28,7 +28,7 @@ async fn serve(site: &Site, port: &Port) -> Process {
     command.args(["server", "--quiet", "--certs-dir=certs", "--address", &port.address()]);
     let server = Process::start(command.arg(site.path("minio")), site.path("minio.log"));
     let lists = || site.command(0, "backup list --from STORE").output().unwrap().status.success();
-    until("the bucket answers", lists).await;
+    until("the bucket is reachable", lists).await;
     server
 }
 

@@ -1,4 +1,4 @@
-//! `backup run`
+//! Scheduled backups with `backup run`.
 
 use std::fs;
 
@@ -23,7 +23,7 @@ pub async fn two_runners(server: Server) {
     let is_last_full = |it: &serde_json::Value| it["kind"] == "full" && it["revision"] == 11;
     until("another full backup is due", || site.list().iter().any(is_last_full)).await;
     until("a round is done", || site.path("a/waiting/head.json").exists()).await;
-    site.refuses("backup run --to STORE --spool-dir a", "another runner");
+    site.refuses("backup run --to STORE --spool-dir a", "another backup run process");
     drop(runners);
     assert!(site.list().iter().all(|backup| backup["line"] == 1));
     site.assert_restorable().await;
@@ -63,7 +63,7 @@ pub async fn full_spool(server: Server) {
     let metrics = || fs::read_to_string(site.path("backup.prom")).unwrap_or_default();
     runner.has("stored full", 1).await;
     fs::rename(&site.store, site.path("away")).unwrap();
-    until("the outage is told", || metrics().contains("quorate_backup_store_up 0")).await;
+    until("the outage is reported", || metrics().contains("quorate_backup_store_up 0")).await;
     runner.has("spooled incremental", site.put("a 1")).await;
     site.put(&format!("b {}", "x".repeat(500)));
     runner.says(&["the spool is full"]).await;
@@ -81,7 +81,7 @@ pub async fn refusing_store(server: Server) {
     let mut site = Site::start(&server).await;
     site.back_up("full");
     let newest = site.json("backup create --to STORE");
-    // The spooled backup cannot be stored: directories have the names of its files.
+    // Make the upload of the spooled backup fail by creating directories with the names of its files.
     let waiting = site.path("spool/waiting").display().to_string();
     let store = std::mem::replace(&mut site.store, waiting);
     site.back_up("full");

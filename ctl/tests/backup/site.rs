@@ -1,4 +1,4 @@
-//! A cluster, a store, and the tool between them.
+//! Test fixture: a cluster, a backup store, and helpers to run `quoratectl` against them.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -9,12 +9,12 @@ use std::time::Duration;
 use quorate_tests::{Cluster, Server, Shape, eventually_within};
 use serde_json::Value;
 
-/// For a machine that does other things as well.
+/// The timeout of every wait, generous enough for a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(90);
 
 pub struct Site {
     pub cluster: Cluster,
-    /// What `STORE` stands for in a line.
+    /// The backup store that replaces `STORE` in command lines.
     pub store: String,
     /// The whole environment of the tool.
     pub variables: Vec<(&'static str, String)>,
@@ -53,7 +53,7 @@ impl Site {
         self.feed(line, "")
     }
 
-    /// Runs a line that succeeds, with this on stdin.
+    /// Runs a command with `input` on stdin and asserts that it succeeds.
     pub fn feed(&self, line: &str, input: &str) -> String {
         let mut command = self.command(0, line);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -75,18 +75,18 @@ impl Site {
         assert_eq!(said.lines().count(), 1, "{line}: {said}");
     }
 
-    /// Returns the revision.
+    /// Runs `put` and returns the revision of the write.
     pub fn put(&self, words: &str) -> i64 {
         self.json(&format!("put {words}"))["header"]["revision"].as_i64().unwrap()
     }
 
-    /// More than one part of an upload, and one fragment of a watch.
+    /// Writes enough data to need several upload parts and several watch fragments.
     pub fn put_megabytes(&self) {
         (0..9).for_each(|digit| drop(self.feed("put large", &digit.to_string().repeat(1 << 20))));
         self.run("del large");
     }
 
-    /// Asks for an incremental backup, and expects one of this kind.
+    /// Requests an incremental backup and asserts that the result is of this kind.
     pub fn back_up(&self, kind: &str) -> Value {
         let backup = self.json("backup create --to STORE --incremental");
         assert_eq!(backup["kind"], kind);
@@ -97,7 +97,7 @@ impl Site {
         serde_json::from_value(self.json("backup list --from STORE")).unwrap()
     }
 
-    /// The files of a store that is a directory.
+    /// The files of a backup store in a local directory.
     pub fn files(&self) -> Vec<PathBuf> {
         let within = |path| fs::read_dir(path).into_iter().flatten().flatten().map(|it| it.path());
         within(PathBuf::from(&self.store)).flat_map(within).collect()
@@ -109,7 +109,7 @@ impl Site {
         (all["header"]["revision"].clone(), all["kvs"].clone())
     }
 
-    /// Restores a member of ours and starts it; also gives what the restore printed.
+    /// Restores a Quorate member and starts it. Also returns the output of the restore.
     pub async fn restore(&self, flags: &str) -> (Self, Value) {
         let mut cluster = Cluster::prepare(&Server::ours().unwrap(), Shape::of(1));
         let member = &mut cluster.members[0];
@@ -146,13 +146,13 @@ impl Process {
         fs::read_to_string(&self.log).unwrap()
     }
 
-    /// Waits for a line with all of these.
+    /// Waits for a log line that contains all of `texts`.
     pub async fn says(&self, texts: &[&str]) {
         let fits = |line: &str| texts.iter().all(|text| line.contains(text));
         until(&texts.join(" "), || self.log().lines().any(fits)).await;
     }
 
-    /// Waits until it has `done` a backup of this revision.
+    /// Waits for a log line with `done` (such as "stored full") for a backup of this revision.
     pub async fn has(&self, done: &str, revision: i64) {
         self.says(&[done, &format!("(revision {revision},")]).await;
     }
@@ -171,7 +171,7 @@ pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     eventually_within(PATIENCE, what, async || holds().then_some(())).await;
 }
 
-/// A program that ends with the test, and inherits no credentials, endpoints or proxies.
+/// A command that is killed when the test exits, and inherits no credentials, endpoints or proxies.
 pub fn bound_to_test(program: &Path) -> Command {
     let mut command = Command::new("setpriv");
     command.env_clear().env("PATH", std::env::var_os("PATH").unwrap()).stdin(Stdio::null());

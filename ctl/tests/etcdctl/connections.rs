@@ -1,4 +1,4 @@
-//! Servers that are away, pipes that are closed, and variables.
+//! Unreachable servers, closed pipes, environment variables and TLS.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -24,7 +24,7 @@ pub fn add(suite: &mut Suite) {
     );
 }
 
-/// Nobody listens there.
+/// An address on which nothing listens.
 fn nobody() -> String {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string()
 }
@@ -102,7 +102,7 @@ fn called_as_etcdctl_it_says_so() {
     assert!(complaint(&output).starts_with("Error: unknown command \"bogus\" for \"etcdctl\""));
 }
 
-/// Has the tool make certificates, and gives the settings it prints as flags.
+/// Creates certificates with `quoratectl tls`, and returns the settings it prints as server flags.
 pub fn certified(directory: &Path) -> Vec<String> {
     let mut command = Command::new(OURS);
     command.args(["tls", "member", "m1", "127.0.0.1"]).current_dir(directory);
@@ -123,7 +123,7 @@ fn certificates_that_the_tool_makes_let_it_in() {
     let output = site.run(line);
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(text, "OK\na\n1\nhttps://127.0.0.1:\n", "{}", complaint(&output));
-    // Without a certificate, and without the authority.
+    // Connect without a client certificate, then without the CA certificate.
     let output = site.run("ctl --command-timeout 300ms --cacert tls/ca.pem get a");
     assert!(complaint(&output).contains("--cert"), "{}", complaint(&output));
     let output = site.run("ctl --command-timeout 300ms --endpoints https://$ENDPOINT get a");

@@ -1,4 +1,5 @@
-//! Lines for both tools. What two runs cannot share, as revisions of writes, goes through `masked`.
+//! Shell command lines run with both tools. Output that differs between runs, such as revisions, is piped through
+//! `masked`.
 
 /// Keys and values.
 pub const KEYS: &[&str] = &[
@@ -48,7 +49,7 @@ pub const TRANSACTIONS: &[&str] = &[
     r"text '\nput a 1\nput a 2\n\n\n' | ctl txn",
 ];
 
-/// Leases, and locks that go with them.
+/// Lease and lock commands.
 pub const LEASES: &[&str] = &[
     "ctl lease grant 100 | masked; ctl lease grant 100 -w json | masked; ctl lease grant 100 -w fields | masked",
     "L=$(ctl lease grant 100 | cut -d' ' -f2); ctl put l v --lease $L; ctl lease timetolive $L --keys | masked; ctl get l -w json | masked",
@@ -65,7 +66,7 @@ pub const LEASES: &[&str] = &[
     "ctl put x y --lease 12",
 ];
 
-/// Members, endpoints and what is done to them.
+/// Member, endpoint and maintenance commands.
 pub const MEMBERS: &[&str] = &[
     "ctl member list; ctl member list -w json; ctl member list -w fields; ctl member list -w table; ctl member list -w protobuf",
     "ctl endpoint status; ctl endpoint status --cluster -w table; ctl endpoint status -w json; ctl endpoint status -w fields",
@@ -100,7 +101,7 @@ pub const USERS: &[&str] = &[
     "ctl user add root:a:b; ctl auth enable; ctl --user root:a:b put k 1; ctl --user root --password a:b get k; ctl --user root:a get k; ctl get k; ctl --user root:a:b auth disable; ctl user delete root; ctl role delete root",
 ];
 
-/// What is refused.
+/// Invalid command lines.
 pub const MISTAKES: &[&str] = &[
     "ctl get",
     "ctl get a --prefix --from-key",

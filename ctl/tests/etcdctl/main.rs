@@ -1,8 +1,8 @@
-//! `quoratectl` beside etcdctl: the same lines of a shell against the same server, and what they print.
+//! Compares `quoratectl` with etcdctl: runs the same shell commands against the same server and compares the output.
 //!
-//! Where releases of etcdctl differ, or ours does more, the line has its expectation beside it. Needs `etcd` and
-//! `etcdctl`: on the PATH, or named by `QUORATE_TEST_REFERENCE` and `QUORATE_TEST_ETCDCTL`. Without them the
-//! cases are skipped by name.
+//! Where etcdctl releases differ, or quoratectl does more, the test states the expected output. Needs `etcd` and
+//! `etcdctl`, on the PATH or in `QUORATE_TEST_REFERENCE` and `QUORATE_TEST_ETCDCTL`. Without them the tests are
+//! reported as skipped.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -20,7 +20,7 @@ use std::process::ExitCode;
 use quorate_tests::Suite;
 use site::{Site, missing};
 
-/// Adds functions as cases, under their module's name and their own. `$skip` is why they cannot run here, if so.
+/// Registers functions as test cases named `module::function`. `$skip` is the reason to skip them, if any.
 macro_rules! add_cases {
     ($suite:expr, $skip:expr, [$($case:ident),+ $(,)?]) => {{
         let skip: Option<String> = $skip;

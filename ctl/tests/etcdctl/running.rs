@@ -1,9 +1,9 @@
-//! A tool that goes on until it is told to end.
+//! A long-running `quoratectl` process.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-/// It is ended in any case: by its time limit, after which its output ends too.
+/// A child process that always terminates: a timeout kills it, which also closes its output.
 pub struct Running {
     child: Child,
     input: ChildStdin,
@@ -11,19 +11,19 @@ pub struct Running {
 }
 
 impl Running {
-    /// Starts it.
+    /// Spawns the command.
     pub fn start(command: &mut Command) -> Self {
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let (input, output) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
         Self { child, input, output: BufReader::new(output) }
     }
 
-    /// Types a line.
+    /// Writes a line to stdin.
     pub fn types(&mut self, line: &str) {
         writeln!(self.input, "{line}").unwrap();
     }
 
-    /// Waits for so many lines.
+    /// Waits for this many lines of output and returns them.
     pub fn prints(&mut self, lines: usize) -> String {
         let mut text = String::new();
         for _ in 0..lines {
@@ -32,7 +32,7 @@ impl Running {
         text
     }
 
-    /// Sends a signal, and gives the exit code.
+    /// Sends a signal and returns the exit code.
     pub fn ends_on(mut self, signal: &str) -> Option<i32> {
         self.signal(signal);
         self.child.wait().unwrap().code()
@@ -40,14 +40,14 @@ impl Running {
 
     fn signal(&self, signal: &str) {
         let pid = self.child.id().to_string();
-        // Refused when it has ended, which is what is wanted.
+        // Fails if the process has already exited, which is fine.
         let _ = Command::new("kill").args([signal, &pid]).stderr(Stdio::null()).status();
     }
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Its time limit is a process of its own, which hands on only what can be caught.
+        // The process runs under `timeout`, which forwards only catchable signals.
         self.signal("-TERM");
         let _ = self.child.wait();
     }

@@ -1,4 +1,4 @@
-//! A server of etcd, and both tools for it.
+//! Test fixture: an etcd server, and helpers to run quoratectl and etcdctl against it.
 
 use std::ffi::OsString;
 use std::net::{TcpListener, TcpStream};
@@ -10,20 +10,21 @@ use tempfile::TempDir;
 
 use crate::running::Running;
 
-/// Our tool.
+/// The path of the `quoratectl` binary.
 pub const OURS: &str = env!("CARGO_BIN_EXE_quoratectl");
 
-/// Somebody else may take a port before the server does.
+/// Start attempts: another process may take a port before the server binds it.
 const STARTS_MAX: usize = 5;
 
 const READY_MAX: Duration = Duration::from_secs(30);
 
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
-/// A line that takes longer hangs.
+/// A command line that takes longer is considered hung.
 const LINE_SECONDS_MAX: &str = "20";
 
-/// What lines have at hand: the tool; an input with escapes; and output without what two runs cannot share.
+/// Shell functions for command lines: `ctl` runs the tool, `text` expands escapes, and `masked` hides output that
+/// differs between runs.
 const PRELUDE: &str = r#"
 ctl() { timeout -k 1 "$SECONDS_MAX" "$CTL" "$@"; }
 text() { printf "$1"; }
@@ -38,7 +39,7 @@ masked() {
 pub struct Site {
     server: Child,
     directory: TempDir,
-    /// Its clients' address.
+    /// The server's client address.
     pub endpoint: String,
     etcdctl: PathBuf,
 }
@@ -49,9 +50,9 @@ impl Site {
         Self::start_as("http", |_| Vec::new())
     }
 
-    /// Starts a server whose clients speak `scheme`, with the flags that are made for its directory.
+    /// Starts a server with this client URL scheme. `flags` builds extra flags from the working directory.
     pub fn start_as(scheme: &str, flags: impl Fn(&Path) -> Vec<String>) -> Self {
-        let (etcd, etcdctl) = etcd().zip(etcdctl()).expect("skipped without them");
+        let (etcd, etcdctl) = etcd().zip(etcdctl()).expect("the test is skipped without etcd and etcdctl");
         for _ in 0..STARTS_MAX {
             let directory = tempfile::tempdir().unwrap();
             let (client, peer) = free_addresses();
@@ -67,24 +68,24 @@ impl Site {
         panic!("{} does not start", etcd.display());
     }
 
-    /// Where lines run.
+    /// The working directory of command lines.
     pub fn directory(&self) -> &Path {
         self.directory.path()
     }
 
-    /// Runs a line with our tool.
+    /// Runs a command line with quoratectl.
     pub fn run(&self, line: &str) -> Output {
         self.run_with(Path::new(OURS), line)
     }
 
-    /// Starts our tool and lets it run.
+    /// Starts quoratectl in the background.
     pub fn start_tool(&self, words: &[&str]) -> Running {
         let mut command = Command::new("timeout");
         command.args([LINE_SECONDS_MAX, OURS]).args(words).current_dir(self.directory());
         Running::start(command.env("ETCDCTL_ENDPOINTS", &self.endpoint))
     }
 
-    /// Runs a line with both tools, and says how they differ.
+    /// Runs a command line with both tools and describes the difference, if any.
     pub fn difference(&self, line: &str) -> Option<String> {
         let theirs = self.run_etcdctl(line);
         let ours = self.run(line);
@@ -122,22 +123,22 @@ impl Drop for Site {
     }
 }
 
-/// Why no site can be started here, if so.
+/// The reason to skip tests that need a server, if any.
 pub fn missing() -> Option<String> {
     etcd().zip(etcdctl()).is_none().then(|| "etcd and etcdctl are not installed".to_owned())
 }
 
-/// The reference server.
+/// The path of the reference etcd.
 pub fn etcd() -> Option<PathBuf> {
     tool("QUORATE_TEST_REFERENCE", "etcd")
 }
 
-/// The reference tool.
+/// The path of the reference etcdctl.
 pub fn etcdctl() -> Option<PathBuf> {
     tool("QUORATE_TEST_ETCDCTL", "etcdctl")
 }
 
-/// The named program, or the one on the PATH.
+/// The program in the environment variable, or else the one on the PATH.
 fn tool(variable: &str, name: &str) -> Option<PathBuf> {
     let first = |paths: OsString| std::env::split_paths(&paths).next();
     std::env::var_os(variable).and_then(first).or_else(|| find(name))
@@ -150,14 +151,14 @@ pub fn find(name: &str) -> Option<PathBuf> {
 }
 
 fn free_addresses() -> (String, String) {
-    // Both at once, so that they differ.
+    // Bind both at once so that the ports differ.
     let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let [client, peer] = listeners.map(|listener| listener.local_addr().unwrap().to_string());
     (client, peer)
 }
 
 fn serve(etcd: &Path, directory: &Path, client: &str, peer: &str) -> Command {
-    // A server whose test was killed goes with it.
+    // Kill the server if the test process is killed.
     let mut command = Command::new("setpriv");
     command.args(["--pdeathsig", "KILL", "--"]).arg(etcd).args(["--name", "m1", "--data-dir"]);
     command.arg(directory.join("data"));
@@ -170,7 +171,7 @@ fn serve(etcd: &Path, directory: &Path, client: &str, peer: &str) -> Command {
     command
 }
 
-/// Waits until it lets clients in, which it does when it has a leader.
+/// Waits until the server accepts clients, which it does once it has a leader.
 fn is_ready(server: &mut Child, client: &str) -> bool {
     let until = Instant::now() + READY_MAX;
     while Instant::now() < until && server.try_wait().unwrap().is_none() {
@@ -182,14 +183,14 @@ fn is_ready(server: &mut Child, client: &str) -> bool {
     false
 }
 
-/// The line that says what was wrong; tools of etcd write logs and help around it.
+/// The error line on stderr, without the logs and help that etcd's tools print around it.
 pub fn complaint(output: &Output) -> String {
     let text = String::from_utf8_lossy(&output.stderr);
     let line = text.lines().rfind(|line| line.starts_with("Error: "));
     line.unwrap_or_default().to_owned()
 }
 
-/// Ours begins with their words, and may go on.
+/// Whether quoratectl's message starts with etcdctl's; it may add a remedy.
 fn says_more(ours: &str, theirs: &str) -> bool {
     ours.starts_with(theirs.trim_end_matches('.')) && ours.is_empty() == theirs.is_empty()
 }

@@ -1,4 +1,4 @@
-//! Watches, elections, copies and measurements, which go on for a while; and what etcdctl 3.4 prints otherwise.
+//! Long-running commands (watch, elect, make-mirror, check), and output that differs from etcdctl 3.4.
 
 use quorate_tests::Suite;
 
@@ -38,7 +38,7 @@ fn expect(site: &Site, line: &str, stdout: &str) {
 fn watches_print_changes_and_run_programs() {
     let site = Site::start();
     let mut watch = site.start_tool(&["watch", "w", "--prev-kv"]);
-    // A watch from now on has begun when it sees something.
+    // A watch without a start revision is known to be active only once it reports an event.
     let line = r#"i=0; while [ $i -lt 200 ] && ! [ -e seen ]; do ctl put w 1; i=$((i + 1)); done"#;
     std::thread::scope(|scope| {
         scope.spawn(|| site.run(line));
@@ -123,7 +123,7 @@ fn the_status_says_who_leads_and_that_there_is_nothing_to_do() {
     let site = Site::start();
     let output = site.run("ctl status");
     let text = String::from_utf8_lossy(&output.stdout);
-    assert!(text.contains(": 1 of 1 members answer, m1 leads, revision 1\n"), "{text}");
+    assert!(text.contains(": 1 of 1 members reachable, leader: m1, revision 1\n"), "{text}");
     assert!(text.ends_with("Alarms: none\nNothing to do.\n"), "{text}");
     assert_eq!(output.status.code(), Some(0));
 }
@@ -132,7 +132,7 @@ fn a_short_measurement_leaves_nothing() {
     let site = Site::start();
     let output = site.run("ctl check perf --duration 500ms --auto-compact");
     let text = String::from_utf8_lossy(&output.stdout);
-    // How fast it is, is the machine's business.
+    // Throughput depends on the machine, so it is not checked.
     assert!(text.contains("Throughput") && text.contains("Compacted with revision "), "{text}");
     assert_eq!(site.run("ctl get '' --prefix").stdout, b"");
 }

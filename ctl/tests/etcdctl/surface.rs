@@ -1,4 +1,4 @@
-//! What the help of etcdctl lists.
+//! Checks that quoratectl has every command and flag in etcdctl's help.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,7 @@ pub fn add(suite: &mut Suite) {
     crate::add_cases!(suite, skip, [every_command_and_flag_of_etcdctl_is_there]);
 }
 
-/// `migrate` of 3.4 turns keys of the v2 API into those of v3, and went with 3.5; `help` has no help.
+/// etcdctl 3.4's `migrate` converts v2 keys to v3 and was removed in 3.5; `help` has no help text.
 const LEFT_OUT: [&str; 2] = ["migrate", "help"];
 
 fn printed(program: &Path, line: &str) -> String {
@@ -21,7 +21,7 @@ fn printed(program: &Path, line: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// The flags that lines begin with, short and long.
+/// The short and long flags listed in a help text.
 fn flags(help: &str) -> Vec<&str> {
     let words = help
         .lines()
@@ -30,7 +30,7 @@ fn flags(help: &str) -> Vec<&str> {
 }
 
 fn every_command_and_flag_of_etcdctl_is_there() {
-    let etcdctl = etcdctl().expect("skipped without it");
+    let etcdctl = etcdctl().expect("the test is skipped without etcdctl");
     let (listed, for_all) = (printed(&etcdctl, "--help"), printed(Path::new(OURS), "options"));
     let lines = listed.lines().filter_map(|line| line.strip_prefix('\t')?.split_once('\t'));
     let commands: Vec<&str> = lines.map(|(command, _)| command).collect();

@@ -24,12 +24,12 @@ pub enum ImportError {
         source: io::Error,
     },
     /// A running etcd holds the database lock.
-    #[error("data directory {} is in use by a running etcd; stop that one first", .0.display())]
+    #[error("data directory {} is in use by a running etcd; stop etcd first", .0.display())]
     Running(PathBuf),
     /// The member belongs to a multi-member cluster, which cannot be imported in place.
     #[error(
         "data directory {path} holds the data of {name}, one of the {members} members of an etcd cluster; \
-         import one of them as a cluster of its own and let the others join it: quorate snapshot restore \
+         import one member as a single-member cluster, then add the others to it: quorate snapshot restore \
          {path}/member/snap/db --skip-hash-check --data-dir NEW --name {name} --initial-cluster {name}={url} \
          --initial-advertise-peer-urls {url}", path = path.display()
     )]
@@ -45,7 +45,8 @@ pub enum ImportError {
     },
     /// No WAL segments were found.
     #[error(
-        "data directory {} holds the data of an etcd member, but not its log; give the --wal-dir it had",
+        "data directory {} holds the data of an etcd member, but not its WAL; pass the --wal-dir that etcd \
+         used",
         .0.display()
     )]
     NoLog(PathBuf),

@@ -78,7 +78,7 @@ impl EtcdLog {
                     // A torn final write was never acknowledged, so it is safe to drop.
                     Err(Flaw::Torn) if is_last => break,
                     Err(Flaw::Torn) => {
-                        return Err(ImportError::log(path, "it ends in the middle of a record"));
+                        return Err(ImportError::log(path, "the file ends in the middle of a record"));
                     }
                     Err(Flaw::Damaged(what)) => return Err(ImportError::log(path, what)),
                     Err(Flaw::Io(error)) => return Err(at(error)),
@@ -137,7 +137,7 @@ struct Reading {
 
 impl Reading {
     fn take(&mut self, kind: i64, data: bytes::Bytes, place: Place) -> Result<(), String> {
-        let wrong = |error: prost::DecodeError| format!("a record does not parse: {error}");
+        let wrong = |error: prost::DecodeError| format!("cannot decode a record: {error}");
         match kind {
             METADATA => self.metadata = Some(Metadata::decode(data).map_err(wrong)?),
             SNAPSHOT => {
@@ -157,7 +157,7 @@ impl Reading {
         self.changes.retain(|(index, _)| *index < entry.index);
         if entry.kind == CONF_CHANGE {
             let change = ConfChange::decode(entry.data)
-                .map_err(|error| format!("entry {} does not parse: {error}", entry.index))?;
+                .map_err(|error| format!("cannot decode entry {}: {error}", entry.index))?;
             self.changes.push((entry.index, change));
         } else {
             self.has_v2_writes |= v2::is_write(&entry.data);
@@ -180,12 +180,12 @@ impl Reading {
     fn finish(self, segments: Vec<PathBuf>, snapshots: &Path) -> Result<EtcdLog, ImportError> {
         let newest = segments.last().map_or(snapshots, PathBuf::as_path);
         let Some(metadata) = self.metadata else {
-            return Err(ImportError::log(newest, "it does not say whose it is"));
+            return Err(ImportError::log(newest, "the WAL has no metadata record with the member and cluster IDs"));
         };
         if let (Some(applied), Some(first)) = (self.applied, self.first)
             && first > applied + 1
         {
-            let what = format!("it begins at entry {first}, and the database ends at {applied}");
+            let what = format!("the WAL begins at entry {first}, but the database ends at entry {applied}");
             return Err(ImportError::log(newest, what));
         }
         let mut members: BTreeMap<u64, StoredMember> = BTreeMap::new();
@@ -222,7 +222,7 @@ fn members_in(snapshots: &Path, mark: &SnapshotMark) -> Result<ConfState, Import
         let file = SnapshotFile::decode(&bytes[..]).ok()?;
         Snapshot::decode(file.snapshot).ok()?.metadata?.members
     };
-    read().ok_or_else(|| ImportError::log(&path, "it does not say who the members are"))
+    read().ok_or_else(|| ImportError::log(&path, "cannot read the member list from the raft snapshot"))
 }
 
 /// Segments are numbered without a gap.
@@ -235,6 +235,6 @@ fn check_sequence(segments: &[PathBuf], number: usize) -> Result<(), ImportError
     let (before, this) = (sequence(&segments[before]), sequence(&segments[number]));
     match before.zip(this) {
         Some((before, this)) if this == before + 1 => Ok(()),
-        _ => Err(ImportError::log(&segments[number], "the file before it is missing")),
+        _ => Err(ImportError::log(&segments[number], "the preceding WAL segment is missing")),
     }
 }

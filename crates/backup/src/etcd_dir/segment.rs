@@ -91,19 +91,19 @@ impl Segment {
         let record = self.checked(Bytes::from(data), record_bytes as usize, start)?;
         self.at = start + record_bytes + padding;
         let bytes = u32::try_from(record_bytes);
-        Ok(Some((record, start, bytes.map_err(|_| self.damaged("is longer than any may be"))?)))
+        Ok(Some((record, start, bytes.map_err(|_| self.damaged("exceeds the maximum record size"))?)))
     }
 
     fn checked(&mut self, data: Bytes, length: usize, start: u64) -> Result<Record, Flaw> {
         let is_torn = has_empty_sector(&data, start);
         let flaw = |flaw: Flaw| if is_torn { Flaw::Torn } else { flaw };
         let Ok(record) = Record::decode(data.slice(..length)) else {
-            return Err(flaw(self.damaged("is no record")));
+            return Err(flaw(self.damaged("cannot be decoded")));
         };
         if record.kind == CHECKSUM {
             // The oldest retained segment has no predecessor to compare with, so its checksum record seeds the chain.
             if self.checksum != 0 && record.checksum != self.checksum {
-                return Err(self.damaged("does not go on where the file before ended"));
+                return Err(self.damaged("does not continue the checksum of the preceding WAL segment"));
             }
             self.checksum = record.checksum;
             return Ok(record);

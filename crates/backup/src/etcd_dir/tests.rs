@@ -44,7 +44,7 @@ impl Written {
         let bytes = record.encode_to_vec();
         let padding = (8 - bytes.len() % 8) % 8;
         let mark = if padding == 0 { 0 } else { (0x80 | padding as u64) << 56 };
-        let segment = self.segments.last_mut().expect("one was begun");
+        let segment = self.segments.last_mut().expect("a segment was started");
         segment.extend((bytes.len() as u64 | mark).to_le_bytes());
         segment.extend(bytes);
         segment.extend(vec![0; padding]);
@@ -75,7 +75,7 @@ impl Written {
 }
 
 #[test]
-fn entries_behind_the_database_are_pending_in_order_and_the_newest_of_an_index_counts() {
+fn entries_after_applied_index_are_pending_in_order_and_later_entries_overwrite() {
     let mut written = Written::new();
     (2..=5).for_each(|index| written.entry(index, b"old"));
     written.cut();
@@ -102,7 +102,7 @@ fn entries_behind_the_database_are_pending_in_order_and_the_newest_of_an_index_c
 }
 
 #[test]
-fn members_come_and_go() {
+fn conf_changes_add_and_remove_members() {
     let mut written = Written::new();
     written.change(2, 0, 8);
     written.change(3, 3, 6);
@@ -114,14 +114,14 @@ fn members_come_and_go() {
 }
 
 #[test]
-fn the_end_of_the_last_write_may_be_missing_and_nothing_else() {
+fn only_a_torn_final_write_is_tolerated() {
     let mut written = Written::new();
     written.entry(2, &[7; 3000]);
     let whole = written.segments[0].clone();
     let written = |bytes: Vec<u8>| Written { segments: vec![bytes], checksum: 0 };
 
     let cut = written(whole[..whole.len() - 700].to_vec()).read(None);
-    assert_eq!(cut.expect("cut").pending(), 1, "the change of members is one");
+    assert_eq!(cut.expect("cut").pending(), 1, "the membership change is pending");
     let mut torn = whole.clone();
     let sector = whole.len() / 512 * 512 - 1024;
     torn[sector..sector + 512].fill(0);
@@ -138,18 +138,18 @@ fn the_end_of_the_last_write_may_be_missing_and_nothing_else() {
 }
 
 #[test]
-fn a_log_that_does_not_fit_the_database_is_refused() {
+fn wal_with_a_gap_to_the_database_is_rejected() {
     let mut written = Written::new();
     written.entry(5, b"x");
     let error = written.read(None).err().expect("a gap");
     assert!(error.contains("entries are missing before 5"), "{error}");
     let error = written.read(Some(2)).err().expect("a gap");
-    assert!(error.contains("begins at entry 5, and the database ends at 2"), "{error}");
+    assert!(error.contains("begins at entry 5, but the database ends at entry 2"), "{error}");
     assert_eq!(written.read(Some(9)).expect("behind").pending(), 0);
 }
 
 #[test]
-fn commands_keep_who_asked_and_those_of_v2_are_none() {
+fn commands_keep_their_user_and_v2_requests_are_skipped() {
     let id = CommandId { member: MemberId(7), sequence: 1 };
     let header = Some(RequestHeader { user: "ann".to_owned(), auth_revision: 4 });
     let grant = api::etcdserverpb::LeaseGrantRequest { ttl: 1, id: 3 };

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_writes_to_keys_count() {
+    fn only_writes_to_v2_user_keys_are_detected() {
         let request = |method: &str, path: &str| {
             Request { method: method.to_owned(), path: path.to_owned() }.encode_to_vec()
         };
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_snapshot_tells() {
+    fn v2_keys_are_detected_in_the_newest_snapshot() {
         let place = tempfile::tempdir().expect("a directory");
         assert!(!are_in(place.path()).expect("readable"));
         fs::write(place.path().join("1-1.snap"), r#"{"Path":"/1/a"}"#).expect("written");

@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bucket_is_reversed_whatever_fits_into_memory() {
+    fn bucket_is_reversed_under_any_memory_limit() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         let mut writer = bolt::Writer::new(file.as_file()).expect("room");
         let mut bucket = writer.bucket(b"key").expect("a name");

@@ -17,7 +17,7 @@ pub enum OfflineError {
     #[error(transparent)]
     Page(#[from] bolt::ReadError),
     /// The defragmented copy cannot be written.
-    #[error("the new database cannot be written, the old one is unchanged: {0}")]
+    #[error("cannot write the new database (the old one is unchanged): {0}")]
     Write(#[from] bolt::WriteError),
     /// Our data directory is in use, or cannot be used.
     #[error(transparent)]
@@ -32,20 +32,21 @@ pub enum OfflineError {
     #[error("{0}")]
     Revision(api::Error),
     /// Another process has the lock.
-    #[error("{} is in use; stop its member, or ask that through --endpoints", .0.display())]
+    #[error("{} is in use; stop its member, or use --endpoints to reach the running member", .0.display())]
     InUse(PathBuf),
     /// The data directory contains no database.
-    #[error("{} is no data directory: it has no database in member/snap", .0.display())]
+    #[error("{} is not a data directory: it has no database in member/snap", .0.display())]
     NoDatabase(PathBuf),
     /// The operation requires etcd's database format, but this is a Quorate data directory.
-    #[error("{} is a data directory of Quorate, not of etcd; snapshot save makes a file in etcd's format", .0.display())]
+    #[error("{} is a Quorate data directory, not an etcd one; use snapshot save to get a file in etcd's format", .0.display())]
     NotOfEtcd(PathBuf),
     /// There is no bucket of that name.
-    #[error("there is no bucket {0:?}; list-bucket names them")]
+    #[error("bucket {0:?} does not exist; see list-bucket")]
     NoBucket(String),
     /// There is not enough disk space for the defragmented copy.
     #[error(
-        "the new database needs about {needed_mb} MB beside the old one, and the disk has {free_mb} MB free; free some"
+        "not enough disk space: the new database needs about {needed_mb} MB in addition to the old one, but \
+         only {free_mb} MB are free; free some space"
     )]
     NoRoom {
         /// Estimated space required, in MB.

@@ -77,7 +77,7 @@ impl Database {
     }
 
     fn damaged(&self, row: &[u8]) -> ReadError {
-        let what = format!("row {} in the bucket key is no version of a key", row.escape_ascii());
+        let what = format!("row {} in bucket \"key\" is not a valid key version", row.escape_ascii());
         ReadError::content(self.path(), what)
     }
 }

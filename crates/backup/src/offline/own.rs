@@ -20,7 +20,7 @@ pub(super) fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
     with_database(data_dir, |backend| {
         let (done, finished) = mpsc::sync_channel(1);
         backend.shrink(Box::new(move |outcome| drop(done.send(outcome))));
-        finished.recv().expect("the writer answers, also when it stops")?;
+        finished.recv().expect("the writer always responds, even during shutdown")?;
         Ok(())
     })
 }

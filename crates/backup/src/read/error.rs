@@ -19,7 +19,7 @@ pub enum ReadError {
         source: io::Error,
     },
     /// The file is not an etcd database.
-    #[error("{} is no backup of etcd: it looks like {looks}", path.display())]
+    #[error("{} is not an etcd snapshot: it looks like {looks}", path.display())]
     Other {
         /// The file.
         path: PathBuf,
@@ -28,8 +28,8 @@ pub enum ReadError {
     },
     /// No checksum follows the database.
     #[error(
-        "{} has no SHA-256 at its end, so it was cut or is a copy of a database; if it is a copy of \
-         member/snap/db, say --skip-hash-check", path.display()
+        "{} has no SHA-256 checksum at its end, so it is truncated or is a copy of a database; for a copy of \
+         member/snap/db, pass --skip-hash-check", path.display()
     )]
     NoSum {
         /// The file.
@@ -37,7 +37,7 @@ pub enum ReadError {
     },
     /// The checksum does not match the database.
     #[error(
-        "{} is damaged: its SHA-256 is {found}, and {expected} stands at its end; take another copy",
+        "{} is damaged: its SHA-256 is {found}, but the stored checksum is {expected}; use another copy",
         path.display()
     )]
     WrongSum {
@@ -52,7 +52,7 @@ pub enum ReadError {
     #[error(transparent)]
     Bolt(#[from] bolt::ReadError),
     /// The database contains data that etcd would not write.
-    #[error("{} is damaged: {what}; take another copy", path.display())]
+    #[error("{} is damaged: {what}; use another copy", path.display())]
     Content {
         /// The file.
         path: PathBuf,

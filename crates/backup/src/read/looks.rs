@@ -12,14 +12,14 @@ const STARTS: [(&[u8], &str); 10] = [
     (b"PK\x03\x04", "a zip archive; unpack it first"),
     (
         b"SQLite format 3\0",
-        "the database of a member of Quorate; only snapshot restore --skip-hash-check reads it",
+        "the database of a Quorate member; only snapshot restore --skip-hash-check reads it",
     ),
-    (b"\x7fELF", "a program"),
+    (b"\x7fELF", "an executable"),
     (
         b"{",
-        "JSON; the blobs in the answers of /v3/maintenance/snapshot have to be decoded and joined",
+        "JSON; decode and concatenate the blobs in the responses of /v3/maintenance/snapshot",
     ),
-    (b"<", "a web page; look at how it was downloaded"),
+    (b"<", "a web page; check how it was downloaded"),
     (b"-----BEGIN", "a certificate or a key"),
 ];
 
@@ -33,10 +33,10 @@ pub(super) fn like(start: &[u8]) -> Option<&'static str> {
         return Some(looks);
     }
     if start.iter().all(|byte| *byte == 0) {
-        return Some("nothing but zeros; take another copy");
+        return Some("a file of zeros; use another copy");
     }
     let is_text = |byte: &u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
-    start.iter().all(is_text).then_some("a text")
+    start.iter().all(is_text).then_some("a text file")
 }
 
 #[cfg(test)]
@@ -44,15 +44,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn things_are_known_by_how_they_begin() {
+    fn file_types_are_recognized_by_their_first_bytes() {
         for (start, expected) in [
             (&b""[..], "an empty file"),
             (b"\x1f\x8b\x08\0\0", "gzip"),
             (b"{\"result\":{", "JSON"),
-            (b"name: m1\ndata-dir: x\n", "a text"),
+            (b"name: m1\ndata-dir: x\n", "a text file"),
             (&[0; START_BYTES], "zeros"),
         ] {
-            let looks = like(start).expect("none is a database");
+            let looks = like(start).expect("no sample is a database");
             assert!(looks.contains(expected), "{start:?}: {looks}");
         }
         // A database begins with the number of its first page and its flags.

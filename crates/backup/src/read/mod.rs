@@ -64,13 +64,13 @@ impl BackupFile {
     pub fn open(path: &Path) -> Result<Self, ReadError> {
         let at = |doing| move |error| ReadError::io(doing, path, error);
         if path.is_dir() {
-            let looks = "a directory; name the file in it (of a data directory member/snap/db)";
+            let looks = "a directory; pass the file inside it (member/snap/db in a data directory)";
             return Err(ReadError::Other { path: path.to_owned(), looks });
         }
         // Before opening it: a pipe without a writer would block.
         bounded::check_regular_file(path, u64::MAX).map_err(at("opening"))?;
         let file = File::open(path).map_err(at("opening"))?;
-        let found = file.metadata().map_err(at("looking at"))?;
+        let found = file.metadata().map_err(at("reading the metadata of"))?;
         let mut start = Vec::new();
         (&file).take(looks::START_BYTES as u64).read_to_end(&mut start).map_err(at("reading"))?;
         if let Some(looks) = looks::like(&start) {
@@ -130,7 +130,7 @@ impl BackupFile {
                 bytes => digest.update(&block[..bytes]),
             }
         }
-        Ok(digest.finish().as_ref().try_into().expect("a SHA-256 is as long as that"))
+        Ok(digest.finish().as_ref().try_into().expect("a SHA-256 has 32 bytes"))
     }
 
     /// Every version of every key, in order of revision.
@@ -150,7 +150,7 @@ impl BackupFile {
         let mut compacted = None;
         for name in ["finishedCompactRev", "scheduledCompactRev"] {
             let Some(value) = self.value("meta", name.as_bytes())? else { continue };
-            let damaged = || ReadError::content(&self.path, format!("{name} is no revision"));
+            let damaged = || ReadError::content(&self.path, format!("{name} is not a valid revision"));
             let (revision, _) = records::parse_revision(&value).ok_or_else(damaged)?;
             compacted = compacted.max(Some(revision.main));
         }
@@ -207,7 +207,7 @@ impl BackupFile {
         let mut alarms = Vec::new();
         for pair in self.reader.bucket(b"alarm")?.into_iter().flatten() {
             let alarm = AlarmMember::decode(&pair?.0[..]);
-            alarms.push(alarm.map_err(|_| ReadError::content(&self.path, "an alarm is none"))?);
+            alarms.push(alarm.map_err(|_| ReadError::content(&self.path, "cannot decode an alarm"))?);
         }
         Ok(alarms)
     }
@@ -217,7 +217,7 @@ impl BackupFile {
         let mut members = Vec::new();
         for pair in self.reader.bucket(b"members")?.into_iter().flatten() {
             let member = serde_json::from_slice(&pair?.1);
-            members.push(member.map_err(|_| ReadError::content(&self.path, "a member is none"))?);
+            members.push(member.map_err(|_| ReadError::content(&self.path, "cannot decode a member"))?);
         }
         Ok(members)
     }
@@ -249,7 +249,7 @@ impl BackupFile {
             let found = M::decode(&value[..]).ok().and_then(&take);
             taken.push(found.ok_or_else(|| {
                 let key = key.escape_ascii();
-                ReadError::content(&self.path, format!("{key} in the bucket {bucket} is none"))
+                ReadError::content(&self.path, format!("cannot decode {key} in bucket {bucket}"))
             })?);
         }
         Ok(taken)
@@ -258,7 +258,7 @@ impl BackupFile {
     fn number(&self, bucket: &str, name: &str) -> Result<Option<u64>, ReadError> {
         let Some(value) = self.value(bucket, name.as_bytes())? else { return Ok(None) };
         let bytes = value.try_into();
-        let damaged = |_| ReadError::content(&self.path, format!("{name} is no number"));
+        let damaged = |_| ReadError::content(&self.path, format!("{name} is not a valid number"));
         bytes.map(|bytes| Some(u64::from_be_bytes(bytes))).map_err(damaged)
     }
 

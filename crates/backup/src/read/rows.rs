@@ -48,20 +48,20 @@ impl<'a> Rows<'a> {
 
     fn row(&mut self, key: &[u8], value: Vec<u8>) -> Result<Row, ReadError> {
         let damaged = |what: &str| {
-            let what = format!("row {} in the bucket key {what}", key.escape_ascii());
+            let what = format!("row {} in bucket \"key\" {what}", key.escape_ascii());
             Err(ReadError::content(&self.path, what))
         };
         let Some((revision, is_deletion)) = parse_revision(key) else {
-            return damaged("has no revision for its name");
+            return damaged("is not named by a valid revision");
         };
         if revision <= self.last {
-            return damaged("does not come after the one before it");
+            return damaged("is out of order");
         }
         self.last = revision;
         if value.is_empty() && !is_deletion {
             return Ok(Row::Mark(revision.main));
         }
-        let Ok(view) = RecordView::parse(&value) else { return damaged("holds no key and value") };
+        let Ok(view) = RecordView::parse(&value) else { return damaged("cannot be decoded as a key-value pair") };
         if view.key.is_empty() {
             return damaged("has no key");
         }
@@ -71,7 +71,7 @@ impl<'a> Rows<'a> {
                 Row::Version { revision, kind: RowKind::Delete, record }
             }
             false if view.mod_revision != revision.main => {
-                return damaged("holds a write of another revision");
+                return damaged("contains a write of another revision");
             }
             false => Row::Version { revision, kind: RowKind::Put, record: value },
         })

@@ -45,7 +45,7 @@ fn refusal(place: &TempDir, rows: Pairs<'_>) -> String {
 }
 
 #[test]
-fn the_sum_is_compared_and_may_be_left_out_on_demand() {
+fn checksum_is_verified_unless_skipped() {
     let place = tempfile::tempdir().expect("a directory");
     let path = file(&place, &[("key", &[])], true);
     let sum = BackupFile::open(&path).expect("a backup").sum(false).expect("right");
@@ -57,21 +57,21 @@ fn the_sum_is_compared_and_may_be_left_out_on_demand() {
     let damaged = BackupFile::open(&path).expect("a backup");
     let error = damaged.sum(false).expect_err("wrong").to_string();
     assert!(error.contains("is damaged: its SHA-256 is"), "{error}");
-    assert_eq!(damaged.sum(true).expect("not asked"), sum);
+    assert_eq!(damaged.sum(true).expect("the check is skipped"), sum);
 
     fs::write(&path, &bytes[..bytes.len() - 32]).expect("written");
     let bare = BackupFile::open(&path).expect("a database");
     let error = bare.sum(false).expect_err("none").to_string();
     assert!(error.contains("--skip-hash-check"), "{error}");
-    assert_eq!(bare.sum(true).expect("not asked"), sum, "of the same database");
+    assert_eq!(bare.sum(true).expect("the check is skipped"), sum, "of the same database");
 
     fs::write(&path, &bytes[..bytes.len() / 2]).expect("written");
     let error = BackupFile::open(&path).expect_err("cut").to_string();
-    assert!(error.contains("it was cut"), "{error}");
+    assert!(error.contains("it is truncated"), "{error}");
 }
 
 #[test]
-fn rows_are_those_of_our_store() {
+fn rows_are_converted_to_the_store_format() {
     let place = tempfile::tempdir().expect("a directory");
     let key = |main, sub| records::revision(Revision::new(main, sub));
     let tombstone = [&key(3, 1)[..], b"t"].concat();
@@ -91,16 +91,16 @@ fn rows_are_those_of_our_store() {
 }
 
 #[test]
-fn a_row_that_etcd_would_not_write_is_named() {
+fn error_names_the_invalid_row() {
     let place = tempfile::tempdir().expect("a directory");
     let key = records::revision(Revision::new(2, 0));
     let twice = [&key[..], b"t"].concat();
     for (rows, expected) in [
-        (&[(&b"short"[..], &b""[..])][..], "row short in the bucket key has no revision"),
-        (&[(&key[..], b"\xff")], "holds no key and value"),
+        (&[(&b"short"[..], &b""[..])][..], "row short in bucket \"key\" is not named by a valid revision"),
+        (&[(&key[..], b"\xff")], "cannot be decoded as a key-value pair"),
         (&[(&key, b"\x10\x01")], "has no key"),
         (&[(&key, &put(b"a", 7))], "another revision"),
-        (&[(&key, &put(b"a", 2)), (&twice, b"\n\x01a")], "does not come after"),
+        (&[(&key, &put(b"a", 2)), (&twice, b"\n\x01a")], "is out of order"),
     ] {
         let error = refusal(&place, rows);
         assert!(error.contains(expected), "{error}");
@@ -108,7 +108,7 @@ fn a_row_that_etcd_would_not_write_is_named() {
 }
 
 #[test]
-fn what_stands_beside_the_keys_is_read() {
+fn metadata_buckets_are_read() {
     let place = tempfile::tempdir().expect("a directory");
     let revision = |main| records::revision(Revision::new(main, 0));
     let lease = Lease { id: 7, ttl_s: 60, remaining_ttl_s: 3 }.encode_to_vec();
@@ -129,12 +129,12 @@ fn what_stands_beside_the_keys_is_read() {
     assert_eq!(file.leases().expect("right"), [(LeaseId(7), 60)]);
     assert_eq!(file.auth().expect("right"), AuthStanding { is_enabled: true, revision: 5 });
     assert_eq!(file.applied_index().expect("right"), Some(9));
-    assert_eq!(file.compacted_revision().expect("right"), Some(6), "under way");
+    assert_eq!(file.compacted_revision().expect("right"), Some(6), "the compaction in progress");
     assert!(file.users().expect("right").is_empty() && file.roles().expect("right").is_empty());
 }
 
 #[test]
-fn a_file_of_something_else_is_called_that() {
+fn error_says_what_a_foreign_file_looks_like() {
     let place = tempfile::tempdir().expect("a directory");
     let path = file(&place, &[("pictures", &[])], false);
     let error = BackupFile::open(&path).expect_err("not etcd's").to_string();
@@ -143,5 +143,5 @@ fn a_file_of_something_else_is_called_that() {
     assert!(error.contains("looks like a directory"), "{error}");
     fs::write(&path, "hello").expect("written");
     let error = BackupFile::open(&path).expect_err("a text").to_string();
-    assert!(error.ends_with("backup.db is no backup of etcd: it looks like a text"), "{error}");
+    assert!(error.ends_with("backup.db is not an etcd snapshot: it looks like a text file"), "{error}");
 }

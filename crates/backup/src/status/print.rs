@@ -2,7 +2,7 @@
 
 use super::Status;
 
-/// How it is printed.
+/// The output format of `snapshot status`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum Format {
     /// One line, the values separated by commas.
@@ -10,7 +10,7 @@ pub enum Format {
     Simple,
     /// One line of JSON.
     Json,
-    /// A line for each value.
+    /// One line per field.
     Fields,
     /// A table.
     Table,
@@ -24,7 +24,7 @@ impl Status {
         match format {
             Format::Simple => self.cells().join(", ") + "\n",
             Format::Json => {
-                serde_json::to_string(self).expect("numbers and a text are JSON") + "\n"
+                serde_json::to_string(self).expect("numbers and strings serialize to JSON") + "\n"
             }
             Format::Fields => format!(
                 "\"Hash\" : {}\n\"Revision\" : {}\n\"Keys\" : {}\n\"Size\" : {}\n\"Version\" : {}\n",
@@ -75,7 +75,7 @@ mod tests {
 
     /// The first four columns are what etcdutl 3.5 printed of a file.
     #[test]
-    fn the_formats_are_etcds() {
+    fn output_formats_match_etcdutl() {
         let status = Status {
             hash: 0x77c2_e140,
             revision: 2001,
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_short() {
+    fn sizes_are_abbreviated() {
         for (bytes, text) in
             [(0, "0 B"), (9, "9 B"), (10, "10 B"), (20_480, "20 kB"), (1_234_567, "1.2 MB")]
         {

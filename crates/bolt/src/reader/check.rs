@@ -35,7 +35,7 @@ struct Check<'a> {
 
 pub(super) fn check(reader: &Reader) -> Result<PageCensus, ReadError> {
     let pages = reader.meta.pages;
-    let words = usize::try_from(pages.div_ceil(64)).expect("the file is as long as that");
+    let words = usize::try_from(pages.div_ceil(64)).expect("the page count is bounded by the file size");
     let census = PageCensus { pages, ..PageCensus::default() };
     let mut check = Check { reader, met: vec![0; words], census };
     check.meet(PageId(0), META_PAGES)?;
@@ -47,7 +47,7 @@ pub(super) fn check(reader: &Reader) -> Result<PageCensus, ReadError> {
         // Without a free list, all unreachable pages are free.
         (None, _) => check.census.free = pages - check.census.used,
         (Some(_), Some(page)) => {
-            return Err(reader.damaged(page, "nothing leads to it and it is not free"));
+            return Err(reader.damaged(page, "page is neither reachable nor free"));
         }
     }
     Ok(check.census)
@@ -58,7 +58,7 @@ impl Check<'_> {
         for page in first.0..first.0 + count {
             let (word, bit) = ((page / 64) as usize, 1 << (page % 64));
             if self.met[word] & bit != 0 {
-                return Err(self.reader.damaged(PageId(page), "it is in use twice"));
+                return Err(self.reader.damaged(PageId(page), "page is in use twice"));
             }
             self.met[word] |= bit;
         }
@@ -80,7 +80,7 @@ impl Check<'_> {
                 continue;
             }
             if depth == NESTING_MAX {
-                let reason = format!("buckets in it are nested deeper than {NESTING_MAX}");
+                let reason = format!("buckets are nested deeper than {NESTING_MAX}");
                 return Err(self.reader.damaged(page, reason));
             }
             self.census.buckets += 1;
@@ -96,7 +96,7 @@ impl Check<'_> {
         let Some(id) = self.reader.meta.freelist else { return Ok(None) };
         let run = Run::open(self.reader, id)?;
         if run.kind != Kind::Freelist {
-            return Err(self.reader.damaged(id, "it should be the free list"));
+            return Err(self.reader.damaged(id, "expected a freelist page"));
         }
         self.meet(id, run.pages)?;
         let mut at = HEADER_BYTES as u64;
@@ -110,7 +110,7 @@ impl Check<'_> {
             if !(META_PAGES..self.reader.meta.pages).contains(&page.0) {
                 return Err(self
                     .reader
-                    .damaged(id, format!("it frees page {page}, there is none")));
+                    .damaged(id, format!("freelist contains invalid page {page}")));
             }
             self.meet(page, 1)?;
             at += FREE_BYTES;

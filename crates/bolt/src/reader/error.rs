@@ -21,7 +21,7 @@ pub enum ReadError {
         source: io::Error,
     },
     /// The file has no valid meta page, or its meta page does not match the file size.
-    #[error("{} is no bolt file: {reason}; take another copy", path.display())]
+    #[error("{} is not a bolt file: {reason}; use another copy", path.display())]
     NotBolt {
         /// The file.
         path: PathBuf,
@@ -29,7 +29,7 @@ pub enum ReadError {
         reason: String,
     },
     /// A page is corrupt. Data read before this error is valid.
-    #[error("{} is damaged: page {page}: {reason}; take another copy", path.display())]
+    #[error("{} is damaged: page {page}: {reason}; use another copy", path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
@@ -39,7 +39,7 @@ pub enum ReadError {
         reason: String,
     },
     /// A bucket contains a nested bucket where a value was expected. etcd never nests buckets.
-    #[error("{}: bucket \"{bucket}\" holds other buckets, so it is not one of etcd's", path.display())]
+    #[error("{}: bucket \"{bucket}\" contains nested buckets, which etcd never writes", path.display())]
     Nested {
         /// The file.
         path: PathBuf,

@@ -10,12 +10,12 @@ use crate::format::{HEADER_BYTES, META_BYTES, META_PAGES, Meta, PAGE_BYTES_READ}
 /// Returns the newer valid meta page. If the first is corrupt the page size is unknown, so the second is searched for
 /// at every supported page size.
 pub(super) fn newest_meta(file: &File, path: &Path) -> Result<Meta, ReadError> {
-    let bytes = file.metadata().map_err(|error| ReadError::io("looking at", path, error))?.len();
+    let bytes = file.metadata().map_err(|error| ReadError::io("reading the metadata of", path, error))?.len();
     let read = |page_bytes: u32, page: u64| -> Result<Result<Meta, String>, ReadError> {
         let mut meta = [0; META_BYTES];
         let at = page * u64::from(page_bytes) + HEADER_BYTES as u64;
         if at + META_BYTES as u64 > bytes {
-            return Ok(Err(format!("it ends at byte {bytes}")));
+            return Ok(Err(format!("the file has only {bytes} bytes")));
         }
         file.read_exact_at(&mut meta, at).map_err(|error| ReadError::io("reading", path, error))?;
         Ok(Meta::from_bytes(&meta))
@@ -32,7 +32,7 @@ pub(super) fn newest_meta(file: &File, path: &Path) -> Result<Meta, ReadError> {
                 let second = read(page_bytes, 1)?.ok();
                 found = found.or(second.filter(|second| second.page_bytes == page_bytes));
             }
-            let none = || ReadError::not_bolt(path, format!("its first meta is wrong: {reason}"));
+            let none = || ReadError::not_bolt(path, format!("invalid first meta page: {reason}"));
             found.ok_or_else(none)?
         }
     };
@@ -54,7 +54,7 @@ fn check_page_size(meta: &Meta, path: &Path) -> Result<(), ReadError> {
         return Ok(());
     }
     let (least, most) = (PAGE_BYTES_READ.start(), PAGE_BYTES_READ.end());
-    let reason = format!("it has pages of {} bytes, known are {least} to {most}", meta.page_bytes);
+    let reason = format!("unsupported page size of {} bytes (expected {least} to {most})", meta.page_bytes);
     Err(ReadError::not_bolt(path, reason))
 }
 
@@ -62,7 +62,7 @@ fn check_outline(meta: &Meta, file_bytes: u64, path: &Path) -> Result<(), ReadEr
     let needed = meta.pages.checked_mul(u64::from(meta.page_bytes));
     if needed.is_none_or(|needed| needed > file_bytes) {
         let reason = format!(
-            "its {} pages of {} bytes do not fit in {file_bytes} bytes, it was cut",
+            "the file is truncated: its {} pages of {} bytes do not fit in {file_bytes} bytes",
             meta.pages, meta.page_bytes
         );
         return Err(ReadError::not_bolt(path, reason));
@@ -70,7 +70,7 @@ fn check_outline(meta: &Meta, file_bytes: u64, path: &Path) -> Result<(), ReadEr
     let lists = [("root", Some(meta.root)), ("free list", meta.freelist)];
     for (name, page) in lists {
         if page.is_some_and(|page| !(META_PAGES..meta.pages).contains(&page.0)) {
-            let reason = format!("its {name} is not among its {} pages", meta.pages);
+            let reason = format!("its {name} page is outside its {} pages", meta.pages);
             return Err(ReadError::not_bolt(path, reason));
         }
     }

@@ -26,7 +26,7 @@ impl Run {
     /// Reads the first page, and checks that its header has the expected ID and that the run lies within the file.
     pub fn open(reader: &Reader, id: PageId) -> Result<Self, ReadError> {
         if !(META_PAGES..reader.meta.pages).contains(&id.0) {
-            let reason = format!("it is not among the {} pages of the file", reader.meta.pages);
+            let reason = format!("page is outside the file's {} pages", reader.meta.pages);
             return Err(reader.damaged(id, reason));
         }
         let page_bytes = u64::from(reader.meta.page_bytes);
@@ -34,11 +34,11 @@ impl Run {
         let head = reader.bytes_at(start, reader.meta.page_bytes as usize)?;
         let header = header(&head).map_err(|reason| reader.damaged(id, reason))?;
         if header.id != id {
-            return Err(reader.damaged(id, format!("it says it is page {}", header.id)));
+            return Err(reader.damaged(id, format!("header has page ID {}", header.id)));
         }
         let pages = u64::from(header.overflow) + 1;
         if pages > reader.meta.pages - id.0 {
-            return Err(reader.damaged(id, "it goes on behind the end of the file"));
+            return Err(reader.damaged(id, "page extends past the end of the file"));
         }
         let (kind, count) = (header.kind, header.count);
         Ok(Self { id, kind, count, pages, head, start, bytes: pages * page_bytes })
@@ -54,10 +54,10 @@ impl Run {
     /// Reads `bytes` bytes at offset `at`. Fails if the range extends past the run.
     pub fn read(&self, reader: &Reader, at: u64, bytes: u64) -> Result<Vec<u8>, ReadError> {
         if at.checked_add(bytes).is_none_or(|end| end > self.bytes) {
-            return Err(reader.damaged(self.id, "an element does not end in it"));
+            return Err(reader.damaged(self.id, "an element extends past the end of the page"));
         }
         let bytes =
-            usize::try_from(bytes).map_err(|_| reader.damaged(self.id, "it is too long"))?;
+            usize::try_from(bytes).map_err(|_| reader.damaged(self.id, "an element is too long"))?;
         let inside = usize::try_from(at).ok().and_then(|at| self.head.get(at..)?.get(..bytes));
         match inside {
             Some(inside) => Ok(inside.to_vec()),
@@ -84,13 +84,13 @@ impl Run {
             return Ok(*bytes);
         }
         let bytes = self.read(reader, at, ELEMENT_BYTES as u64)?;
-        Ok(bytes.try_into().expect("as many bytes as were asked for"))
+        Ok(bytes.try_into().expect("the slice has the requested length"))
     }
 }
 
 fn header(page: &[u8]) -> Result<PageHeader, String> {
-    let bytes: &[u8; HEADER_BYTES] = page.first_chunk().ok_or("it is shorter than its header")?;
-    PageHeader::from_bytes(bytes).map_err(|flags| format!("its kind {flags:#x} is unknown"))
+    let bytes: &[u8; HEADER_BYTES] = page.first_chunk().ok_or("page is shorter than its header")?;
+    PageHeader::from_bytes(bytes).map_err(|flags| format!("unknown page type {flags:#x}"))
 }
 
 impl Reader {

@@ -99,11 +99,11 @@ fn bucket_at(root: PageId) -> Vec<u8> {
 }
 
 fn pairs(reader: &Reader, name: &[u8]) -> Vec<(Vec<u8>, Vec<u8>)> {
-    reader.bucket(name).unwrap().expect("there is one").map(Result::unwrap).collect()
+    reader.bucket(name).unwrap().expect("the bucket exists").map(Result::unwrap).collect()
 }
 
 #[test]
-fn buckets_inside_the_page_of_their_list_are_read() {
+fn inline_buckets_are_read() {
     for page_bytes in [4096, 8192, 16_384, 32_768, 65_536] {
         let mut made = Handmade::new(page_bytes);
         made.free(&[]);
@@ -122,7 +122,7 @@ fn buckets_inside_the_page_of_their_list_are_read() {
 }
 
 #[test]
-fn a_bucket_inside_a_page_that_is_cut_or_a_branch_is_refused() {
+fn truncated_or_branch_inline_bucket_is_rejected() {
     let whole = inline(&[(b"a", b"1", 0)]);
     let mut branch = whole.clone();
     branch[16 + 8] = Kind::Branch as u8;
@@ -136,7 +136,7 @@ fn a_bucket_inside_a_page_that_is_cut_or_a_branch_is_refused() {
 }
 
 #[test]
-fn the_newer_meta_holds_wherever_it_is() {
+fn newer_meta_page_wins_in_either_position() {
     let mut made = Handmade::new(8192);
     made.free(&[]);
     let names: [&[u8]; 2] = [b"first", b"second"];
@@ -155,7 +155,7 @@ fn the_newer_meta_holds_wherever_it_is() {
 }
 
 #[test]
-fn free_pages_are_counted_by_the_list_or_for_the_want_of_one() {
+fn free_pages_are_counted_with_or_without_a_freelist() {
     let mut made = Handmade::new(4096);
     made.free(&[4, 5]);
     let root = made.push_leaf(&[]);
@@ -171,11 +171,11 @@ fn free_pages_are_counted_by_the_list_or_for_the_want_of_one() {
     made.freelist = Some(PageId(2));
     made.push_leaf(&[]);
     let error = made.reader(root).check().unwrap_err().to_string();
-    assert!(error.contains("page 6: nothing leads to it and it is not free"), "{error}");
+    assert!(error.contains("page 6: page is neither reachable nor free"), "{error}");
 }
 
 #[test]
-fn a_free_list_may_say_its_length_in_its_first_element() {
+fn freelist_length_may_be_stored_in_its_first_element() {
     let mut made = Handmade::new(4096);
     let body: Vec<u8> = [2_u64, 4, 5].iter().flat_map(|number| number.to_le_bytes()).collect();
     made.push(Kind::Freelist, u16::MAX, &body);
@@ -186,12 +186,12 @@ fn a_free_list_may_say_its_length_in_its_first_element() {
 }
 
 #[test]
-fn a_free_list_that_is_wrong_is_refused() {
+fn invalid_freelist_is_rejected() {
     let cases: [(u16, &[u64], &str); 4] = [
-        (1, &[99], "it frees page 99, there is none"),
-        (1, &[1], "it frees page 1, there is none"),
-        (2, &[4, 4], "it is in use twice"),
-        (u16::MAX, &[u64::MAX], "it frees page 0, there is none"),
+        (1, &[99], "freelist contains invalid page 99"),
+        (1, &[1], "freelist contains invalid page 1"),
+        (2, &[4, 4], "page is in use twice"),
+        (u16::MAX, &[u64::MAX], "freelist contains invalid page 0"),
     ];
     for (count, numbers, reason) in cases {
         let mut made = Handmade::new(4096);
@@ -205,7 +205,7 @@ fn a_free_list_that_is_wrong_is_refused() {
 }
 
 #[test]
-fn nested_buckets_are_checked_to_a_depth_and_not_taken_for_values() {
+fn nested_buckets_are_checked_up_to_a_limit_and_not_read_as_values() {
     let nest = |made: &mut Handmade, depth: usize| {
         let mut inner = made.push_leaf(&[(b"key", b"value", 0)]);
         for _ in 0..depth {
@@ -220,7 +220,7 @@ fn nested_buckets_are_checked_to_a_depth_and_not_taken_for_values() {
     assert_eq!(reader.check().unwrap().buckets, 3);
     let mut bucket = reader.bucket(b"in").unwrap().unwrap();
     let error = bucket.next().unwrap().unwrap_err().to_string();
-    assert!(error.contains("bucket \"in\" holds other buckets"), "{error}");
+    assert!(error.contains("bucket \"in\" contains nested buckets"), "{error}");
     assert!(bucket.next().is_none());
 
     let mut deep = Handmade::new(4096);
@@ -231,10 +231,10 @@ fn nested_buckets_are_checked_to_a_depth_and_not_taken_for_values() {
 }
 
 #[test]
-fn a_bucket_that_holds_itself_is_refused() {
+fn bucket_that_contains_itself_is_rejected() {
     let mut made = Handmade::new(4096);
     made.free(&[]);
     let root = made.push_leaf(&[(b"self", &bucket_at(PageId(3)), ELEMENT_IS_BUCKET)]);
     let error = made.reader(root).check().unwrap_err().to_string();
-    assert!(error.contains("page 3: it is in use twice"), "{error}");
+    assert!(error.contains("page 3: page is in use twice"), "{error}");
 }

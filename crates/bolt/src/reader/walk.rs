@@ -40,7 +40,7 @@ impl Root {
         mut value: Vec<u8>,
     ) -> Result<Self, ReadError> {
         let Some(header) = value.first_chunk::<BUCKET_BYTES>() else {
-            return Err(reader.damaged(page, "a bucket in it is shorter than its header"));
+            return Err(reader.damaged(page, "a bucket is shorter than its header"));
         };
         Ok(match BucketHeader::from_bytes(header).root {
             Some(root) => Self::Page(root),
@@ -104,11 +104,11 @@ impl<'a> Walk<'a> {
         };
         let may_be_empty = self.levels.is_empty() && run.kind == Kind::Leaf;
         let wrong = match run.kind {
-            Kind::Meta | Kind::Freelist => Some("it is neither branch nor leaf".to_owned()),
-            Kind::Branch if run.pages == 0 => Some("a bucket inside it has a branch".to_owned()),
-            _ if run.count == 0 && !may_be_empty => Some("it is empty".to_owned()),
+            Kind::Meta | Kind::Freelist => Some("page is neither branch nor leaf".to_owned()),
+            Kind::Branch if run.pages == 0 => Some("an inline bucket has a branch page".to_owned()),
+            _ if run.count == 0 && !may_be_empty => Some("page is empty".to_owned()),
             _ if self.levels.len() == DEPTH_MAX => {
-                Some(format!("it is below {DEPTH_MAX} others, they lead in a circle"))
+                Some(format!("tree is deeper than {DEPTH_MAX} levels: its pages form a cycle"))
             }
             _ => None,
         };
@@ -122,7 +122,7 @@ impl<'a> Walk<'a> {
     }
 
     fn descend(&mut self) -> Result<(), ReadError> {
-        let (reader, level) = (self.reader, self.levels.last_mut().expect("the caller looked"));
+        let (reader, level) = (self.reader, self.levels.last_mut().expect("the caller checked that a level exists"));
         let element = level.run.branch_element(reader, level.next)?;
         let (key, _) = level.data(reader, element.position, element.key_bytes, 0)?;
         self.accept(&key, true)?;
@@ -131,11 +131,11 @@ impl<'a> Walk<'a> {
     }
 
     fn entry(&mut self) -> Result<Step, ReadError> {
-        let (reader, level) = (self.reader, self.levels.last_mut().expect("the caller looked"));
+        let (reader, level) = (self.reader, self.levels.last_mut().expect("the caller checked that a level exists"));
         let page = level.run.id;
         let element = level.run.leaf_element(reader, level.next)?;
         if element.flags & !ELEMENT_IS_BUCKET != 0 {
-            let reason = format!("an element in it has unknown flags {:#x}", element.flags);
+            let reason = format!("an element has unknown flags {:#x}", element.flags);
             return Err(reader.damaged(page, reason));
         }
         let (key, value) =
@@ -150,7 +150,7 @@ impl<'a> Walk<'a> {
         let floor = self.floor.as_slice();
         if key < floor || key == floor && !self.floor_is_childs {
             let page = self.levels.last().expect("the key is in a page").run.id;
-            return Err(self.reader.damaged(page, "its keys are not in order"));
+            return Err(self.reader.damaged(page, "keys are not in order"));
         }
         self.floor.clear();
         self.floor.extend_from_slice(key);
@@ -169,11 +169,11 @@ impl Level {
         value_bytes: u32,
     ) -> Result<(Vec<u8>, Vec<u8>), ReadError> {
         if key_bytes as usize > KEY_BYTES_MAX || value_bytes as usize > VALUE_BYTES_MAX {
-            return Err(reader.damaged(self.run.id, "an element in it is longer than any may be"));
+            return Err(reader.damaged(self.run.id, "an element exceeds the maximum size"));
         }
         let at = Run::element_at(self.next) + u64::from(position);
         if at < self.end {
-            return Err(reader.damaged(self.run.id, "its elements overlap"));
+            return Err(reader.damaged(self.run.id, "elements overlap"));
         }
         let value_at = at + u64::from(key_bytes);
         let key = self.run.read(reader, at, u64::from(key_bytes))?;

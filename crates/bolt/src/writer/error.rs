@@ -18,7 +18,8 @@ pub enum WriteError {
     Io(#[from] io::Error),
     /// The key is not greater than the previous key. The bucket is unchanged.
     #[error(
-        "key \"{key}\" does not come after \"{previous}\", write the keys of a bucket in order, each once"
+        "key \"{key}\" does not sort after \"{previous}\"; write a bucket's keys in ascending order without \
+         duplicates"
     )]
     Order {
         /// The rejected key, truncated for display.
@@ -27,28 +28,28 @@ pub enum WriteError {
         previous: String,
     },
     /// A key or the name of a bucket is empty or too long; nothing has changed.
-    #[error("a key or name of {bytes} bytes does not fit a bolt file, 1 to {KEY_BYTES_MAX} do")]
+    #[error("key or bucket name has {bytes} bytes; a bolt file allows 1 to {KEY_BYTES_MAX}")]
     KeyLength {
         /// The length of the key or name, in bytes.
         bytes: usize,
     },
     /// A value is too long. The bucket is unchanged.
-    #[error("a value of {bytes} bytes does not fit a bolt file, at most {VALUE_BYTES_MAX} do")]
+    #[error("value has {bytes} bytes; a bolt file allows at most {VALUE_BYTES_MAX}")]
     ValueLength {
         /// The length of the value, in bytes.
         bytes: usize,
     },
     /// There is a bucket of that name in the file; nothing has changed.
-    #[error("bucket \"{name}\" has been written, write each once")]
+    #[error("bucket \"{name}\" was already written")]
     BucketTwice {
         /// The bucket name, truncated for display.
         name: String,
     },
     /// The file already has [`crate::BUCKETS_MAX`] buckets; nothing has changed.
-    #[error("the file holds {BUCKETS_MAX} buckets, the most it may")]
+    #[error("the file already has the maximum of {BUCKETS_MAX} buckets")]
     TooManyBuckets,
     /// A bucket was dropped without being finished, so the file has unreachable pages.
-    #[error("bucket \"{name}\" was not finished, throw the file away and write another")]
+    #[error("bucket \"{name}\" was not finished; discard the file and write a new one")]
     Unfinished {
         /// The bucket name, truncated for display.
         name: String,

@@ -128,7 +128,7 @@ impl<W: Write + Seek> BucketWriter<'_, W> {
     /// When writing to the sink fails.
     pub fn finish(self) -> Result<(), WriteError> {
         let root = self.tree.finish(&mut self.writer.pages)?;
-        let name = self.writer.unfinished.take().expect("set when the bucket was begun");
+        let name = self.writer.unfinished.take().expect("set when the bucket was started");
         self.writer.buckets.insert(name, root);
         Ok(())
     }

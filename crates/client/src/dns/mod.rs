@@ -59,7 +59,7 @@ pub async fn client_urls(
     let mut reasons = Vec::new();
     for (scheme, service) in [("https", "etcd-client-ssl"), ("http", "etcd-client")] {
         if scheme == "http" && !accepts_plain {
-            reasons.push("without TLS only with --insecure-discovery".to_owned());
+            reasons.push("endpoints without TLS require --insecure-discovery".to_owned());
             continue;
         }
         match services(&format!("{service}{suffix}"), domain).await {
@@ -144,7 +144,7 @@ async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, Strin
     let packet = ask_at_length(server, &question).await.map_err(text)?;
     match read(id, &packet)? {
         Some(Reading::Whole(answer)) => Ok(answer),
-        _ => Err("an answer to something else".to_owned()),
+        _ => Err("the response does not match the query".to_owned()),
     }
 }
 
@@ -185,8 +185,8 @@ fn read(id: u16, packet: &[u8]) -> Result<Option<Reading>, String> {
     let packet = Packet::parse(packet).map_err(|error| format!("malformed response: {error}"))?;
     match packet.rcode() {
         RCODE::NoError => {}
-        RCODE::NameError => return Ok(Some(Reading::Whole(Answer::None("there is no such name")))),
-        other => return Err(format!("it answers {other:?}")),
+        RCODE::NameError => return Ok(Some(Reading::Whole(Answer::None("no such name")))),
+        other => return Err(format!("response code {other:?}")),
     }
     let records = packet.answers.iter().filter_map(|record| match &record.rdata {
         RData::SRV(record) => Some(Service {
@@ -200,7 +200,7 @@ fn read(id: u16, packet: &[u8]) -> Result<Option<Reading>, String> {
     if records.is_empty() {
         let names = reverse::targets(&packet);
         return Ok(Some(Reading::Whole(match names.is_empty() {
-            true => Answer::None("it has no SRV records"),
+            true => Answer::None("no SRV records"),
             false => Answer::Names(names),
         })));
     }
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn the_target_dot_is_no_member() {
+    fn srv_target_dot_is_not_an_endpoint() {
         let query = question(7, NAME, TYPE::SRV).expect("a packet");
         let unavailable = read(7, &answer(&query, &[(".", 0)]));
         assert_eq!(unavailable, Ok(Some(Reading::Whole(Answer::Unavailable))));
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn records_come_in_the_order_of_their_priority_and_a_silent_server_is_passed_over() {
+    async fn records_are_sorted_by_priority_and_an_unresponsive_server_is_skipped() {
         let socket = UdpSocket::bind("127.0.0.1:0").await.expect("a port");
         let closed = UdpSocket::bind("127.0.0.1:0").await.expect("a port");
         let servers = [closed, socket].map(|socket| (socket.local_addr().expect("bound"), socket));
@@ -293,8 +293,8 @@ mod tests {
             // A response to a different query is ignored.
             let mut stray = answer.clone();
             stray[0] ^= 1;
-            socket.send_to(&stray, from).await.expect("it goes");
-            socket.send_to(&answer, from).await.expect("it goes");
+            socket.send_to(&stray, from).await.expect("the response is sent");
+            socket.send_to(&answer, from).await.expect("the response is sent");
         };
         let (found, ()) = tokio::join!(search(&asked, NAME), serving);
         assert_eq!(hosts(found), ["a.example.com", "b.example.com"]);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_answer_that_is_cut_off_is_asked_for_again_over_tcp() {
+    async fn truncated_response_is_retried_over_tcp() {
         let (listener, socket) = on_one_port().await;
         let asked = config(&[listener.local_addr().expect("bound")], "");
         let serving = async {
@@ -321,22 +321,22 @@ mod tests {
             let mut cut = answer(&packet[..length], &[("a.example.com", 0)]);
             cut.truncate(cut.len() - 5);
             cut[2] |= TRUNCATED_BIT;
-            socket.send_to(&cut, from).await.expect("it goes");
-            let (mut stream, _) = listener.accept().await.expect("it comes again");
+            socket.send_to(&cut, from).await.expect("the response is sent");
+            let (mut stream, _) = listener.accept().await.expect("the client retries over TCP");
             let mut question = vec![0; usize::from(stream.read_u16().await.expect("a length"))];
-            stream.read_exact(&mut question).await.expect("the question");
+            stream.read_exact(&mut question).await.expect("the query");
             let answer = answer(&question, &[("a.example.com", 0)]);
             let length = u16::try_from(answer.len()).expect("short").to_be_bytes();
-            stream.write_all(&[&length[..], &answer].concat()).await.expect("it goes");
+            stream.write_all(&[&length[..], &answer].concat()).await.expect("the response is sent");
         };
         let (found, ()) = tokio::join!(search(&asked, NAME), serving);
         assert_eq!(hosts(found), ["a.example.com"]);
     }
 
     #[test]
-    fn no_record_is_an_answer_too() {
+    fn empty_response_is_final() {
         let question = question(7, NAME, TYPE::SRV).expect("a packet");
         let none = read(7, &answer(&question, &[]));
-        assert_eq!(none, Ok(Some(Reading::Whole(Answer::None("it has no SRV records")))));
+        assert_eq!(none, Ok(Some(Reading::Whole(Answer::None("no SRV records")))));
     }
 }

@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn servers_and_options_are_read_as_the_system_writes_them() {
+    fn resolv_conf_servers_and_options_are_parsed() {
         let text = "# local\nnameserver 10.0.0.2\nnameserver fe80::1%eth0\noptions edns0 timeout:1 attempts:9";
         let config = ResolverConfig::parse(text);
         assert_eq!(config.servers, ["10.0.0.2:53", "[fe80::1]:53"].map(|it| it.parse().unwrap()));

@@ -68,7 +68,7 @@ impl Capture<'_> {
         let end = cluster::header(self.session).await?;
         let is_between = (header.revision..=end.revision).contains(&captured.head.entry.revision);
         if end.cluster_id != header.cluster_id || !is_between {
-            let text = "another cluster, or a member that lags, answered meanwhile; try again";
+            let text = "a different cluster or a lagging member responded during the backup; try again";
             return Err(Error::Other(text.to_owned()));
         }
         Ok(captured)
@@ -78,7 +78,7 @@ impl Capture<'_> {
         let last = &head.entry;
         match self.relation(head, start).await? {
             Relation::Diverged => {
-                note(format!("the cluster does not show the history of {last}: a new line begins"));
+                note(format!("the cluster's history does not continue {last}: starting a new timeline"));
                 return self.full(None, start).await;
             }
             _ if !head.is_younger_than(self.full_every) => {
@@ -91,7 +91,7 @@ impl Capture<'_> {
             }
             Relation::Compacted => {}
         }
-        note(format!("history after revision {} is compacted: this backup is full", last.revision));
+        note(format!("history after revision {} is compacted: taking a full backup", last.revision));
         self.full(Some(last), start).await
     }
 

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn backups_and_their_names_stay_in_order_when_the_clock_goes_back() {
+    fn backups_stay_ordered_when_the_clock_goes_back() {
         let restored = Entry { line: Line { number: 2, ..LINE }, revision: 1, ..entry(21, None) };
         let all = catalog(&[restored, entry(20, None), entry(3, Some(2)), entry(2, None)]).entries;
         assert_eq!(ids(&all), [2, 3, 20, 21]);
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn chains_expire_whole_and_never_the_one_of_the_newest_backup() {
+    fn retention_removes_whole_chains_and_never_the_newest() {
         let mut all = vec![entry(1, None), entry(2, Some(1)), entry(3, None), entry(4, Some(2))];
         assert!(catalog(&all).expired(LINE, 1).is_empty());
         all.push(entry(5, Some(3)));
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn neither_a_cut_backup_nor_another_line_makes_one_expire() {
+    fn incomplete_backups_and_other_timelines_do_not_expire_a_chain() {
         let other = Line { number: 2, ..LINE };
         let cut = Entry { bytes: 10, ..entry(2, None) };
         let all = catalog(&[entry(1, None), cut, Entry { line: other, ..entry(3, None) }]);

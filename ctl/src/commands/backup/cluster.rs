@@ -25,7 +25,7 @@ const UNIMPLEMENTED: u32 = 12;
 
 /// The cluster's ID and revision. The read is linearizable, so the member has all acknowledged writes afterwards.
 pub async fn header(session: &Session) -> Result<ResponseHeader, CallError> {
-    session.ask(&probe(0)).await?.message.header.ok_or(CallError::Reply("no header"))
+    session.ask(&probe(0)).await?.message.header.ok_or(CallError::Reply("the response has no header"))
 }
 
 /// Whether the responding member is the leader.
@@ -103,9 +103,9 @@ pub async fn next<M: Message + Default>(
     stream: &mut Stream,
     within: Duration,
 ) -> Result<Option<M>, CallError> {
-    let late = |_| CallError::Late("the member has stopped sending".to_owned());
+    let late = |_| CallError::Late("the member stopped sending the snapshot".to_owned());
     let message = timeout(within, stream.next()).await.map_err(late)??;
-    message.map(M::decode).transpose().map_err(|_| CallError::Reply("it cannot be read"))
+    message.map(M::decode).transpose().map_err(|_| CallError::Reply("cannot decode the response"))
 }
 
 /// A checksum of users and roles, for etcd 3.4, which does not report its auth revision. It misses password changes.

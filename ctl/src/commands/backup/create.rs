@@ -14,18 +14,18 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::Format;
 
-/// One backup.
+/// The flags of `backup create`.
 #[derive(Args, Debug)]
 pub struct Create {
     #[command(flatten)]
     store: To,
-    /// Only what changed since the newest backup; a full one is taken when that cannot be continued
+    /// Back up only the changes since the newest backup; falls back to a full backup if that is not possible
     #[arg(long)]
     incremental: bool,
-    /// Afterwards keep this many full backups with their incremental ones; 0 keeps all
+    /// Number of full backups to keep afterwards, with their incremental backups; 0 keeps all
     #[arg(long, value_name = "number", default_value_t = 0)]
     keep: usize,
-    /// Where the backup is until it is stored; by default the store if it is a directory, else TMPDIR
+    /// Directory for temporary files; by default the backup store if it is a directory, otherwise TMPDIR
     #[arg(long, value_name = "path")]
     spool_dir: Option<PathBuf>,
 }

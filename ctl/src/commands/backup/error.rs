@@ -25,7 +25,7 @@ pub enum Error {
     #[error("{}", explained(.0))]
     Cluster(#[from] CallError),
     /// A local file cannot be written or read.
-    #[error("a temporary file cannot be used: {0} (see --spool-dir)")]
+    #[error("cannot use a temporary file: {0} (see --spool-dir)")]
     Local(#[from] io::Error),
     /// A snapshot cannot be read.
     #[error(transparent)]

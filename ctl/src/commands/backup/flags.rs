@@ -5,20 +5,20 @@ use clap::Args;
 use super::error::Error;
 use super::store::Store;
 
-/// A store to write to.
+/// The backup store to write to.
 #[derive(Args, Debug)]
 pub struct To {
-    /// Where backups go: a directory, or s3://bucket/prefix
+    /// Backup store: a directory, or s3://bucket/prefix
     #[arg(long, value_name = "store")]
     to: String,
     #[command(flatten)]
     access: Access,
 }
 
-/// A store to read.
+/// The backup store to read from.
 #[derive(Args, Debug)]
 pub struct Origin {
-    /// Where the backups are: a directory, or s3://bucket/prefix
+    /// Backup store: a directory, or s3://bucket/prefix
     #[arg(long, value_name = "store")]
     from: String,
     #[command(flatten)]
@@ -27,7 +27,7 @@ pub struct Origin {
 
 #[derive(Args, Debug)]
 struct Access {
-    /// Without AWS_ACCESS_KEY_ID, use the role of this machine, task or pod
+    /// If AWS_ACCESS_KEY_ID is not set, use the IAM role of this instance, task or pod
     #[arg(long)]
     instance_credentials: bool,
 }

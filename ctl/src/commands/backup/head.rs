@@ -36,7 +36,7 @@ impl Head {
             };
             let root = catalog.root(entry).filter(|_| entry == newest);
             if root.is_none() {
-                note(format!("warning: the chain of {newest} is damaged; the next backup is full"));
+                note(format!("warning: the chain of {newest} is damaged; the next backup will be a full backup"));
             }
             // The next backup must also sort after the damaged ones.
             let entry = Entry { sequence: newest.sequence, ..*entry };

@@ -37,7 +37,7 @@ pub async fn read(
     while seen < last || seen == last && is_fragment {
         let response: WatchResponse = match cluster::next(&mut stream, SILENCE_MAX).await {
             Err(CallError::Late(_)) => return Ok(false),
-            next => next?.ok_or(CallError::Reply("the watch has ended"))?,
+            next => next?.ok_or(CallError::Reply("the watch stream ended"))?,
         };
         if response.compact_revision != 0 {
             return Ok(false);

@@ -27,7 +27,7 @@ pub async fn verify(origin: &Origin, context: &mut Context) -> Result<(), Failur
     let store = origin.open()?;
     let entries = store.catalog().await?.entries;
     if entries.is_empty() {
-        return Err(Failure::Other("the store has no backups (see --from)".to_owned()));
+        return Err(Failure::Other("the backup store has no backups (see --from)".to_owned()));
     }
     let bar = progress::bytes(entries.iter().map(|entry| entry.bytes).sum());
     let (mut good, mut statuses) = (HashSet::new(), Vec::new());
@@ -36,7 +36,7 @@ pub async fn verify(origin: &Origin, context: &mut Context) -> Result<(), Failur
         statuses.push(match (store.read(entry, &mut std::io::sink(), &bar).await, lacking) {
             (Err(Error::Damaged { reason, .. }), _) => format!("damaged: {reason}"),
             (Err(error), _) => return Err(error.into()),
-            (Ok(_), Some(parent)) => format!("unusable: it needs {parent:016x}"),
+            (Ok(_), Some(parent)) => format!("unusable: depends on backup {parent:016x}"),
             (Ok(_), None) => {
                 good.insert(entry.id);
                 "ok".to_owned()
@@ -48,7 +48,7 @@ pub async fn verify(origin: &Origin, context: &mut Context) -> Result<(), Failur
     match (entries.len() - good.len(), entries.len()) {
         (0, _) => Ok(()),
         (bad, all) => Err(Failure::Other(format!(
-            "{bad} of {all} backups cannot be restored; take a full one with backup create"
+            "{bad} of {all} backups cannot be restored; take a full backup with backup create"
         ))),
     }
 }

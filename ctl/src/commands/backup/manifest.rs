@@ -46,7 +46,7 @@ pub struct Tail(BTreeMap<i64, u32>);
 impl Manifest {
     /// Serializes the manifest as JSON.
     pub fn encode(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("numbers and texts are JSON")
+        serde_json::to_vec(self).expect("numbers and strings serialize to JSON")
     }
 
     /// Parses the manifest of `entry`. Fails if it is damaged or was written by a newer release.

@@ -30,7 +30,7 @@ use clap::Subcommand;
 use crate::context::Context;
 use crate::failure::Failure;
 
-/// What is done with a store of backups.
+/// The subcommands of `backup`.
 #[derive(Subcommand, Debug)]
 pub enum Backup {
     /// Take one backup
@@ -39,9 +39,9 @@ pub enum Backup {
     Run(run::Run),
     /// List the backups, oldest first
     List(flags::Origin),
-    /// Read every backup and compare its sums
+    /// Read every backup and verify its checksums
     Verify(flags::Origin),
-    /// Make the data directory of a member: of the newest backup, or as of a revision or time
+    /// Restore a member's data directory from the newest backup, or to a given revision or time
     Restore(Box<restore::Restore>),
 }
 

@@ -20,14 +20,14 @@ use crate::failure::Failure;
 use crate::output::Format;
 use crate::progress;
 
-/// A data directory out of a store.
+/// The flags of `backup restore`.
 #[derive(Args, Debug)]
 pub struct Restore {
     #[command(flatten)]
     store: Origin,
     #[command(flatten)]
     selection: Selection,
-    /// Where backups are downloaded to; by default the disk of the data directory
+    /// Directory for downloaded backups; by default on the disk of the data directory
     #[arg(long, value_name = "path")]
     spool_dir: Option<PathBuf>,
     #[command(flatten)]
@@ -87,7 +87,7 @@ impl Restore {
         }
         Ok(context.printer.line(&match context.printer.format {
             Format::Json => object.to_string(),
-            _ => format!("{}from {last} of line {}", self.member.told(&restored), last.line.number),
+            _ => format!("{}from {last} of timeline {}", self.member.told(&restored), last.line.number),
         })?)
     }
 }
@@ -113,7 +113,7 @@ impl Download<'_> {
                 }
             }
         }
-        Err(Error::Other(format!("{}; backup verify tells which can be used", reasons.join("; "))))
+        Err(Error::Other(format!("{}; run backup verify to list the usable backups", reasons.join("; "))))
     }
 
     /// When a full backup is restored to an earlier revision: the ID and leases of the last backup at or before that
@@ -141,7 +141,7 @@ impl Download<'_> {
     }
 
     async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
-        let (first, rest) = chain.split_first().expect("a chain has its full backup");
+        let (first, rest) = chain.split_first().expect("a chain starts with a full backup");
         let bytes = chain.iter().map(|entry| entry.bytes).sum();
         let (mut full, bar) = (Scratch::new(self.directory, bytes)?, progress::bytes(bytes));
         let mut increments = Scratch::new(self.directory, 0)?;
@@ -151,14 +151,14 @@ impl Download<'_> {
         }
         match self.store.read(first, &mut full, &bar).await {
             Err(error @ Error::Damaged { .. }) if self.skip_hash_check && full.bytes > 0 => {
-                note(format!("warning: {error}; it is used because of --skip-hash-check"));
+                note(format!("warning: {error}; using it anyway because of --skip-hash-check"));
             }
             outcome => drop(outcome?),
         }
         let compacted = BackupFile::open(&full.path()?)?.compacted_revision()?.unwrap_or(0);
         if let Some(revision) = self.selection.revision.filter(|revision| *revision < compacted) {
             return Err(Error::Other(format!(
-                "revision {revision} is compacted in line {}; the next that can be restored is {compacted}",
+                "revision {revision} is compacted in timeline {}; the next restorable revision is {compacted}",
                 first.line.number
             )));
         }
@@ -169,14 +169,14 @@ impl Download<'_> {
 /// Reports the revisions lost by restoring `used` instead of `wanted`.
 fn report_loss(used: &Entry, wanted: &Entry) -> Value {
     let (after, until, since, till) = (used.revision, wanted.revision, used.time(), wanted.time());
-    note(format!("warning: lost: all after revision {after} ({since}) up to {until} ({till})"));
+    note(format!("warning: lost all changes after revision {after} ({since}) up to revision {until} ({till})"));
     json!({ "after_revision": after, "to_revision": until, "after_time": since, "to_time": till })
 }
 
 /// Warns that a lease's TTL is unknown and a default is used.
 fn report_lease(id: i64) -> String {
     note(format!(
-        "warning: the TTL of lease {id:016x} is unknown; it gets {UNKNOWN_LEASE_TTL_S} s"
+        "warning: the TTL of lease {id:016x} is unknown; using {UNKNOWN_LEASE_TTL_S} s"
     ));
     format!("{id:016x}")
 }

@@ -22,12 +22,12 @@ const FULL_CHECK_EVERY: Duration = Duration::from_secs(60);
 /// per period every second backup would be skipped.
 const FULL_CHECKS_MIN: u32 = 10;
 
-/// Backups until it is stopped.
+/// The flags of `backup run`.
 #[derive(Args, Debug)]
 pub struct Run {
     #[command(flatten)]
     store: To,
-    /// Time between incremental backups; 0 takes only full ones
+    /// Time between incremental backups; 0 takes only full backups
     #[arg(long, value_name = "duration", default_value = "1m", value_parser = duration)]
     incremental_every: Duration,
     #[command(flatten)]
@@ -45,7 +45,7 @@ impl Run {
         if self.policy.full_every < Duration::from_millis(1) {
             return Err(Failure::Arguments("--full-every must be at least 1ms".to_owned()));
         } else if self.policy.only_leader && target.endpoints.len() != 1 {
-            let text = "--only-leader takes one endpoint: the member beside it (see --endpoints)";
+            let text = "--only-leader requires exactly one endpoint, the local member (see --endpoints)";
             return Err(Failure::Arguments(text.to_owned()));
         }
         let has_increments = self.increments().is_some();
@@ -74,8 +74,8 @@ impl Run {
             let written = self.write_metrics(runner).await.map_err(|error| error.to_string());
             let problem = round.and(written).err();
             if problem != said {
-                note(problem.as_ref().map_or("backups work again".to_owned(), |problem| {
-                    format!("warning: {problem}; trying again")
+                note(problem.as_ref().map_or("backups are succeeding again".to_owned(), |problem| {
+                    format!("warning: {problem}; retrying")
                 }));
             }
             said = problem;

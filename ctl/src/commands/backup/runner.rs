@@ -26,22 +26,22 @@ const RETAKES_MAX: u32 = 3;
 /// How often retention is tried while backups fail: an attempt may read a full backup.
 const MAKE_ROOM_EVERY: Duration = Duration::from_secs(600);
 
-/// What a runner takes and keeps.
+/// The schedule and retention settings of `backup run`.
 #[derive(Args, Debug)]
 pub struct Policy {
     /// Time between full backups
     #[arg(long, value_name = "duration", default_value = "24h", value_parser = duration)]
     pub full_every: Duration,
-    /// Keep this many full backups with their incremental ones; 0 keeps all
+    /// Number of full backups to keep, with their incremental backups; 0 keeps all
     #[arg(long, value_name = "number", default_value_t = 7)]
     keep: usize,
-    /// Where backups wait while the store is away; one for each runner
+    /// Directory that holds backups while the backup store is unavailable; each process needs its own
     #[arg(long, value_name = "path")]
     spool_dir: PathBuf,
-    /// How much may wait there
+    /// Maximum total size of the backups in --spool-dir
     #[arg(long, value_name = "bytes", default_value_t = 4 << 30)]
     spool_max_bytes: u64,
-    /// Take backups only while the one endpoint is the leader, so that a runner can be beside each member
+    /// Take backups only while the single endpoint is the leader, so that this command can run on every member
     #[arg(long)]
     pub only_leader: bool,
 }
@@ -99,7 +99,7 @@ impl<'a> Runner<'a> {
         let session = target.open().await?;
         let is_idle = self.policy.only_leader && !cluster::is_leader(&session).await?;
         if is_idle != std::mem::replace(&mut self.is_idle, is_idle) {
-            note(if is_idle { "the member does not lead: idle" } else { "the member leads" });
+            note(if is_idle { "the member is not the leader: idle" } else { "the member is the leader: taking backups" });
         }
         if is_idle {
             return Ok(self.stand_by(&session).await?);
@@ -111,7 +111,7 @@ impl<'a> Runner<'a> {
         if may_be_full && self.make_room_at <= Instant::now() {
             self.make_room_at = Instant::now() + MAKE_ROOM_EVERY;
             if let Err(error) = self.make_room(&session).await {
-                note(format!("warning: retention has to wait: {error}"));
+                note(format!("warning: removal of old backups is postponed: {error}"));
             }
         }
         Ok(outcome?)
@@ -150,7 +150,7 @@ impl<'a> Runner<'a> {
             }
         }
         let Some(head) = head.filter(|_| !self.is_spool_full) else {
-            let text = "the spool is full: none is taken until the store is back";
+            let text = "the spool is full: backups are paused until the backup store is available";
             return Err(Error::Other(format!("{text} (see --spool-max-bytes)")));
         };
         self.spool.remember(&head)?;
@@ -216,7 +216,7 @@ impl<'a> Runner<'a> {
     /// Completes a round in which the store is up to date: applies retention and records the success.
     async fn finish(&mut self, head: &Head) -> Result<(), Error> {
         if self.outage.take().is_some() {
-            note("the store is back and has caught up");
+            note("the backup store is available again and has all spooled backups");
         }
         // Apply retention once per full backup, even if it fails, because each attempt reads that backup.
         if std::mem::take(&mut self.is_retention_due) {

@@ -29,7 +29,7 @@ pub fn open(bucket: &str, may_ask_instance: bool) -> Result<AmazonS3, String> {
     }
     let style = variable("AWS_VIRTUAL_HOSTED_STYLE_REQUEST");
     let is_virtual = style.map_or(Ok(false), |text| crate::cli::switch(&text));
-    let is_virtual = is_virtual.map_err(|_| "AWS_VIRTUAL_HOSTED_STYLE_REQUEST is true or false")?;
+    let is_virtual = is_virtual.map_err(|_| "AWS_VIRTUAL_HOSTED_STYLE_REQUEST must be true or false")?;
     if let Some(url) = variable("AWS_ENDPOINT_URL") {
         builder = builder.with_endpoint(endpoint(&url, is_virtual.then_some(bucket))?);
     }
@@ -45,7 +45,7 @@ pub fn open(bucket: &str, may_ask_instance: bool) -> Result<AmazonS3, String> {
 
 fn require_keys(is_set: impl Fn(&str) -> bool) -> Result<(), String> {
     match ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].iter().find(|name| !is_set(name)) {
-        Some(name) => Err(format!("{name} is not set; set it, or give --instance-credentials")),
+        Some(name) => Err(format!("{name} is not set; set it, or pass --instance-credentials")),
         None => Ok(()),
     }
 }
@@ -63,7 +63,7 @@ fn options() -> Result<ClientOptions, String> {
     let text = text.map_err(|error| format!("AWS_CA_BUNDLE {path}: {error}"))?;
     let found = Certificate::from_pem_bundle(text.trim_start_matches('\u{feff}').as_bytes());
     let found = found.ok().filter(|found| !found.is_empty());
-    let found = found.ok_or_else(|| format!("AWS_CA_BUNDLE {path} has no certificate in PEM"))?;
+    let found = found.ok_or_else(|| format!("AWS_CA_BUNDLE {path} contains no PEM certificate"))?;
     Ok(found.into_iter().fold(options, ClientOptions::with_root_certificate))
 }
 
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missing_key_is_refused_by_its_name() {
+    fn error_names_the_missing_credential_variable() {
         for missing in ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"] {
             assert!(require_keys(|name| name != missing).unwrap_err().starts_with(missing));
         }
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bucket_is_put_before_the_host_once() {
+    fn bucket_is_prepended_to_the_host_once() {
         for url in ["https://s3.test/", "https://b.s3.test"] {
             assert_eq!(endpoint(url, Some("b")).unwrap(), "https://b.s3.test");
         }

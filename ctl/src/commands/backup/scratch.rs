@@ -60,6 +60,7 @@ pub fn check_room(directory: &Path, bytes: u64) -> Result<(), Error> {
     }
     let (needed, place, free) = (size(bytes), directory.display(), size(free));
     Err(Error::Other(format!(
-        "the backup needs {needed} in {place}, which has {free} free; free some, or choose another disk"
+        "not enough disk space: the backup needs {needed} in {place}, which has {free} free; free some space \
+         or choose another disk"
     )))
 }

@@ -7,20 +7,20 @@ use super::catalog::Catalog;
 use super::entry::Entry;
 use super::error::Error;
 
-/// Without any of these, the newest.
+/// Selects the backup to restore; the newest by default.
 #[derive(Args, Debug)]
 pub struct Selection {
-    /// Exactly this backup
+    /// Restore the backup with this ID
     #[arg(long, value_name = "id", conflicts_with_all = ["revision", "time"])]
     id: Option<String>,
-    /// The state at exactly this revision
+    /// Restore the state at exactly this revision
     #[arg(long, value_name = "number", conflicts_with = "time",
         value_parser = clap::value_parser!(i64).range(1..))]
     pub revision: Option<i64>,
-    /// The last backup taken at or before this time, as 2026-01-31T12:00:00Z
+    /// Restore the last backup taken at or before this time, such as 2026-01-31T12:00:00Z
     #[arg(long, value_name = "time", value_parser = time_ms)]
     time: Option<i64>,
-    /// Look in this line of backup list instead of the newest
+    /// Restore from this timeline (LINE in backup list) instead of the newest
     #[arg(long, value_name = "number")]
     line: Option<u64>,
 }
@@ -31,16 +31,17 @@ impl Selection {
         let none = |what: &str| Error::Other(format!("{what} (see backup list)"));
         let newest = catalog.entries.iter().rfind(|entry| self.admits(entry));
         let newest = newest.ok_or_else(|| match (&self.id, self.time, self.line) {
-            (Some(id), ..) => none(&format!("the store has no backup {id}")),
-            (_, Some(_), _) => none("the store has no backup from before that time"),
-            (.., Some(line)) => none(&format!("the store has no line {line}")),
-            _ => none("the store has no backups"),
+            (Some(id), ..) => none(&format!("the backup store has no backup {id}")),
+            (_, Some(_), _) => none("the backup store has no backup from before that time"),
+            (.., Some(line)) => none(&format!("the backup store has no timeline {line}")),
+            _ => none("the backup store has no backups"),
         })?;
         if let Some(next) = self.expired_before(catalog, newest) {
             let (line, since) = (next.line.number, next.time());
             let (earlier, end) = (newest.line.number, newest.time());
             return Err(none(&format!(
-                "line {line} has no backups left from before {since}; --line {earlier} takes the earlier line, which ended at {end}"
+                "timeline {line} has no backups left from before {since}; --line {earlier} selects the \
+                 earlier timeline, which ended at {end}"
             )));
         }
         let line = catalog.of(newest.line).filter(|entry| self.admits(entry)).copied();
@@ -48,7 +49,7 @@ impl Selection {
         if revision > newest.revision {
             let (line, last) = (newest.line.number, newest.revision);
             return Err(none(&format!(
-                "line {line} ends at revision {last}; --line takes another"
+                "timeline {line} ends at revision {last}; select another timeline with --line"
             )));
         }
         Ok(line.filter(|entry| entry.revision >= revision).collect())
@@ -71,5 +72,5 @@ impl Selection {
 
 fn time_ms(text: &str) -> Result<i64, &'static str> {
     let time = DateTime::parse_from_rfc3339(text).map(|time| time.timestamp_millis());
-    time.map_err(|_| "expected a time with its zone, as 2026-01-31T12:00:00Z")
+    time.map_err(|_| "expected a time with its zone, such as 2026-01-31T12:00:00Z")
 }

@@ -26,18 +26,18 @@ impl Spool {
     /// Creates and locks the spool directory.
     pub fn open(directory: &Path, bytes_max: u64, target: &Store) -> Result<Self, Error> {
         let refused = |why: &str| {
-            Error::Other(format!("--spool-dir {} {why}; choose another", directory.display()))
+            Error::Other(format!("--spool-dir {} {why}; choose another directory", directory.display()))
         };
         // Use a subdirectory, so that backups that a user keeps in `--spool-dir` are never moved away.
         let directory = directory.join("waiting");
         let store = Store::local(&directory)?;
         if store.directory() == target.directory() {
-            return Err(refused("holds the store itself"));
+            return Err(refused("contains the backup store itself"));
         }
         store.create()?;
         let lock = File::open(&directory)?;
         flock(&lock, FlockOperation::NonBlockingLockExclusive)
-            .map_err(|_| refused("is used by another runner"))?;
+            .map_err(|_| refused("is in use by another backup run process"))?;
         store.sweep(Duration::ZERO);
         Ok(Self { store, directory, bytes_max, _lock: lock })
     }
@@ -88,7 +88,7 @@ impl Spool {
 
     /// Records the newest backup, without fsync: a stale or missing record only makes the next backup larger.
     pub fn remember(&self, head: &Head) -> Result<(), Error> {
-        let text = serde_json::to_vec(head).expect("numbers and texts are JSON");
+        let text = serde_json::to_vec(head).expect("numbers and strings serialize to JSON");
         Ok(replace(&self.directory.join(HEAD_FILE), &text)?)
     }
 }

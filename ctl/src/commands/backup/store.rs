@@ -38,7 +38,7 @@ pub struct Store {
 impl Store {
     /// Opens a store given as a path, `file://` URL or `s3://` URL, without accessing it yet.
     pub fn open(name: &str, may_ask_instance: bool) -> Result<Self, Error> {
-        let wrong = |why: &str| Error::Other(format!("store {name}: {why}"));
+        let wrong = |why: &str| Error::Other(format!("backup store {name}: {why}"));
         let unknown = || wrong("expected a path, file:///path or s3://bucket/prefix");
         match name.split_once("://") {
             None if !name.is_empty() => Self::local(Path::new(name)),
@@ -69,7 +69,7 @@ impl Store {
             |there: &Path| Some(there.canonicalize().ok()?.join(path.strip_prefix(there).ok()?));
         let path = path.ancestors().find_map(resolved).unwrap_or_else(|| path.clone());
         let prefix = Key::from_absolute_path(&path);
-        let prefix = prefix.map_err(|error| Error::Other(format!("store {name}: {error}")))?;
+        let prefix = prefix.map_err(|error| Error::Other(format!("backup store {name}: {error}")))?;
         let objects = Box::new(PrefixStore::new(LocalFileSystem::new().with_fsync(true), prefix));
         Ok(Self { name, objects, directory: Some(path) })
     }
@@ -112,7 +112,7 @@ impl Store {
             self.check_is_there()?;
             check_room(directory, entry.bytes)?;
             let path = directory.join(entry.data_name());
-            self.create_private(path.parent().expect("the folder of its line"))?;
+            self.create_private(path.parent().expect("a backup is inside its timeline's directory"))?;
             File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
         }
         let key = Key::from(entry.data_name());
@@ -166,7 +166,7 @@ impl Store {
         let reason = if bytes != entry.bytes {
             format!("it has {bytes} bytes instead of {}", entry.bytes)
         } else if hex(sum) != manifest.sha256 {
-            "its data have a wrong SHA-256".to_owned()
+            "its data has a wrong SHA-256".to_owned()
         } else {
             return Ok(manifest);
         };
@@ -253,6 +253,6 @@ impl Store {
             Some(_) => "check the path and its permissions",
             None => "check the bucket and the AWS_* variables",
         };
-        Error::Store(format!("store {}: {cause}; {remedy}", self.name))
+        Error::Store(format!("backup store {}: {cause}; {remedy}", self.name))
     }
 }

@@ -21,13 +21,13 @@ const MEMORY: &str = "process_resident_memory_bytes";
 
 const MB: f64 = 1024.0 * 1024.0;
 
-/// Reads the memory from the metrics of the first endpoint, before and behind.
+/// Reads memory usage from the first endpoint's metrics before and after the writes.
 #[derive(Args, Debug)]
 pub struct Datascale {
-    /// Keys of 1 KiB: s 10 thousand, m 100 thousand, l 1 million, xl 3 million
+    /// Number of 1 KiB keys: s 10 thousand, m 100 thousand, l 1 million, xl 3 million
     #[arg(long, default_value = "s", value_name = "SIZE")]
     load: String,
-    /// What the keys begin with
+    /// Prefix of the test keys
     #[arg(long, default_value = "/etcdctl-check-datascale/", value_name = "PREFIX")]
     prefix: String,
     #[command(flatten)]

@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_those_of_the_answers() {
+    fn statistics_are_computed_from_the_responses() {
         let measured = Measured::of(&[1.0, 3.0], BTreeMap::new(), 4.0);
         let expected = (0.5, 3.0, 1.0);
         assert_eq!((measured.per_second, measured.slowest_s, measured.deviation_s), expected);

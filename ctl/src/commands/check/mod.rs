@@ -19,14 +19,14 @@ use crate::target::Target;
 /// How long cleaning up may take.
 const CLEAN_MAX: std::time::Duration = std::time::Duration::from_secs(120);
 
-/// Checks. Those that measure write to the cluster, and delete what they wrote.
+/// The subcommands of `check`. The benchmarks write test keys and delete them afterwards.
 #[derive(Subcommand, Debug)]
 pub enum Check {
-    /// Write at a given rate, and say whether the cluster keeps up
+    /// Write at a fixed rate and report whether the cluster keeps up
     Perf(perf::Perf),
-    /// Write many keys, and say how much memory the first endpoint needs for them
+    /// Write many keys and report how much memory the first endpoint uses for them
     Datascale(datascale::Datascale),
-    /// Say whether a stopped etcd has keys of the v2 API
+    /// Check whether a stopped etcd member has v2 API keys
     V2store(super::offline::V2Store),
 }
 
@@ -41,13 +41,13 @@ impl Check {
     }
 }
 
-/// What is done behind a measurement.
+/// Cleanup after a benchmark.
 #[derive(Args, Debug)]
 struct After {
-    /// Forget the history of what was written
+    /// Compact the history after the test
     #[arg(long)]
     auto_compact: bool,
-    /// Have the endpoints give back room on their disks
+    /// Defragment the endpoints after the test
     #[arg(long)]
     auto_defrag: bool,
 }

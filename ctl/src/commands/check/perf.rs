@@ -22,16 +22,16 @@ const SLOWEST_MAX_S: f64 = 0.5;
 
 const DEVIATION_MAX_S: f64 = 0.1;
 
-/// Passes when nine of ten writes are answered in time, the slowest within 500 ms.
+/// Passes if throughput reaches 90% of the target rate and the slowest write takes at most 500 ms.
 #[derive(Args, Debug)]
 pub struct Perf {
-    /// Writes in a second: s 150, m 1000, l 8000, xl 15000
+    /// Writes per second: s 150, m 1000, l 8000, xl 15000
     #[arg(long, default_value = "s", value_name = "SIZE")]
     load: String,
-    /// What the keys begin with
+    /// Prefix of the test keys
     #[arg(long, default_value = "/etcdctl-check-perf/", value_name = "PREFIX")]
     prefix: String,
-    /// How long
+    /// Duration of the test
     #[arg(long, default_value = "60s", value_parser = duration, value_name = "TIME")]
     duration: Duration,
     #[command(flatten)]

@@ -15,12 +15,12 @@ use crate::output::{Format, Printer, ROWS, complain, field, header_fields, json_
 use crate::quote::quoted;
 use crate::target::Target;
 
-/// Hashes of keys.
+/// The flags of `endpoint hashkv`.
 #[derive(Args, Debug)]
 pub struct HashKv {
     #[arg(hide = true)]
     words: Vec<OsString>,
-    /// Up to this revision; 0 is all
+    /// Hash up to this revision; 0 for the latest
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     rev: i64,
 }

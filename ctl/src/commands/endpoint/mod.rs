@@ -12,10 +12,10 @@ use crate::context::Context;
 use crate::failure::{Failure, explained};
 use crate::target::Target;
 
-/// Each endpoint by itself.
+/// Commands that query each endpoint separately.
 #[derive(Args, Debug)]
 pub struct Endpoint {
-    /// All members, not only the endpoints
+    /// Use all members of the cluster instead of only the endpoints
     #[arg(long, global = true)]
     cluster: bool,
     #[command(subcommand)]
@@ -24,11 +24,11 @@ pub struct Endpoint {
 
 #[derive(Subcommand, Debug)]
 enum Question {
-    /// Whether it answers and can write
+    /// Check the health of each endpoint
     Health(Nothing),
-    /// Version, size, leader, place in the log, errors
+    /// Print each endpoint's version, database size, leadership, raft index and errors
     Status(Nothing),
-    /// A hash of its keys and their history, to compare
+    /// Print a hash of each endpoint's key history, for comparing members
     Hashkv(hashkv::HashKv),
 }
 

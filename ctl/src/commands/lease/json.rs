@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_of_the_header_stand_beside_the_others() {
+    fn header_fields_are_flattened_into_the_object() {
         let header = Some(ResponseHeader { revision: 2, ..Default::default() });
         let answer = LeaseLeasesResponse { header, leases: Vec::new() };
         assert_eq!(leases(&answer), r#"{"revision":2,"leases":[]}"#);

@@ -16,12 +16,12 @@ use crate::tenure::renew;
 /// The delay before reconnecting.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Renewing.
+/// The arguments of `lease keep-alive`.
 #[derive(Args, Debug)]
 pub struct KeepAlive {
     #[command(flatten)]
     lease: One,
-    /// Only once
+    /// Renew the lease once and exit
     #[arg(long)]
     once: bool,
 }

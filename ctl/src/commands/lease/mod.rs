@@ -20,38 +20,38 @@ use crate::output::{Format, MESSAGE, field};
 use crate::program::usage;
 use crate::quote::quoted;
 
-/// Leases.
+/// The subcommands of `lease`.
 #[derive(Subcommand, Debug)]
 pub enum Lease {
-    /// Make one that lives so many seconds
+    /// Create a lease with a TTL in seconds
     #[command(override_usage = usage("lease grant <seconds>"))]
     Grant(One),
-    /// End one, and delete its keys
+    /// Revoke a lease and delete its keys
     #[command(override_usage = usage("lease revoke <lease>"))]
     Revoke(One),
-    /// How long one has still to live
+    /// Print the remaining TTL of a lease
     #[command(override_usage = usage("lease timetolive [flags] <lease>"))]
     Timetolive(TimeToLive),
-    /// List them
+    /// List all leases
     List(Nothing),
-    /// Renew one until interrupted
+    /// Renew a lease until interrupted
     #[command(override_usage = usage("lease keep-alive [flags] <lease>"))]
     KeepAlive(keep_alive::KeepAlive),
 }
 
-/// A lease, or its seconds.
+/// A single argument: a lease ID or a TTL.
 #[derive(Args, Debug)]
 pub struct One {
     #[arg(hide = true, allow_negative_numbers = true)]
     words: Vec<String>,
 }
 
-/// How long it has.
+/// The arguments of `lease timetolive`.
 #[derive(Args, Debug)]
 pub struct TimeToLive {
     #[command(flatten)]
     lease: One,
-    /// Also the keys that go with it
+    /// Also print the keys attached to the lease
     #[arg(long)]
     keys: bool,
 }

@@ -16,45 +16,45 @@ use crate::program::usage;
 use crate::target::{Target, files};
 use copy::Copying;
 
-/// Which keys, and where to.
+/// The arguments of `make-mirror`.
 #[derive(Args, Debug)]
-#[command(override_usage = usage("make-mirror [flags] <endpoint of the other cluster>"))]
+#[command(override_usage = usage("make-mirror [flags] <destination endpoint>"))]
 pub struct MakeMirror {
     #[arg(hide = true)]
     words: Vec<String>,
-    /// Only keys that begin so
+    /// Mirror only keys with this prefix
     #[arg(long, default_value = "", value_name = "PREFIX")]
     prefix: String,
-    /// Copy no keys that are there, only changes from this revision on
+    /// Skip the initial copy and mirror only changes from this revision on
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     rev: i64,
-    /// Changes in one transaction; what the other cluster takes
+    /// Maximum operations per transaction; must not exceed the destination's limit
     #[arg(long, default_value = "128", value_name = "COUNT")]
     max_txn_ops: usize,
-    /// What they begin with there, instead of --prefix
+    /// Prefix that replaces --prefix in the destination
     #[arg(long, default_value = "", value_name = "PREFIX")]
     dest_prefix: String,
-    /// Without --prefix there
+    /// Strip --prefix from the keys in the destination
     #[arg(long)]
     no_dest_prefix: bool,
-    /// Certificate to show there
+    /// TLS client certificate for the destination
     #[arg(long, value_name = "FILE", value_parser = path())]
     dest_cert: Option<PathBuf>,
-    /// Its key
+    /// Private key of --dest-cert
     #[arg(long, value_name = "FILE", value_parser = path())]
     dest_key: Option<PathBuf>,
-    /// Authorities that vouch for the members there
+    /// CA certificates that verify the destination's servers
     #[arg(long, value_name = "FILE", value_parser = path())]
     dest_cacert: Option<PathBuf>,
-    /// No TLS there, unless certificates are named
+    /// Use no TLS for the destination, unless certificates are given
     #[arg(long, action = ArgAction::Set, default_value = "true", value_name = "BOOL")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     #[arg(value_parser = switch)]
     dest_insecure_transport: bool,
-    /// Who is asking there
+    /// User to authenticate as at the destination
     #[arg(long, default_value = "", value_name = "NAME[:PASSWORD]")]
     dest_user: String,
-    /// The password there
+    /// Password of --dest-user
     #[arg(long, value_name = "PASSWORD")]
     dest_password: Option<String>,
 }
@@ -69,7 +69,7 @@ impl MakeMirror {
             return Err(super::get::both("--dest-prefix", "--no-dest-prefix"));
         }
         if self.max_txn_ops == 0 {
-            return Err(wrong("--max-txn-ops is at least 1"));
+            return Err(wrong("--max-txn-ops must be at least 1"));
         }
         let here = context.target().await?;
         let there = self.destination(destination, &here)?.open().await?;

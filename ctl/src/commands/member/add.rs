@@ -11,15 +11,15 @@ use crate::failure::Failure;
 use crate::output::{BARE, Format};
 use crate::quote::quoted;
 
-/// A new member.
+/// The arguments of `member add`.
 #[derive(Args, Debug)]
 pub struct Add {
     #[arg(hide = true)]
     words: Vec<String>,
-    /// Where the others reach it, separated by commas
+    /// Peer URLs of the new member, separated by commas
     #[arg(long, default_value = "", value_name = "URLS")]
     peer_urls: String,
-    /// It has no vote until it is promoted
+    /// Add the member as a learner, which does not vote until it is promoted
     #[arg(long)]
     learner: bool,
 }

@@ -10,12 +10,12 @@ use crate::failure::Failure;
 use crate::output::{EVERY, Format, field, table};
 use crate::quote::quoted;
 
-/// The list.
+/// The flags of `member list`.
 #[derive(Args, Debug)]
 pub struct List {
     #[arg(hide = true)]
     words: Vec<String>,
-    /// l (linearizable) sees every change; s (serializable) asks one member alone
+    /// l (linearizable) sees every committed change; s (serializable) reads from one member and may be stale
     #[arg(long, default_value = "l", value_name = "l|s")]
     consistency: String,
 }

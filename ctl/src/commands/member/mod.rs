@@ -17,38 +17,38 @@ use crate::program::usage;
 
 const NO_URLS: &str = "member peer urls not provided";
 
-/// Members.
+/// The subcommands of `member`.
 #[derive(Subcommand, Debug)]
 pub enum Member {
-    /// Have one join, by the name it will have; prints the settings for its start
+    /// Add a member and print the settings to start it with
     #[command(override_usage = usage("member add [flags] <name>"))]
     Add(add::Add),
-    /// Remove the one with this id
+    /// Remove a member
     #[command(override_usage = usage("member remove <id>"))]
     Remove(Id),
-    /// Tell the others a new address of the one with this id
+    /// Update the peer URLs of a member
     #[command(override_usage = usage("member update [flags] <id>"))]
     Update(Update),
-    /// Let the learner with this id vote
+    /// Promote a learner to a voting member
     #[command(override_usage = usage("member promote <id>"))]
     Promote(Id),
-    /// List them
+    /// List all members
     List(list::List),
 }
 
-/// A member.
+/// A member ID argument.
 #[derive(Args, Debug)]
 pub struct Id {
     #[arg(hide = true)]
     words: Vec<String>,
 }
 
-/// A new address.
+/// The arguments of `member update`.
 #[derive(Args, Debug)]
 pub struct Update {
     #[command(flatten)]
     id: Id,
-    /// Where the others reach it, separated by commas
+    /// New peer URLs of the member, separated by commas
     #[arg(long, default_value = "", value_name = "URLS")]
     peer_urls: String,
 }
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_refused_in_etcds_words() {
+    fn invalid_urls_give_etcd_error_messages() {
         let cases = [
             ("x", "URL scheme must be http, https, unix, or unixs: x"),
             ("http://a:1,http://b", "URL address does not have the form \"host:port\": http://b"),

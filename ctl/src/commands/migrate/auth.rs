@@ -65,7 +65,7 @@ pub async fn copy(
     let passwords = passwords(&wanted, &found, keeps_passwords);
     check_takes_hashes(target, &passwords).await?;
     if found.is_enabled && !wanted.is_enabled {
-        say("warning: turning authentication off on the target, as it is on the source")?;
+        say("warning: disabling authentication on the target to match the source")?;
         target.ask(&AuthDisableRequest {}).await?;
     }
     for name in stale {
@@ -141,8 +141,8 @@ async fn check_takes_hashes(
     }
     let names: Vec<_> = passwords.iter().map(|request| request.name.as_str()).collect();
     Err(Stop::fatal(format!(
-        "etcd {version} cannot be given the new passwords of {} (set them on the target with \
-         `user add` or `user passwd`, and run this with --keep-passwords)",
+        "cannot copy the changed passwords of {} to etcd {version} (set them on the target with `user add` \
+         or `user passwd`, then rerun with --keep-passwords)",
         names.join(", ")
     )))
 }

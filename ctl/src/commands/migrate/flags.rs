@@ -17,74 +17,74 @@ use crate::target::{Target, files};
 /// The default request timeout. Long, because some requests read the whole keyspace.
 const CALL_MAX: Duration = Duration::from_secs(60);
 
-/// From where, and where to.
+/// The flags of `migrate`.
 #[derive(Args, Debug)]
 #[command(override_usage = usage("migrate --from <endpoints> --to <endpoints> [flags]"))]
 pub struct Migrate {
-    /// Members of the source, separated by commas
+    /// Endpoints of the source cluster, separated by commas
     #[arg(long, value_delimiter = ',', value_name = "HOST:PORT")]
     from: Vec<String>,
-    /// As --cacert, for the source only
+    /// Like --cacert, for the source only
     #[arg(long, value_name = "FILE", value_parser = path())]
     from_cacert: Option<PathBuf>,
-    /// As --cert, for the source only
+    /// Like --cert, for the source only
     #[arg(long, value_name = "FILE", value_parser = path())]
     from_cert: Option<PathBuf>,
-    /// As --key, for the source only
+    /// Like --key, for the source only
     #[arg(long, value_name = "FILE", value_parser = path())]
     from_key: Option<PathBuf>,
-    /// As --user, for the source only
+    /// Like --user, for the source only
     #[arg(long, value_name = "NAME[:PASSWORD]", env = "ETCDCTL_FROM_USER", hide_env_values = true)]
     from_user: Option<String>,
-    /// Members of the target, separated by commas
+    /// Endpoints of the target cluster, separated by commas
     #[arg(long, value_delimiter = ',', value_name = "HOST:PORT")]
     to: Vec<String>,
-    /// As --cacert, for the target only
+    /// Like --cacert, for the target only
     #[arg(long, value_name = "FILE", value_parser = path())]
     to_cacert: Option<PathBuf>,
-    /// As --cert, for the target only
+    /// Like --cert, for the target only
     #[arg(long, value_name = "FILE", value_parser = path())]
     to_cert: Option<PathBuf>,
-    /// As --key, for the target only
+    /// Like --key, for the target only
     #[arg(long, value_name = "FILE", value_parser = path())]
     to_key: Option<PathBuf>,
-    /// As --user, for the target only
+    /// Like --user, for the target only
     #[arg(long, value_name = "NAME[:PASSWORD]", env = "ETCDCTL_TO_USER", hide_env_values = true)]
     to_user: Option<String>,
-    /// When writes to the source have stopped: copy users and roles, compare, and release the target
+    /// Once writes to the source have stopped, copy users and roles, verify the data and complete the migration
     #[arg(long)]
     pub(super) finish: bool,
-    /// With --finish: leave the passwords of the target's users as they are
+    /// With --finish: do not change the passwords of the target's users
     #[arg(long)]
     pub(super) keep_passwords: bool,
-    /// Where the snapshot goes while the target does not run; else migration-CLUSTERID.db
+    /// File for the snapshot that is taken if the target is not running; migration-CLUSTERID.db by default
     #[arg(long, value_name = "FILE", value_parser = path())]
     pub(super) snapshot: Option<PathBuf>,
-    /// Restore the snapshot there, for a member of Quorate on this machine
+    /// Restore the snapshot into this data directory, for a Quorate member on this host
     #[arg(long, value_name = "DIRECTORY", value_parser = path())]
     pub(super) data_dir: Option<PathBuf>,
-    /// The name of that member
+    /// Name of the restored member
     #[arg(long, value_name = "NAME", default_value = "default")]
     name: String,
-    /// Where other members reach it
+    /// Peer URLs of the restored member
     #[arg(long, value_name = "URLS", default_value = "http://localhost:2380")]
     initial_advertise_peer_urls: String,
-    /// All members of its cluster, as name=url,name=url; else it is the only one
+    /// All members of the target cluster, as name=url,name=url; by default only the restored member
     #[arg(long, value_name = "LIST")]
     initial_cluster: Option<String>,
-    /// The token of its cluster
+    /// Initial cluster token of the target cluster
     #[arg(long, value_name = "TEXT", default_value = "etcd-cluster")]
     initial_cluster_token: String,
-    /// Operations in one transaction that the target takes
+    /// Maximum operations per transaction that the target accepts
     #[arg(long, value_name = "COUNT", default_value = "128", value_parser = value_parser!(u32).range(16..))]
     pub(super) max_txn_ops: u32,
-    /// How long a cluster that is away is waited for
+    /// How long to retry while a cluster is unreachable
     #[arg(long, value_name = "TIME", default_value = "24h", value_parser = duration)]
     pub(super) retry_timeout: Duration,
-    /// Instead, as etcdutl: set the storage version of the stopped etcd in --data-dir
+    /// Instead of migrating, set the storage version of the stopped etcd in --data-dir, like etcdutl migrate
     #[arg(long, value_name = "X.Y", requires = "data_dir", conflicts_with_all = ["from", "to"])]
     pub(super) target_version: Option<String>,
-    /// With --target-version: also when the data may not fit that version
+    /// With --target-version: proceed even if the data may be incompatible with that version
     #[arg(long)]
     pub(super) force: bool,
 }
@@ -93,7 +93,7 @@ impl Migrate {
     /// The connection settings of source and target. The global flags supply whatever a side's own flags do not set.
     pub(super) async fn clusters(&self, context: &Context) -> Result<(Target, Target), Failure> {
         if [&self.from, &self.to].iter().any(|list| list.iter().all(String::is_empty)) {
-            return Err(wrong("migrate takes --from and --to, or --data-dir and --target-version"));
+            return Err(wrong("migrate requires --from and --to, or --data-dir and --target-version"));
         }
         let both = context.target().await?;
         let side = |endpoints: &[String], own: tls::ClientFiles, user: &Option<String>, prompt| {

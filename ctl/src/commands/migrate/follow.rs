@@ -29,7 +29,7 @@ const REPORT_EVERY: Duration = Duration::from_secs(5);
 /// A watch that is behind and delivers nothing for this long is reopened.
 const STALL_MAX: Duration = Duration::from_secs(60);
 
-const TAKEN_OVER: &str = "another run has taken over, or the target was replaced";
+const TAKEN_OVER: &str = "another migrate process has taken over, or the target was replaced";
 
 /// The migration state that survives reconnects.
 pub struct Migration<'a> {
@@ -57,7 +57,7 @@ impl<'a> Migration<'a> {
             };
             let (since, said) = self.trouble.get_or_insert((Instant::now(), String::new()));
             if since.elapsed() >= self.flags.retry_timeout {
-                let text = format!("{reason} (--retry-timeout is over; the same command resumes)");
+                let text = format!("{reason} (--retry-timeout exceeded; rerun the same command to resume)");
                 return Err(Failure::Connection(text));
             }
             if *said != reason {
@@ -82,7 +82,7 @@ impl<'a> Migration<'a> {
                 position = verify::position(source, target).await?;
             }
         }
-        say(&format!("the target equals the source at revision {position}; replaying from there"))?;
+        say(&format!("the target matches the source at revision {position}; replaying from there"))?;
         let mut replay = Replay::new(source, target, position, self.flags.max_txn_ops as usize);
         while self.follow(source, target, &mut replay).await? {
             if self.finish(source, target, &mut replay).await? {
@@ -128,7 +128,7 @@ impl<'a> Migration<'a> {
                 (current, self.trouble) = (Instant::now(), None);
             } else if position > head || current.elapsed() > STALL_MAX {
                 return Err(Stop::Retry(format!(
-                    "the source sends nothing after revision {position}"
+                    "the source sent no events after revision {position}"
                 )));
             }
             if self.flags.finish && position == head && advanced.elapsed() >= QUIET {
@@ -148,7 +148,7 @@ impl<'a> Migration<'a> {
         target: &Side,
         replay: &mut Replay<'_>,
     ) -> Result<bool, Stop> {
-        say("the source is quiet: comparing users, roles, leases and keys")?;
+        say("writes to the source have stopped: comparing users, roles, leases and keys")?;
         let login = auth::copy(source, target, &self.snapshot, self.flags.keep_passwords).await?;
         replay.leases.compare().await?;
         let verified = verify::position(source, target).await?;

@@ -144,7 +144,7 @@ async fn renew(target: &Side, ids: &[i64]) -> Result<Vec<LeaseKeepAliveResponse>
             for _ in ids {
                 let message = timeout(RENEW_MAX, stream.next()).await.unwrap_or(Ok(None))?;
                 let answer = message.and_then(|it| LeaseKeepAliveResponse::decode(it).ok());
-                renewed.push(answer.ok_or(CallError::Reply("none to a renewal"))?);
+                renewed.push(answer.ok_or(CallError::Reply("no response to a lease renewal"))?);
             }
             // etcd logs a warning for a stream that is reset.
             stream.finish()?;

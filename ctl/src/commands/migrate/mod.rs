@@ -42,8 +42,8 @@ impl Migrate {
             let source = Side::open(SOURCE, &from).await?;
             if marker::is_marked(&source).await? {
                 return Err(failed(format!(
-                    "{SOURCE} is the target of an unfinished migration (are --from and --to \
-                     exchanged? Else finish that one, or `role delete {MIGRATION_ROLE}` there)"
+                    "{SOURCE} is the target of an unfinished migration (are --from and --to swapped? If not, \
+                     finish that migration, or run `role delete {MIGRATION_ROLE}` on that cluster)"
                 )));
             }
             let default = || PathBuf::from(format!("migration-{:x}.db", source.cluster));
@@ -57,7 +57,8 @@ impl Migrate {
             outcome = work => outcome,
             never = leases::keep_alive(&to) => match never {},
             () = interrupt.comes() => Err(Failure::Interrupted(
-                "the migration is not finished (the same command resumes it; --finish ends it)".into(),
+                "the migration is not finished (rerun the same command to resume; add --finish to complete \
+                 it)".into(),
             )),
         }
     }

@@ -103,12 +103,12 @@ impl<'a> Replay<'a> {
             let response = response.map_err(|error| self.source.stop(&error))?;
             if response.canceled {
                 return Err(Stop::Retry(format!(
-                    "the source ended the watch: {}",
+                    "the source canceled the watch: {}",
                     reason(&response)
                 )));
             }
             if response.header.is_some_and(|header| header.cluster_id != self.source.cluster) {
-                return Err(Stop::Retry("the source is another cluster now".into()));
+                return Err(Stop::Retry("the source's cluster ID has changed".into()));
             }
             let changes: Vec<_> =
                 response.events.into_iter().filter_map(|event| event.kv).collect();
@@ -241,6 +241,7 @@ fn refused(target: &Side, error: &CallError) -> Stop {
         return target.stop(error);
     };
     Stop::fatal(format!(
-        "the target refuses a revision: {text} (restart it with a higher {flag}, and run this again)"
+        "the target rejected a revision: {text} (restart the target with a higher {flag}, then rerun this \
+         command)"
     ))
 }

@@ -93,7 +93,7 @@ pub fn check_room(file: &Path, bytes: u64) -> Result<(), Failure> {
         return Err(at(
             file,
             format!(
-                "it takes {}, and {} are free (make room on that disk)",
+                "not enough disk space: {} needed, {} free (free some space on that disk)",
                 size(bytes),
                 size(free)
             ),

@@ -22,17 +22,17 @@ pub async fn prepare(
 ) -> Result<(), Failure> {
     if let Some(restore) = restore.as_ref().filter(|it| it.data_dir.join("member").exists()) {
         return say(&format!(
-            "{} holds a member already: start the target",
+            "{} already contains a member: start the target",
             restore.data_dir.display()
         ));
     }
     let (path, shown) = (snapshot.to_owned(), snapshot.display());
     if snapshot.exists() {
         let remedy =
-            |error| failed(format!("{error} (remove the file, or name another with --snapshot)"));
+            |error| failed(format!("{error} (remove the file, or choose another with --snapshot)"));
         blocking(move || BackupFile::open(&path).and_then(|file| file.sum(false)).map_err(remedy))
             .await?;
-        say(&format!("using the earlier snapshot {shown}"))?;
+        say(&format!("reusing the existing snapshot {shown}"))?;
     } else {
         let downloaded = download(source, snapshot, "source").await?;
         blocking(move || marked(downloaded)?.rename(&path)).await?;
@@ -40,8 +40,8 @@ pub async fn prepare(
     }
     let Some(restore) = restore else {
         return say(&format!(
-            "restore it for each member with `quoratectl snapshot restore` (for etcd: `etcdutl \
-             snapshot restore`) {shown}, unless that is done, and start the target"
+            "if you have not yet, restore {shown} for each member with `quoratectl snapshot restore` (for \
+             etcd: `etcdutl snapshot restore`), then start the target"
         ));
     };
     let directory = restore.data_dir.display().to_string();
@@ -57,7 +57,7 @@ pub async fn download(side: &Side, beside: &Path, suffix: &str) -> Result<Tempor
     check_room(file.path(), side.ask(&StatusRequest {}).await?.db_size.unsigned_abs())?;
     fetch(&side.session, part).await.map_err(|why| {
         Failure::Interrupted(format!(
-            "no snapshot of {}: {why} (the same command resumes)",
+            "cannot take a snapshot of {}: {why} (rerun the same command to resume)",
             side.name
         ))
     })?;

@@ -19,8 +19,8 @@ pub const TARGET: &str = "the target (--to)";
 pub const ZERO: Bytes = Bytes::from_static(b"\0");
 
 /// The remedy when a target cannot be brought up to date.
-pub const START_OVER: &str = "to start over from a snapshot: stop the target, remove its data \
-    directories and any earlier snapshot file, and run this again";
+pub const START_OVER: &str = "to start over from a snapshot: stop the target, remove its data directories and any earlier snapshot file, \
+ and rerun this command";
 
 /// A cluster that takes longer than this to report its revision counts as unavailable.
 const HEAD_MAX: Duration = Duration::from_secs(5);
@@ -46,8 +46,8 @@ impl Stop {
     /// The target holds something that the source never did.
     pub fn diverged(how: &str) -> Self {
         Self::fatal(format!(
-            "the target is not a copy of the source: {how} (is --to right? Else a client wrote \
-             to it, or a lease expired there; {START_OVER}; to use it as it is: `role delete \
+            "the target is not a copy of the source: {how} (is --to correct? If so, a client wrote to the \
+             target, or a lease expired there; {START_OVER}; to use the target as it is: `role delete \
              {MIGRATION_ROLE}`)"
         ))
     }
@@ -87,7 +87,7 @@ impl Side {
             Failure::Connection(text) if text.contains("authentication failed") => {
                 Stop::Fatal(Failure::Connection(format!("{name}: {text}")))
             }
-            Failure::Connection(text) => Stop::Retry(format!("{name} does not answer: {text}")),
+            Failure::Connection(text) => Stop::Retry(format!("{name} is unreachable: {text}")),
             other => Stop::Fatal(Failure::Arguments(format!("{name}: {other}"))),
         })?;
         session.require_leader();
@@ -101,7 +101,7 @@ impl Side {
     pub async fn revision(&self) -> Result<i64, Stop> {
         let head = self.head().await?;
         if head.cluster_id != self.cluster {
-            return Err(Stop::Retry(format!("{} is another cluster now", self.name)));
+            return Err(Stop::Retry(format!("the cluster ID of {} has changed", self.name)));
         }
         Ok(head.revision)
     }
@@ -132,7 +132,7 @@ impl Side {
         if is_lasting && !passing.iter().any(|known| is(error, known)) {
             return Stop::fatal(format!("{}: {}", self.name, explained(error)));
         }
-        Stop::Retry(format!("{} does not answer: {}", self.name, cause(error)))
+        Stop::Retry(format!("{} is unreachable: {}", self.name, cause(error)))
     }
 
     async fn head(&self) -> Result<ResponseHeader, Stop> {

@@ -21,18 +21,18 @@ pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Fa
     let oldest = Version::parse("3.5").expect("a version");
     let wanted = Version::parse(version).filter(|it| it.short() == version);
     let wanted = wanted
-        .ok_or_else(|| wrong(format!("--target-version is X.Y, such as 3.6, not {version:?}")))?;
+        .ok_or_else(|| wrong(format!("--target-version must be X.Y, such as 3.6, not {version:?}")))?;
     if wanted < oldest || wanted > Version::own() && !is_forced {
         return Err(wrong(format!(
-            "--target-version is 3.5 to {}, not {version}",
+            "--target-version must be between 3.5 and {}, not {version}",
             Version::own().short()
         )));
     }
     if data_dir.join("member/identity").exists() {
         return Err(at(
             data_dir,
-            "a directory of Quorate has no storage version to set (see `downgrade`, and \
-            `migrate --from --to` for the way to etcd)",
+            "a Quorate data directory has no storage version to set (see `downgrade`, or `migrate --from \
+             --to` to move to etcd)",
         ));
     }
     let path = data_dir.join("member/snap/db");
@@ -40,23 +40,23 @@ pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Fa
     let path = path.canonicalize().map_err(|error| at(&path, error))?;
     let lock = File::open(&path).map_err(|error| at(&path, error))?;
     flock(&lock, FlockOperation::NonBlockingLockExclusive)
-        .map_err(|_| at(&path, "it is in use (stop etcd first)"))?;
+        .map_err(|_| at(&path, "the database is in use (stop etcd first)"))?;
     let reader = bolt::Reader::open(&path).map_err(failed)?;
     let found = match value(&reader, "meta", FIELD)? {
         Some(text) => Version::parse(&text),
         None => value(&reader, "meta", "term")?.map(|_| oldest),
     };
     let found = found.ok_or_else(|| {
-        at(&path, "it has no known storage version (run etcd 3.5 or later on it first)")
+        at(&path, "cannot determine the storage version (run etcd 3.5 or later on this data directory first)")
     })?;
     if found == wanted {
-        return Ok(format!("the storage version is {version} already"));
+        return Ok(format!("the storage version is already {version}"));
     }
     let cluster = value(&reader, "cluster", "clusterVersion")?.and_then(|it| Version::parse(&it));
     if wanted < found && cluster.is_none_or(|cluster| cluster > wanted) && !is_forced {
         return Err(failed(format!(
-            "the log may hold entries that etcd {version} does not know (run `downgrade enable \
-             {version}` on the cluster first, or give --force)"
+            "the WAL may contain entries that etcd {version} does not support (run `downgrade enable \
+             {version}` on the cluster first, or pass --force)"
         )));
     }
     let value = (wanted > oldest).then(|| wanted.to_string().into_bytes());

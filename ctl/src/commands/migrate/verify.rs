@@ -22,7 +22,7 @@ const PAGE_BYTES: usize = 6 << 20;
 pub async fn position(source: &Side, target: &Side) -> Result<i64, Stop> {
     let (revision, head) = (target.revision().await?, source.revision().await?);
     if revision > head {
-        return Err(Stop::diverged(&format!("it is at revision {revision}, the source at {head}")));
+        return Err(Stop::diverged(&format!("the target is at revision {revision}, the source at {head}")));
     }
     read(source, &probe(revision)).await?;
     if !have_same_hash(source, target, revision).await {
@@ -71,7 +71,7 @@ async fn read(side: &Side, request: &RangeRequest) -> Result<RangeResponse, Stop
     side.ask_unless(request, Error::Compacted).await?.ok_or_else(|| {
         let (name, revision) = (side.name, request.revision);
         Stop::fatal(format!(
-            "{name} has compacted revision {revision}, where the target stands ({START_OVER})"
+            "{name} has compacted revision {revision}, the target's current revision ({START_OVER})"
         ))
     })
 }

@@ -13,12 +13,12 @@ use crate::progress;
 
 const TITLES: [&str; 3] = ["Hash", "Hash revision", "Compact revision"];
 
-/// What `endpoint hashkv` tells of a running member.
+/// The offline equivalent of `endpoint hashkv`.
 #[derive(Args, Debug)]
 pub struct HashKv {
-    /// A backup, etcd's database, or a data directory of etcd or of Quorate
+    /// A snapshot, an etcd database, or an etcd or Quorate data directory
     path: PathBuf,
-    /// Up to this revision; 0 is all
+    /// Hash up to this revision; 0 for the latest
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     rev: i64,
 }

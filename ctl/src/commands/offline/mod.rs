@@ -15,45 +15,45 @@ use crate::progress;
 
 #[derive(Subcommand, Debug)]
 pub enum Offline {
-    /// Print the hash of the keys in a backup, or in the data directory of a stopped member
+    /// Print the hash of the keys in a snapshot or a stopped member's data directory
     Hashkv(hashkv::HashKv),
     /// Print the hash of all buckets of a file in etcd's format
     Hash(Source),
     /// List the buckets of a file in etcd's format
     ListBucket(Source),
-    /// Print the pairs of such a bucket, the last one first
+    /// Print the key-value pairs of a bucket in reverse order
     IterateBucket(IterateBucket),
 }
 
 /// A database in etcd's format.
 #[derive(Args, Debug)]
 pub struct Source {
-    /// A backup, or the database or data directory of a stopped etcd
+    /// A snapshot, or the database or data directory of a stopped etcd
     path: PathBuf,
 }
 
-/// The pairs of a bucket.
+/// The arguments of `iterate-bucket`.
 #[derive(Args, Debug)]
 pub struct IterateBucket {
     #[command(flatten)]
     source: Source,
-    /// Its name
+    /// Bucket name
     bucket: String,
-    /// At most so many pairs; 0 is all
+    /// Maximum number of key-value pairs; 0 for all
     #[arg(long, default_value = "0", value_name = "NUMBER")]
     limit: usize,
-    /// Show the fields of keys, leases, users and roles instead of their bytes
+    /// Decode keys, leases, users and roles instead of printing raw bytes
     #[arg(long)]
     decode: bool,
 }
 
-/// `check v2store`
+/// The flags of `check v2store`.
 #[derive(Args, Debug)]
 pub struct V2Store {
-    /// The data directory
+    /// Data directory of the stopped etcd member
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
-    /// Its log, if that is elsewhere
+    /// WAL directory, if it is outside the data directory
     #[arg(long, value_name = "DIR")]
     wal_dir: Option<PathBuf>,
 }
@@ -113,8 +113,8 @@ impl V2Store {
         drop(Database::open(&self.data_dir)?);
         let found = EtcdDir::has_v2_keys(&self.data_dir, self.wal_dir.as_deref());
         if found.map_err(|error| Failure::Other(error.to_string()))? {
-            let text = "detected custom content in v2store (its snapshot or log has keys of the v2 API, \
-                        which no backup holds: copy those that are needed)";
+            let text = "detected custom content in v2store (the snapshot or WAL has v2 API keys, which backups do not \
+             include: copy the keys you need)";
             return Err(Failure::Other(text.to_owned()));
         }
         Ok(context.printer.line("No custom content found in both v2store and WAL records.")?)

@@ -20,29 +20,29 @@ use crate::program::usage;
 use crate::quote::quoted;
 use crate::session::Session;
 
-/// Roles.
+/// The subcommands of `role`.
 #[derive(Subcommand, Debug)]
 pub enum Role {
-    /// Make one
+    /// Add a role
     #[command(override_usage = usage("role add <name>"))]
     Add(Name),
-    /// Delete one
+    /// Delete a role
     #[command(override_usage = usage("role delete <name>"))]
     Delete(Name),
-    /// Print what one may do
+    /// Print the permissions of a role
     #[command(override_usage = usage("role get <name>"))]
     Get(Name),
-    /// List them
+    /// List all roles
     List(Nothing),
-    /// Let one do more
+    /// Grant a role access to a key or range
     #[command(override_usage = usage("role grant-permission [flags] <role> read|write|readwrite <key> [end]"))]
     GrantPermission(permission::Keys),
-    /// Let one do less
+    /// Revoke a role's access to a key or range
     #[command(override_usage = usage("role revoke-permission [flags] <role> <key> [end]"))]
     RevokePermission(permission::Keys),
 }
 
-/// A role.
+/// A role name argument.
 #[derive(Args, Debug)]
 pub struct Name {
     #[arg(hide = true)]

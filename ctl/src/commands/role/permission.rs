@@ -17,10 +17,10 @@ use crate::ranges;
 pub struct Keys {
     #[arg(hide = true)]
     words: Vec<OsString>,
-    /// All keys that begin with the key
+    /// Apply to all keys with this prefix
     #[arg(long)]
     prefix: bool,
-    /// All keys from the key on
+    /// Apply to all keys greater than or equal to the key
     #[arg(long)]
     from_key: bool,
 }
@@ -57,10 +57,10 @@ impl Keys {
 
     fn range(self) -> Result<(String, Bytes, Bytes), Failure> {
         let mut words = self.words.into_iter();
-        let role = words.next().expect("counted before").into_string();
-        let role = role.map_err(|_| wrong("names of roles are UTF-8"))?;
+        let role = words.next().expect("the argument count was checked").into_string();
+        let role = role.map_err(|_| wrong("role names must be valid UTF-8"))?;
         let mut keys = words.map(bytes);
-        let (key, end) = (keys.next().expect("counted before"), keys.next());
+        let (key, end) = (keys.next().expect("the argument count was checked"), keys.next());
         let range = match (self.prefix, self.from_key) {
             (true, true) => {
                 return Err(wrong("--from-key and --prefix flags are mutually exclusive"));
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_are_told_by_their_ends() {
+    fn ranges_are_formatted_by_their_range_end() {
         let grant = |kind: Type, key: &'static str, end: &'static str| Permission {
             perm_type: kind.into(),
             key: key.into(),

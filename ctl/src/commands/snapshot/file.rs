@@ -74,7 +74,7 @@ impl Part {
             return Ok(Err(format!("sha256 checksum not found [bytes: {bytes}]")));
         }
         if !sum.matches() {
-            let text = "the sha256 checksum is that of something else: the backup was damaged";
+            let text = "sha256 checksum mismatch: the snapshot is damaged";
             return Ok(Err(text.to_owned()));
         }
         self.file.sync_all()?;
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_end_is_the_sum_of_the_rest_however_it_is_cut() {
+    fn trailing_checksum_is_verified_for_any_chunk_size() {
         let mut whole = vec![7; 1000];
         whole.extend_from_slice(&Sha256::digest(&whole));
         for cut in [1, 31, 32, 33, 500, 1032] {

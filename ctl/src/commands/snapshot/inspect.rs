@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::usage;
 
-/// Hash, newest revision, number of keys and size of a backup.
+/// The arguments of `snapshot status`.
 #[derive(Args, Debug)]
 #[command(override_usage = usage("snapshot status [flags] <file>"))]
 pub struct Inspect {
@@ -30,7 +30,7 @@ impl Inspect {
             "table" => Shown::Table,
             "simple" => Shown::Simple,
             other => {
-                return Err(Failure::Feature(format!("snapshot status has no format {other}")));
+                return Err(Failure::Feature(format!("snapshot status does not support the output format {other}")));
             }
         };
         let status = Status::of(path).map_err(|error| Failure::Other(error.to_string()))?;

@@ -21,18 +21,18 @@ use crate::session::{PATIENTLY, Session};
 pub use file::Part;
 use inspect::Inspect;
 
-/// Backups.
+/// The subcommands of `snapshot`.
 #[derive(Subcommand, Debug)]
 pub enum Snapshot {
-    /// Write all that one member has to a file
+    /// Save a snapshot of one member to a file
     Save(Save),
-    /// Make the data directory of a member out of a backup of etcd or of Quorate
+    /// Restore a member's data directory from an etcd or Quorate snapshot
     Restore(RestoreFlags),
-    /// Tell what is in the file of a backup
+    /// Print the hash, revision, key count and size of a snapshot file
     Status(Inspect),
 }
 
-/// A backup, in etcd's own file format. The file is there when it is whole.
+/// Saves a snapshot in etcd's file format. The file appears only once it is complete.
 #[derive(Args, Debug)]
 #[command(override_usage = usage("snapshot save [flags] <file>"))]
 pub struct Save {
@@ -73,7 +73,7 @@ impl Save {
         let limit = context.global.command_timeout.unwrap_or(PATIENTLY);
         let version = timeout(limit, fetch(&session, part)).await;
         let version = version.unwrap_or_else(|_| {
-            let text = CallError::Late("a backup of that size takes longer".to_owned());
+            let text = CallError::Late("the snapshot did not finish within --command-timeout".to_owned());
             Err(Failure::Interrupted(text.to_string()))
         })?;
         context.printer.line(&format!("Snapshot saved at {}", path.display()))?;
@@ -89,7 +89,7 @@ pub async fn fetch(session: &Session, part: Part) -> Result<String, Failure> {
     let way = |error: CallError| Failure::on_the_way(&error);
     let written = |error: std::io::Error| {
         Failure::Interrupted(format!(
-            "the backup cannot be written: {}",
+            "cannot write the snapshot: {}",
             without_number(&error.to_string())
         ))
     };
@@ -99,7 +99,7 @@ pub async fn fetch(session: &Session, part: Part) -> Result<String, Failure> {
     let (mut part, mut bar, mut version) = (part.writer(), None, String::new());
     while let Some(message) = stream.next().await.map_err(way)? {
         let piece = SnapshotResponse::decode(message);
-        let piece = piece.map_err(|_| way(CallError::Reply("it cannot be read")))?;
+        let piece = piece.map_err(|_| way(CallError::Reply("cannot decode the response")))?;
         let bytes = piece.blob.len() as u64;
         bar.get_or_insert_with(|| progress::bytes(bytes + piece.remaining_bytes)).inc(bytes);
         version = piece.version;

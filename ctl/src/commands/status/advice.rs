@@ -29,8 +29,8 @@ pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
     let has_quorum = answering > voters / 2;
     if !has_quorum {
         advice.push(format!(
-            "no quorum: {answering} of {voters} voters reachable; start the others, or if they are lost \
-             for good, see quorate recover --help"
+            "no quorum: {answering} of {voters} voters reachable; start the others, or if they are \
+             permanently lost, see quorate recover --help"
         ));
     } else if facts.leader().is_none() {
         advice.push("no leader: check that the members reach one another's peer URLs".to_owned());
@@ -46,7 +46,8 @@ pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
                 format!("{of} is out of space: {when}delete keys and compact (on etcd, also: defrag, alarm disarm)")
             }
             _ => format!(
-                "the data of {of} differ from the others': {when}remove it, and add it anew"
+                "data corruption: {of} differs from the other members: {when}remove the member and add it \
+                 again with an empty data directory"
             ),
         }
     }));
@@ -61,11 +62,11 @@ pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
 
 fn absence(seen: &Seen, can_remove: bool) -> Option<String> {
     let (name, id) = (seen.name(), seen.member.id);
-    let removal = if can_remove { format!(", or member remove {id:x}") } else { String::new() };
+    let removal = if can_remove { format!(", or run member remove {id:x}") } else { String::new() };
     match &seen.status {
         Some(Ok(_)) => None,
         None => Some(format!("{name} has never started: start it{removal}")),
-        Some(Err(why)) => Some(format!("{name} does not answer: start it{removal} ({why})")),
+        Some(Err(why)) => Some(format!("{name} is unreachable: start it{removal} ({why})")),
     }
 }
 
@@ -73,7 +74,7 @@ fn absence(seen: &Seen, can_remove: bool) -> Option<String> {
 fn promotion(seen: &Seen, facts: &Facts) -> Option<String> {
     let behind = facts.applied().saturating_sub(seen.answer()?.raft_applied_index);
     (seen.member.is_learner && behind <= BEHIND_MAX)
-        .then(|| format!("{} has no vote yet: member promote {:x}", seen.name(), seen.member.id))
+        .then(|| format!("{} is a learner that has caught up: run member promote {:x}", seen.name(), seen.member.id))
 }
 
 /// Advice about the problems of a reachable member.
@@ -84,17 +85,17 @@ fn condition(seen: &Seen, facts: &Facts, now_s: i64) -> Vec<String> {
     advice.extend(waits.map(|wait| format!("{name}: {wait}")));
     let behind = facts.applied().saturating_sub(status.raft_applied_index);
     if behind > BEHIND_MAX {
-        advice.push(format!("{name} is {behind} entries behind: see its disk and its network"));
+        advice.push(format!("{name} is {behind} entries behind: check its disk and network"));
     }
     let (used, quota) = (status.db_size_in_use, status.db_size_quota);
     if quota > 0 && used as f64 > quota as f64 * FULL {
         let (used, quota) = (size(used.unsigned_abs()), size(quota.unsigned_abs()));
-        advice.push(format!("{name} uses {used} of {quota}: compaction, or a larger quota"));
+        advice.push(format!("{name} uses {used} of its {quota} quota: compact, or raise --quota-backend-bytes"));
     }
     if let Some(left) = seen.certificate_end_s.map(|end| (end - now_s).div_euclid(DAY_S))
         && left < RENEW_DAYS
     {
-        advice.push(format!("a certificate of {name} ends in {left} days: renew it"));
+        advice.push(format!("a certificate of {name} expires in {left} days: renew it"));
     }
     advice
 }
@@ -105,7 +106,7 @@ fn releases(facts: &Facts) -> Option<String> {
     versions.sort_unstable();
     versions.dedup();
     (versions.len() > 1)
-        .then(|| format!("members run {}: finish the upgrade", versions.join(" and ")))
+        .then(|| format!("members run versions {}: finish the upgrade", versions.join(" and ")))
 }
 
 #[cfg(test)]
@@ -125,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_is_well_needs_nothing() {
+    fn healthy_cluster_gets_no_advice() {
         let facts = Facts { members: vec![seen(1, well(9)), seen(2, well(8))], ..Facts::default() };
         assert_eq!(advise(&facts, 0), Vec::<String>::new());
         assert_eq!(facts.leader().map(Seen::name).as_deref(), Some("m1"));
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_matters_most_comes_first() {
+    fn most_urgent_advice_comes_first() {
         let away = || Some(Err("Connection refused".to_owned()));
         let mut late = seen(3, well(1));
         late.certificate_end_s = Some(5 * DAY_S);
@@ -150,10 +151,10 @@ mod tests {
         let begins = [
             "no quorum: 2 of 4 voters reachable",
             "m1 is out of space",
-            "m2 does not answer",
-            "m4 does not answer",
+            "m2 is unreachable",
+            "m4 is unreachable",
             "m3 is 8999 entries behind",
-            "a certificate of m3 ends in 5 days",
+            "a certificate of m3 expires in 5 days",
         ];
         assert_eq!(advice.len(), begins.len(), "{advice:?}");
         for (line, begin) in advice.iter().zip(begins) {

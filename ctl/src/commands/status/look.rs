@@ -65,7 +65,7 @@ impl<'a> Look<'a> {
             self.connect(member).await;
         }
         let members = join_all(listed.members.into_iter().map(|member| self.see(member))).await;
-        let any = self.any.as_ref().expect("it has listed the members");
+        let any = self.any.as_ref().expect("the member list was fetched");
         let alarms = alarm::ask(any, AlarmAction::Get, AlarmMember::default()).await;
         Ok(Facts {
             cluster: listed.header.unwrap_or_default().cluster_id,

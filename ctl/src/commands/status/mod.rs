@@ -23,12 +23,12 @@ const EVERY: Duration = Duration::from_secs(1);
 /// The ANSI sequence that moves the cursor to the top left and clears the screen.
 const HOME: &str = "\x1b[H\x1b[J";
 
-/// How to look.
+/// The flags of `status`.
 #[derive(Args, Debug)]
 pub struct Status {
     #[command(flatten)]
     nothing: Nothing,
-    /// Keep it live until interrupted
+    /// Refresh the status until interrupted
     #[arg(long)]
     watch: bool,
 }

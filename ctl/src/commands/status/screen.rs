@@ -27,10 +27,10 @@ fn sentence(facts: &Facts) -> String {
     let answering = facts.members.iter().filter_map(Seen::answer);
     let revisions = answering.clone().filter_map(|status| status.header.as_ref());
     let revision = revisions.map(|header| header.revision).max().unwrap_or_default();
-    let leader = facts.leader().map_or("nobody".to_owned(), Seen::name);
+    let leader = facts.leader().map_or("none".to_owned(), Seen::name);
     let count = answering.count();
     format!(
-        "Cluster {cluster:x}: {count} of {all} members answer, {leader} leads, revision {revision}"
+        "Cluster {cluster:x}: {count} of {all} members reachable, leader: {leader}, revision {revision}"
     )
 }
 
@@ -38,7 +38,7 @@ fn row(seen: &Seen, facts: &Facts, now_s: i64) -> [String; 8] {
     let (name, id) = (seen.name(), seen.member.id);
     let endpoint = seen.member.client_ur_ls.join(",");
     let Some(status) = seen.answer() else {
-        let role = if seen.status.is_some() { "away" } else { "not started" };
+        let role = if seen.status.is_some() { "unreachable" } else { "not started" };
         let [version, size, used, behind, certificate] = [const { String::new() }; 5];
         return [name, role.to_owned(), version, size, used, behind, certificate, endpoint];
     };
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_screen_has_a_line_for_each_member() {
+    fn screen_has_one_row_per_member() {
         let member = |id, name: &str| Member { id, name: name.to_owned(), ..Member::default() };
         let status =
             StatusResponse { leader: 1, version: "3.7.1".to_owned(), ..StatusResponse::default() };
@@ -89,7 +89,7 @@ mod tests {
         let second = Seen { member: member(2, "m2"), status: None, ..Seen::default() };
         let facts = Facts { cluster: 0xabc, members: vec![first, second], ..Facts::default() };
         let expected = "\
-Cluster abc: 1 of 2 members answer, m1 leads, revision 0
+Cluster abc: 1 of 2 members reachable, leader: m1, revision 0
 
 MEMBER  ROLE         VERSION  SIZE  IN USE  BEHIND
 m1      leader       3.7.1    0 B   0 B     0

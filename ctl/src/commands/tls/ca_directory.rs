@@ -84,7 +84,7 @@ impl CaDirectory {
         days: u32,
     ) -> Result<Files, Failure> {
         if name == AUTHORITY || name.is_empty() || name.starts_with('.') || name.contains('/') {
-            let text = format!("{name:?} cannot be the name of a certificate: choose another");
+            let text = format!("{name:?} is not a valid certificate name: choose another");
             return Err(Failure::Arguments(text));
         }
         let request = Request {
@@ -162,7 +162,7 @@ fn read(path: &Path) -> Result<String, Failure> {
 
 fn at(path: &Path, error: &std::io::Error) -> Failure {
     let why = without_number(&error.to_string());
-    Failure::Other(format!("{}: {why} (see --dir; tls member makes a new one)", path.display()))
+    Failure::Other(format!("{}: {why} (see --dir; tls member creates a new CA directory)", path.display()))
 }
 
 fn other(error: tls::Error) -> Failure {
@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn certificates_keep_their_names_when_they_are_renewed() {
+    fn renewal_keeps_the_common_name_and_sans() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("tls");
         assert!(CaDirectory::open(&path).is_err());

@@ -18,25 +18,25 @@ use pki::Pki;
 /// The SANs added to every member certificate.
 const LOCAL: [&str; 2] = ["localhost", "127.0.0.1"];
 
-/// Certificates.
+/// The subcommands of `tls`.
 #[derive(Subcommand, Debug)]
 pub enum Tls {
-    /// Make one for a member, and print the settings for its start
+    /// Issue a member's certificates and print the settings to start it with
     #[command(override_usage = usage("tls member [flags] <name> <host>..."))]
     Member(NewMember),
-    /// Make one for a client, and print the variables for this tool
+    /// Issue a client certificate and print the environment variables to use it
     #[command(override_usage = usage("tls client [flags] <name>"))]
     Client(New),
-    /// Renew what ends within 30 days; running members take it up by themselves
+    /// Renew certificates that expire within 30 days; running members reload them automatically
     Renew(Renew),
-    /// List them with their ends
+    /// List the certificates and their expiry
     List(List),
 }
 
-/// Where they are.
+/// The location of the certificate directory.
 #[derive(Args, Debug)]
 struct Place {
-    /// Directory of the certificates
+    /// Certificate directory
     #[arg(long, default_value = "tls", value_name = "DIRECTORY")]
     dir: PathBuf,
 }
@@ -46,7 +46,7 @@ struct Place {
 pub struct New {
     #[arg(hide = true)]
     words: Vec<String>,
-    /// How long it is valid
+    /// Validity period of the certificate
     #[arg(long, default_value = "365", value_name = "DAYS")]
     days: u32,
     #[command(flatten)]
@@ -63,22 +63,22 @@ pub struct NewMember {
     separate_peer_ca: bool,
 }
 
-/// Renewing.
+/// The flags of `tls renew`.
 #[derive(Args, Debug)]
 pub struct Renew {
     #[command(flatten)]
     nothing: Nothing,
-    /// Also what ends later
+    /// Renew all certificates, regardless of expiry
     #[arg(long)]
     all: bool,
-    /// How long they are valid
+    /// Validity period of the renewed certificates
     #[arg(long, default_value = "365", value_name = "DAYS")]
     days: u32,
     #[command(flatten)]
     place: Place,
 }
 
-/// Listing.
+/// The flags of `tls list`.
 #[derive(Args, Debug)]
 pub struct List {
     #[command(flatten)]
@@ -98,7 +98,7 @@ impl Tls {
                 let pki = Pki::open(&command.place.dir)?;
                 let renewed = pki.for_each_ca(|ca| ca.renew(command.days, command.all))?;
                 let lines = match renewed.is_empty() {
-                    true => vec!["nothing ends within 30 days".to_owned()],
+                    true => vec!["no certificate expires within 30 days".to_owned()],
                     false => renewed.iter().map(|name| format!("renewed {name}")).collect(),
                 };
                 lines.iter().try_for_each(|line| Ok(context.printer.line(line)?))
@@ -117,7 +117,7 @@ impl Tls {
 fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
     let new = &command.new;
     let Some((name, hosts)) = new.words.split_first().filter(|(_, hosts)| !hosts.is_empty()) else {
-        return Err(wrong("tls member takes a name, and the hosts or addresses of the member"));
+        return Err(wrong("tls member requires a name and the member's host names or IP addresses"));
     };
     let local = LOCAL.iter().map(|name| (*name).to_owned());
     let hosts: Vec<String> = hosts.iter().cloned().chain(local).collect();
@@ -148,7 +148,7 @@ fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
 
 fn client(context: &mut Context, new: &New) -> Result<(), Failure> {
     let [name] = &new.words[..] else {
-        return Err(wrong("tls client takes a name: that of the user, where authentication is on"));
+        return Err(wrong("tls client requires a name: the user name, if authentication is enabled"));
     };
     let files = Pki::open_or_make(&new.place.dir, false)?.issue_client(name, new.days)?;
     for (setting, file) in [("CACERT", files.ca), ("CERT", files.cert), ("KEY", files.key)] {

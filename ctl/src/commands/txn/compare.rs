@@ -13,7 +13,7 @@ use crate::quote::{quoted, unquoted};
 pub fn read(line: &[u8]) -> Result<Compare, String> {
     let shown = String::from_utf8_lossy(line);
     let Some(open) = line.iter().position(|&byte| byte == b'(') else {
-        return Err(format!("malformed comparison: {shown} (as mod(\"key\") > \"0\")"));
+        return Err(format!("malformed comparison: {shown} (example: mod(\"key\") > \"0\")"));
     };
     let target = String::from_utf8_lossy(&line[..open]);
     let parts = Parts::read(&line[open + 1..]);
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn conditions_compare_what_they_name() {
+    fn comparisons_parse_every_target() {
         let compare = read(br#"mod("a\x00") != "7" and more"#).unwrap();
         assert_eq!(
             (compare.result(), compare.target()),
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_show_what_was_understood() {
+    fn errors_show_what_was_parsed() {
         let cases = [
             ("bogus", "malformed comparison: bogus ("),
             (

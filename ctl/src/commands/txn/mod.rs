@@ -30,18 +30,18 @@ const INPUT_BYTES_EXTRA: u64 = 1 << 20;
 /// Characters of an invalid line that its error repeats.
 const SHOWN_CHARS_MAX: usize = 200;
 
-/// A transaction that comes on stdin.
+/// The flags of `txn`.
 #[derive(Args, Debug)]
 #[command(override_usage = usage("txn [flags]"))]
 pub struct Txn {
     #[arg(hide = true)]
     words: Vec<OsString>,
-    /// Say what is expected next
+    /// Prompt for each section of the transaction
     #[arg(short, long)]
     interactive: bool,
 }
 
-/// A line that says what to do.
+/// One request line of a transaction.
 #[derive(Parser)]
 enum Step {
     Get(get::Get),
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_end_with_an_empty_line_also_from_windows() {
+    fn sections_end_with_an_empty_line_including_crlf() {
         let stream = "\u{feff}put a 1\r\n put  b  2 \n\r\nget a\n".as_bytes();
         let mut input = Input { stream, bytes_left: 100 };
         assert_eq!(input.part(step).unwrap().len(), 2);
@@ -172,10 +172,10 @@ mod tests {
     }
 
     #[test]
-    fn lines_have_the_flags_of_commands() {
+    fn request_lines_accept_command_flags() {
         let Some(Request::RequestRange(get)) = step(b"get --prefix a --limit 2").unwrap().request
         else {
-            panic!("it reads")
+            panic!("expected a range request")
         };
         assert_eq!((get.limit, &get.range_end[..]), (2, &b"b"[..]));
         assert_eq!(step(b"put a").unwrap_err().code(), 128);

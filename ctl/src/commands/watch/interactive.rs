@@ -28,7 +28,7 @@ const LINE_BYTES_MAX: u64 = 4 << 20;
 /// The maximum number of concurrent watches.
 const WATCHES_MAX: usize = 1_000;
 
-/// A line that begins a watch.
+/// One input line of an interactive watch.
 #[derive(Parser)]
 enum Typed {
     Watch(Watch),

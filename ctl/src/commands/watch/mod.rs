@@ -27,20 +27,19 @@ pub struct Watch {
     words: Vec<OsString>,
     #[arg(hide = true, last = true)]
     program: Vec<OsString>,
-    /// Read what to watch from stdin: a line for each watch, as this command is typed; `progress` asks up to where
-    /// everything was seen
+    /// Read watch commands from stdin, one per line; `progress` requests a progress notification
     #[arg(short, long)]
     interactive: bool,
-    /// All keys that begin with the key
+    /// Watch all keys with this prefix
     #[arg(long)]
     prefix: bool,
-    /// Begin with what happened at this revision
+    /// Start watching at this revision
     #[arg(long, default_value = "0", value_parser = number, value_name = "REVISION")]
     rev: i64,
-    /// Print what was there before, too
+    /// Also print the previous key-value pair
     #[arg(long)]
     prev_kv: bool,
-    /// Print now and then up to where everything was seen
+    /// Print periodic progress notifications
     #[arg(long)]
     progress_notify: bool,
 }

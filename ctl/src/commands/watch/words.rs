@@ -28,7 +28,7 @@ impl Words {
         match (from_environment()?, typed.next()) {
             (Some(_), Some(_)) => {
                 let text = "bad number of arguments (found conflicting environment key)";
-                Err(wrong(format!("{text} (unset {KEY}, or type no key)")))
+                Err(wrong(format!("{text} (unset {KEY}, or omit the key argument)")))
             }
             (Some(words), None) => Ok(words),
             (None, Some(key)) => Ok(Self { key, end: typed.next() }),
