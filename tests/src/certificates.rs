@@ -1,6 +1,6 @@
-//! An authority of one test's own, and what it issues: for members, and for clients by name.
+//! A per-test CA that issues member certificates, and client certificates by common name.
 //!
-//! Made without the product's own parts, so that real etcd and ours are given the same.
+//! Uses none of Quorate's own code, so etcd and Quorate are tested with the same certificates.
 
 use std::fs;
 use std::path::PathBuf;
@@ -11,20 +11,20 @@ use rcgen::{
 };
 use tempfile::TempDir;
 
-/// File name of the authority's certificate, and of a member's pair.
+/// File names of the CA certificate and of the members' certificate and key.
 const AUTHORITY: &str = "authority.pem";
 const MEMBER: &str = "member";
 
 const LOOPBACK: &str = "127.0.0.1";
 
-/// Files of certificates; they go with this value.
+/// Certificate files in a temporary directory, removed on drop.
 pub struct Certificates {
     directory: TempDir,
     issuer: CertifiedIssuer<'static, KeyPair>,
 }
 
 impl Certificates {
-    /// An authority, and a pair for members at loopback.
+    /// Creates a CA, and a certificate and key for members on loopback.
     pub fn new() -> Self {
         let mut params = CertificateParams::default();
         params.distinguished_name = named("authority");
@@ -39,7 +39,7 @@ impl Certificates {
         certificates
     }
 
-    /// A pair for a client with this common name, which may be empty.
+    /// Issues a client certificate and key with this common name, which may be empty.
     pub fn issue_client(&self, common_name: &str) {
         self.issue(&client_file(common_name), common_name, LOOPBACK);
     }
@@ -50,7 +50,7 @@ impl Certificates {
         self.pair(host)
     }
 
-    /// The authority's certificate.
+    /// Path of the CA certificate.
     pub fn authority(&self) -> PathBuf {
         self.directory.path().join(AUTHORITY)
     }
@@ -60,7 +60,7 @@ impl Certificates {
         self.pair(&client_file(common_name))
     }
 
-    /// The flags with which a member shows its certificate to clients and demands theirs.
+    /// The flags that make a member serve TLS and require client certificates.
     pub fn flags(&self) -> Vec<String> {
         let (cert, key) = self.pair(MEMBER);
         vec![
@@ -76,7 +76,7 @@ impl Certificates {
         (path("pem"), path("key"))
     }
 
-    /// For both directions: etcd's gateway is a client of its own member.
+    /// Valid for server and client authentication: etcd's JSON gateway is a client of its own member.
     fn issue(&self, file: &str, common_name: &str, host: &str) {
         let mut params = CertificateParams::new(vec![host.to_owned()]).expect("an address");
         params.distinguished_name = named(common_name);
@@ -96,12 +96,12 @@ impl Default for Certificates {
     }
 }
 
-/// No client can be named as to meet a member's files.
+/// A client's file name never collides with the members' files.
 fn client_file(common_name: &str) -> String {
     format!("client-{common_name}")
 }
 
-/// A name that is never empty as a whole: some libraries refuse a certificate without any.
+/// The subject is never completely empty: some libraries reject such a certificate.
 fn named(common_name: &str) -> DistinguishedName {
     let mut name = DistinguishedName::new();
     name.push(DnType::OrganizationName, "tests");

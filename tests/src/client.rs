@@ -21,10 +21,10 @@ pub const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 pub const MESSAGE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Requests a stream's sender may have waiting.
 const STREAM_REQUESTS_MAX: usize = 256;
-/// Largest reply accepted; etcd's own clients set no bound worth the name.
+/// Largest response accepted; etcd's own clients set practically no limit.
 const REPLY_BYTES_MAX: usize = 512 << 20;
 
-/// What an RPC gives: the reply or the status the server sent.
+/// The result of an RPC: the response, or the gRPC status that the server sent.
 pub type Answer<T> = Result<T, Status>;
 
 /// One connection to one member.
@@ -88,7 +88,7 @@ impl Client {
         health(pb::HealthCheckRequest) -> pb::HealthCheckResponse, "/grpc.health.v1.Health/Check";
     }
 
-    /// Any unary RPC by path; for methods a server must not know.
+    /// Calls any unary RPC by path, including methods that the server does not implement.
     pub async fn unary<Q, P>(&self, path: &'static str, request: Q) -> Answer<P>
     where
         Q: Message + 'static,
@@ -102,7 +102,7 @@ impl Client {
         };
         match tokio::time::timeout(self.call_timeout, call).await {
             Ok(answer) => answer.map(tonic::Response::into_inner),
-            Err(_) => Err(Status::deadline_exceeded(format!("{path}: no answer in time"))),
+            Err(_) => Err(Status::deadline_exceeded(format!("{path}: request timed out"))),
         }
     }
 
@@ -131,10 +131,10 @@ impl Client {
         self.duplex("/etcdserverpb.Lease/LeaseKeepAlive").await
     }
 
-    /// Any call that is answered with a stream, by path.
+    /// Calls any server-streaming RPC by path.
     ///
     /// # Errors
-    /// What the server answers instead of a stream.
+    /// The status that the server returns instead of a stream.
     pub async fn server_stream<Q, P>(&self, path: &'static str, request: Q) -> Answer<Streaming<P>>
     where
         Q: Message + 'static,
@@ -204,12 +204,12 @@ impl<Q, P> Duplex<Q, P> {
         }
     }
 
-    /// The next message if one comes `within` the time; `None` when it stays silent.
+    /// The next message, or `None` if no message arrives `within` this time.
     pub async fn next_within(&mut self, within: Duration) -> Option<Answer<Option<P>>> {
         tokio::time::timeout(within, self.advance()).await.ok()
     }
 
-    /// The next message, which must be there. Panics at the end, on an error, or when it is late.
+    /// The next message. Panics if the stream ends, fails or times out.
     pub async fn expect(&mut self) -> P {
         self.next().await.expect("the stream is healthy").expect("the stream goes on")
     }

@@ -1,4 +1,4 @@
-//! Some members that form one cluster.
+//! A cluster of member processes on loopback.
 
 use std::path::Path;
 use std::time::Duration;
@@ -11,15 +11,15 @@ use crate::pb;
 use crate::server::Server;
 use crate::wait::eventually;
 
-/// How long followers wait for a leader that is to stay: longer than a busy machine stands still.
+/// Election timeout that keeps the leader stable: longer than any stall of a busy test machine.
 pub const STEADY: Duration = Duration::from_secs(5);
 
 /// How many members, and their flags beyond addresses.
 #[derive(Clone, Debug)]
 pub struct Shape {
-    /// Founding members.
+    /// Number of initial members.
     pub members: usize,
-    /// Flags for each of them.
+    /// Extra flags for every member.
     pub extra: Vec<String>,
 }
 
@@ -29,27 +29,27 @@ impl Shape {
         Self { members, extra: Vec::new() }
     }
 
-    /// One flag more, as on a command line.
+    /// Adds one command-line flag.
     pub fn flag(mut self, flag: impl Into<String>) -> Self {
         self.extra.push(flag.into());
         self
     }
 }
 
-/// A cluster below one temporary directory; everything ends and is removed when dropped.
+/// A cluster in one temporary directory. Dropping it kills the members and removes the directory.
 #[derive(Debug)]
 pub struct Cluster {
-    /// The members, founders first, in order of name: `m1`, `m2`...
+    /// The members, initial members first, in order of name: `m1`, `m2`...
     pub members: Vec<Member>,
     server: Server,
     token: String,
     extra: Vec<String>,
-    // Last: it is removed after the members that write in it have been killed.
+    // Declared last, so that the directory is removed after the members have been killed.
     directory: TempDir,
 }
 
 impl Cluster {
-    /// Starts the founders and waits until each serves linearizable reads.
+    /// Starts the initial members and waits until each serves linearizable reads.
     pub async fn start(server: &Server, shape: Shape) -> Self {
         let mut cluster = Self::prepare(server, shape);
         cluster.start_all().await;
@@ -64,7 +64,7 @@ impl Cluster {
         cluster
     }
 
-    /// The founders with addresses and directories, none of them started.
+    /// Allocates ports and directories for the initial members without starting them.
     pub fn prepare(server: &Server, shape: Shape) -> Self {
         let directory =
             tempfile::Builder::new().prefix("quorate-test-").tempdir().expect("a directory");
@@ -88,9 +88,8 @@ impl Cluster {
         Self { members, server: server.clone(), token, extra: shape.extra, directory }
     }
 
-    /// Has the first founder stand for election at once, and the others only when they have heard of
-    /// no leader for so long: it leads, and on a busy machine it goes on leading. For members that are
-    /// not started yet.
+    /// Makes the first member campaign at once and gives the others an election timeout of `others_wait`, so the first
+    /// member becomes leader and stays leader on a busy machine. Call before starting the members.
     pub fn first_leads(&mut self, others_wait: Duration) {
         let flag = format!("--election-timeout={}", others_wait.as_millis());
         for member in self.members.iter_mut().skip(1) {
@@ -123,7 +122,7 @@ impl Cluster {
         self.members.iter().map(Member::client).collect()
     }
 
-    /// The directory everything is below.
+    /// The temporary directory that holds all members' files.
     pub fn directory(&self) -> &Path {
         self.directory.path()
     }
@@ -133,7 +132,7 @@ impl Cluster {
         &self.server
     }
 
-    /// Index of the member that all running members call leader.
+    /// Index of the member that all running members report as leader.
     pub async fn leader(&self) -> usize {
         eventually("all running members agree on a leader", async || self.leader_now().await).await
     }
@@ -146,8 +145,8 @@ impl Cluster {
             .expect("a cluster with followers")
     }
 
-    /// A member beyond the founders: with the ports and flags for joining, not started. Who calls
-    /// has to announce it with MemberAdd (its URL is [`Member::peer_url`]).
+    /// Prepares a joining member without starting it. The caller must add it with MemberAdd, using
+    /// [`Member::peer_url`].
     pub fn joiner(&mut self, name: &str) -> usize {
         let flags = MemberFlags {
             initial_cluster: String::new(),
@@ -160,7 +159,7 @@ impl Cluster {
         self.members.len() - 1
     }
 
-    /// Sets the `--initial-cluster` of one member to those `listed`.
+    /// Sets one member's `--initial-cluster` to the `listed` members.
     pub fn list_for(&mut self, member: usize, listed: &[usize]) {
         let chosen = listed.iter().map(|&index| &self.members[index]);
         let value = initial_cluster(chosen);

@@ -1,9 +1,8 @@
-//! Two texts side by side, as a person wants to see them.
+//! Human-readable diffs for failure messages.
 
 use similar::{ChangeTag, TextDiff};
 
-/// Lines of `expected` and `actual` with `-` and `+` before those only one of them has; unchanged
-/// stretches are cut down to three lines of context.
+/// A line diff with three lines of context: `-` marks lines only in `expected`, `+` lines only in `actual`.
 pub fn readable_diff(expected: &str, actual: &str) -> String {
     let diff = TextDiff::from_lines(expected, actual);
     let mut out = String::new();

@@ -1,26 +1,25 @@
-//! Judges what concurrent clients saw: is there one order of operations that explains it all?
+//! Checks the history of concurrent clients for linearizability.
 //!
-//! In general that question is hard; here it is not, because every acknowledged write carries its
-//! revision, so the order of writes is known. What remains is linear after sorting
-//! (rust-design 5.3): revision order must respect real time, every read must equal the state at
-//! its revision, and that revision must lie between the newest one acknowledged before the read
-//! began and the newest one known when it ended. A write with an unknown outcome took one of the
-//! revisions nobody claims, or none.
+//! The general problem is hard, but here every acknowledged write carries its revision, so the order of writes is known
+//! and the check is linear after sorting. Revision order must respect real time. Every read must equal the state at its
+//! revision, and that revision must lie between the newest one acknowledged before the read began and the newest one
+//! known when it ended. A write with an unknown outcome either took a revision that no acknowledged write has, or did
+//! not happen.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::time::Instant;
 
-/// What one client did and saw.
+/// One request of one client, with its timing and outcome.
 #[derive(Clone, Debug)]
 pub struct Operation {
-    /// Who did it, for the report.
+    /// The client's number, for failure messages.
     pub client: usize,
-    /// When the request left.
+    /// When the request was sent.
     pub began: Instant,
-    /// When the answer was there, or when waiting ended.
+    /// When the response arrived or the request timed out.
     pub ended: Instant,
-    /// What it was and what came of it.
+    /// The kind of operation and its result.
     pub outcome: Outcome,
 }
 
@@ -36,7 +35,7 @@ pub enum Outcome {
         /// The revision in the reply.
         revision: i64,
     },
-    /// A put without an answer: it may have happened, once, at any time after it began.
+    /// A put without a response: it may have been applied, once, at any time after it began.
     Unknown {
         /// The key.
         key: String,
@@ -54,7 +53,7 @@ pub enum Outcome {
     },
 }
 
-/// Why a history cannot have happened in an etcd.
+/// Why a history is not linearizable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation(String);
 
@@ -105,7 +104,7 @@ impl History {
         last
     }
 
-    /// Whether `value` was written to `key` without an answer.
+    /// Whether a put of `value` to `key` has an unknown outcome.
     pub fn may_have_written(&self, key: &str, value: &str) -> bool {
         self.operations.iter().any(|operation| match &operation.outcome {
             Outcome::Unknown { key: k, value: v } => k == key && v == value,
@@ -113,7 +112,7 @@ impl History {
         })
     }
 
-    /// Checks everything; the first thing that is wrong.
+    /// Runs all checks and returns the first violation.
     pub fn check(&self) -> Result<(), Violation> {
         let writes = self.writes()?;
         self.revisions_respect_real_time()?;
@@ -125,7 +124,7 @@ impl History {
         Ok(())
     }
 
-    /// Acknowledged writes by revision, none claimed twice.
+    /// Acknowledged writes by revision. Fails if two writes have the same revision.
     fn writes(&self) -> Result<BTreeMap<i64, (&str, &str)>, Violation> {
         let mut writes = BTreeMap::new();
         for operation in &self.operations {
@@ -133,7 +132,7 @@ impl History {
                 let other = writes.insert(*revision, (key.as_str(), value.as_str()));
                 if let Some((other_key, _)) = other {
                     return Err(Violation(format!(
-                        "revision {revision} wrote both {other_key} and {key}"
+                        "revision {revision} was acknowledged for both {other_key} and {key}"
                     )));
                 }
             }
@@ -174,8 +173,8 @@ impl History {
         })
     }
 
-    /// A read sees the newest write at or below its revision: an acknowledged one, or one of
-    /// unknown outcome at a revision nobody else claims.
+    /// A read must see the newest write at or below its revision: an acknowledged write, or a write of unknown outcome
+    /// at a revision that no acknowledged write has.
     fn read_matches(
         &self,
         writes: &BTreeMap<i64, (&str, &str)>,
@@ -196,7 +195,7 @@ impl History {
             };
         };
         if *mod_revision > revision {
-            return violation(format!("{key} of revision {mod_revision} in a reply of {revision}"));
+            return violation(format!("{key} has mod revision {mod_revision} in a response at revision {revision}"));
         }
         if *mod_revision < latest_revision {
             return violation(format!(
@@ -231,7 +230,7 @@ impl History {
         violation(format!("{key}={value} of revision {mod_revision} was read, but nobody wrote it"))
     }
 
-    /// Values that were read keep the one revision they were read at.
+    /// Every read of a value must report the same mod revision.
     pub fn values_keep_their_revision(&self) -> Result<(), Violation> {
         let mut revisions: HashMap<(&str, &str), i64> = HashMap::new();
         for operation in &self.operations {
@@ -246,7 +245,7 @@ impl History {
             let known = *revisions.entry((key, value)).or_insert(revision);
             if known != revision {
                 return violation(format!(
-                    "{key}={value} is of revision {known} and of {revision}"
+                    "{key}={value} was seen at both revision {known} and revision {revision}"
                 ));
             }
         }
@@ -290,13 +289,13 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_goes_back_in_time_is_found() {
+    fn write_that_violates_real_time_order_is_detected() {
         let back = [(0, 1, written("a", 3)), (5, 6, written("b", 2))];
         history(&back).check().unwrap_err();
     }
 
     #[test]
-    fn a_stale_read_is_found() {
+    fn stale_read_is_detected() {
         let stale =
             [(0, 1, written("a", 2)), (2, 3, written("b", 3)), (4, 5, read(Some(("a", 2)), 2))];
         history(&stale).check().unwrap_err();
@@ -306,13 +305,13 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_write_is_found() {
+    fn lost_write_is_detected() {
         let lost = [(0, 1, written("a", 2)), (2, 3, read(None, 2))];
         history(&lost).check().unwrap_err();
     }
 
     #[test]
-    fn two_writes_of_one_revision_are_found() {
+    fn two_writes_with_the_same_revision_are_detected() {
         let twice = [(0, 1, written("a", 2)), (0, 1, written("b", 2))];
         history(&twice).check().unwrap_err();
     }
@@ -327,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_nobody_wrote_is_found() {
+    fn read_of_a_value_never_written_is_detected() {
         history(&[(0, 1, read(Some(("ghost", 2)), 2))]).check().unwrap_err();
     }
 }

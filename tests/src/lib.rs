@@ -1,14 +1,13 @@
-//! What the product suites share: real member processes on loopback, an independent client, and
-//! the judges (transcript comparison, history check).
+//! The harness shared by the end-to-end suites: member processes on loopback, an independent client, transcript
+//! comparison and a linearizability check.
 //!
-//! It never links the product: a member is a binary started with etcd's flags, so the same suite
-//! runs against ours and against real etcd. The suites are the test binaries in `tests/tests`:
-//! `scripts` (etcdctl, compared), `wire` (gRPC), `web` (HTTP) and `faults` (ours only).
+//! The harness does not link Quorate. A member is a binary started with etcd's flags, so the same suite runs against
+//! Quorate ("ours") and against etcd (the "reference"). The suites are the test binaries in `tests/tests`;
+//! `tests/README.md` lists them.
 //!
-//! Environment: `QUORATE_TEST_BINARY` (the member under test), `QUORATE_TEST_REFERENCE`
-//! (colon-separated paths of real etcd servers; default: `etcd` on the PATH),
-//! `QUORATE_TEST_ETCDCTL` (default: `etcdctl` on the PATH), `QUORATE_EXTENDED=1` (long tests too),
-//! `QUORATE_FAULT_SECONDS` (length of each crash loop).
+//! Environment: `QUORATE_TEST_BINARY` (the member under test), `QUORATE_TEST_REFERENCE` (colon-separated paths of real
+//! etcd servers; default: `etcd` on the PATH), `QUORATE_TEST_ETCDCTL` (default: `etcdctl` on the PATH),
+//! `QUORATE_EXTENDED=1` (long tests too), `QUORATE_FAULT_SECONDS` (length of each crash loop).
 
 mod certificates;
 mod client;

@@ -15,7 +15,7 @@ use crate::wait::eventually_within;
 /// How many of the last log bytes a failure prints.
 const LOG_TAIL_BYTES: usize = 6_000;
 
-/// What a member is started with besides its addresses.
+/// A member's flags, other than its addresses.
 #[derive(Clone, Debug)]
 pub struct MemberFlags {
     /// `--initial-cluster`.
@@ -24,7 +24,7 @@ pub struct MemberFlags {
     pub state: &'static str,
     /// `--initial-cluster-token`.
     pub token: String,
-    /// Anything else, as on a command line.
+    /// Any other command-line flags.
     pub extra: Vec<String>,
 }
 
@@ -91,17 +91,17 @@ impl Member {
         self.directory.join("data")
     }
 
-    /// A new connection to it.
+    /// A new connection to this member.
     pub fn client(&self) -> Client {
         Client::new(&self.client_url())
     }
 
-    /// What later starts use.
+    /// The flags for later starts.
     pub fn flags_mut(&mut self) -> &mut MemberFlags {
         &mut self.flags
     }
 
-    /// Has later starts run another program on what this one has left.
+    /// Makes later starts run another server binary on the same data directory.
     pub fn run_as(&mut self, server: &Server) {
         self.server = server.clone();
     }
@@ -116,7 +116,7 @@ impl Member {
         self.working_directory = Some(directory.to_owned());
     }
 
-    /// Has later starts begin with this word, such as `discovery`.
+    /// Makes later starts use this subcommand, such as `discovery`.
     pub fn start_as(&mut self, role: &'static str) {
         self.role = Some(role);
     }
@@ -128,7 +128,7 @@ impl Member {
 
     /// Starts the process; does not wait until it serves. Panics if it already runs.
     pub fn start(&mut self) {
-        assert!(self.child.is_none(), "{} runs already", self.name);
+        assert!(self.child.is_none(), "{} is already running", self.name);
         let log =
             OpenOptions::new().create(true).append(true).open(self.log_path()).expect("a log");
         let child = self
@@ -141,14 +141,13 @@ impl Member {
         self.child = Some(child);
     }
 
-    /// Waits until a linearizable read succeeds. Panics with the log when the process ends first
-    /// or after `within`.
+    /// Waits until a linearizable read succeeds. Panics with the log if the process exits first or `within` passes.
     pub async fn ready_within(&mut self, within: Duration) {
         let client = self.client().with_timeout(Duration::from_secs(2));
         let name = self.name.clone();
         eventually_within(within, &format!("{name} serves a linearizable read"), async || {
             if let Some(status) = self.exited() {
-                panic!("{name} ended with {status} instead of serving");
+                panic!("{name} exited with {status} instead of serving");
             }
             let request = crate::pb::RangeRequest { key: "ready".into(), ..Default::default() };
             client.range(request).await.ok()
@@ -161,10 +160,10 @@ impl Member {
         self.ready_within(Duration::from_secs(30)).await;
     }
 
-    /// SIGKILL, and waits for the corpse.
+    /// Sends SIGKILL and reaps the process.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.child.take() {
-            // Refusal means it is dead already, which is what is wanted.
+            // An error means that the process has already exited.
             let _ = child.kill();
             let _ = child.wait();
         }
@@ -185,26 +184,26 @@ impl Member {
         self.signal(Signal::CONT);
     }
 
-    /// How it ended, if it has; afterwards it can be started again.
+    /// The exit status, if the process has exited. The member can then be started again.
     pub fn exited(&mut self) -> Option<ExitStatus> {
         let status = self.child.as_mut()?.try_wait().expect("a child of ours can be waited for")?;
         self.child = None;
         Some(status)
     }
 
-    /// Waits until the process ends by itself.
+    /// Waits until the process exits by itself.
     pub async fn ends_within(&mut self, within: Duration) -> ExitStatus {
         let what = format!("{} ends", self.name);
         eventually_within(within, &what, async || self.exited()).await
     }
 
-    /// Everything it has printed so far, over all its starts.
+    /// The member's output so far, over all its starts.
     pub fn log(&self) -> String {
         let bytes = fs::read(self.log_path()).unwrap_or_default();
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    /// Forgets what was printed so far, so that the next look sees only what comes now.
+    /// Truncates the log, so that later checks see only new output.
     pub fn clear_log(&self) {
         File::create(self.log_path()).expect("the log is ours");
     }
@@ -214,7 +213,7 @@ impl Member {
     }
 
     fn signal(&self, signal: Signal) {
-        let pid = self.pid().unwrap_or_else(|| panic!("{} does not run", self.name));
+        let pid = self.pid().unwrap_or_else(|| panic!("{} is not running", self.name));
         let pid = i32::try_from(pid).ok().and_then(Pid::from_raw).expect("a process id");
         kill_process(pid, signal).expect("a child of ours can be signalled");
     }
@@ -259,8 +258,8 @@ impl Drop for Member {
     }
 }
 
-/// A command that dies with the thread that starts it, where `setpriv` is at hand; elsewhere the
-/// drop of [`Member`] and the runner's process group do it.
+/// A command whose process is killed when the starting thread exits, if `setpriv` is installed. Otherwise cleanup
+/// relies on dropping [`Member`] and on the test runner's process group.
 fn mortal(program: &Path) -> Command {
     let setpriv = Path::new("/usr/bin/setpriv");
     if !setpriv.is_file() {

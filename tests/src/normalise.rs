@@ -1,5 +1,5 @@
-//! Takes out of a tool's output what may differ between two clusters: ids, addresses, times,
-//! sizes, versions. Everything else is contract and stays.
+//! Masks the parts of a tool's output that may differ between two clusters: IDs, addresses, times, sizes and versions.
+//! Everything else must match exactly.
 
 use regex::Regex;
 
@@ -11,18 +11,17 @@ pub struct Normaliser {
     unordered: Vec<(Regex, &'static str)>,
 }
 
-/// Lists whose order is no contract, as what is before, the list and what is after, with the
-/// separator of the list.
+/// Lists in unspecified order: a pattern that captures prefix, list and suffix, and the list's separator.
 const UNORDERED: &[(&str, &str)] = &[
-    // In order of ids, which follow from the ports.
+    // Ordered by member ID, which depends on the ports.
     (r#"(ETCD_INITIAL_CLUSTER=")([^"]*)(")"#, ","),
-    // In order of a hash map of etcd.
+    // etcd returns these in hash map order.
     (r"(attached keys\(\[)([^\]]*)(\]\))", " "),
 ];
 
 /// Pattern and replacement, applied in order after the exact ones.
 const PATTERNS: &[(&str, &str)] = &[
-    // Structured warnings of the client library: times and addresses, no contract.
+    // The client library's JSON warnings contain times and addresses.
     (r#"(?m)^\{"level":.*\n"#, ""),
     // Borders and padding of tables follow the width of ids.
     (r"-{2,}", "--"),
@@ -55,7 +54,7 @@ const PATTERNS: &[(&str, &str)] = &[
     (r"(?m)^.*\r", ""),
     (r"(?m)^.* 100\.00%.*\n", ""),
     (r"(PASS|FAIL): Approximate system memory used : [0-9.]+ MB", "$1: <size>"),
-    // The key of a lock or a candidacy ends with its lease.
+    // A lock or election key ends with its lease ID.
     (r"(?m)^([a-z]+)/[0-9a-f]{12,16}$", "$1/<lease>"),
 ];
 
@@ -78,7 +77,7 @@ impl Normaliser {
     pub fn hide(&mut self, text: &str, label: &str) {
         if !text.is_empty() {
             self.exact.push((text.to_owned(), format!("<{label}>")));
-            // Longest first: a URL contains its address, an id may begin another one.
+            // Longest first: a URL contains its address, and one ID may be a prefix of another.
             self.exact.sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
         }
     }
@@ -89,7 +88,7 @@ impl Normaliser {
         self.hide(&id.to_string(), label);
     }
 
-    /// The text as far as it is contract.
+    /// Returns the text with all variable parts masked.
     pub fn apply(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for (from, to) in &self.exact {
@@ -110,7 +109,7 @@ impl Normaliser {
     }
 }
 
-/// A response in protobuf as hex, with ids and term of its header (field 1) taken out.
+/// A protobuf response as hex, without the IDs and term in its header (field 1).
 pub(crate) fn protobuf_as_text(bytes: &[u8]) -> String {
     use prost::Message;
 
@@ -128,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn status_lines_lose_numbers_and_keep_flags() {
+    fn status_lines_mask_numbers_and_keep_flags() {
         let mut normaliser = Normaliser::default();
         normaliser.hide("127.0.0.1:12345", "client-m1");
         normaliser.hide_id(0x8e9e_05c5_2164_694d, "id-m1");
@@ -138,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn attached_keys_have_no_order() {
+    fn attached_keys_are_sorted() {
         let normaliser = Normaliser::default();
         let line = "remaining(98s), attached keys([b a])\n";
         assert_eq!(normaliser.apply(line), "remaining(<time>), attached keys([a b])\n");
@@ -146,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_lease_keeps_its_minus_one() {
+    fn expired_lease_keeps_its_ttl_of_minus_one() {
         let normaliser = Normaliser::default();
         assert_eq!(normaliser.apply(r#"{"ttl":-1}"#), r#"{"ttl":-1}"#);
         assert_eq!(normaliser.apply(r#"{"ttl":98}"#), r#"{"ttl":<time>}"#);

@@ -1,7 +1,7 @@
-//! etcd's messages once more, written by hand.
+//! An independent copy of etcd's protobuf messages.
 //!
-//! Deliberately not `quorate-api`: a field number that is wrong there must not be wrong here too.
-//! Both are proven by talking to real etcd with this copy.
+//! Deliberately not `quorate-api`: a wrong field number there must not be repeated here. This copy is verified by
+//! running the suites against real etcd.
 #![allow(missing_docs, reason = "etcd's .proto files are the documentation")]
 
 use bytes::Bytes;

@@ -1,9 +1,8 @@
-//! Loopback ports that belong to one test for as long as it lives.
+//! Loopback ports reserved for the lifetime of one test.
 //!
-//! A port got by binding port 0 lies in the ephemeral range: once its member is killed, any
-//! outgoing connection of the machine may take it before the member is restarted. So ports are
-//! drawn below that range, at random, and claimed with an advisory file lock that other test
-//! processes respect; the kernel drops the claim when the process dies, whatever way it dies.
+//! Binding port 0 yields an ephemeral port, which any outgoing connection may take while its member is being restarted.
+//! So ports are chosen at random below the ephemeral range and reserved with an advisory file lock that other test
+//! processes respect. The kernel releases the lock when the process exits.
 
 use std::fs::{self, File};
 use std::net::TcpListener;
@@ -13,10 +12,10 @@ use rustix::fs::{FlockOperation, flock};
 
 /// Below Linux' default ephemeral range (32768 and up), above the well-known services.
 const RANGE: std::ops::Range<u16> = 12_000..32_000;
-/// Draws before giving up.
+/// Random ports to try before giving up.
 const DRAWS_MAX: u32 = 1_000;
 
-/// A claimed port.
+/// A port reserved until this value is dropped.
 #[derive(Debug)]
 pub struct Port {
     number: u16,
@@ -24,7 +23,7 @@ pub struct Port {
 }
 
 impl Port {
-    /// Claims a port nobody listens on.
+    /// Reserves an unused port.
     pub fn claim() -> Self {
         let directory = std::env::temp_dir().join("quorate-test-ports");
         fs::create_dir_all(&directory).expect("the temporary directory is writable");
@@ -36,10 +35,10 @@ impl Port {
                 return Self { number, _claim: claim };
             }
         }
-        panic!("no free port in {RANGE:?} after {DRAWS_MAX} draws");
+        panic!("no free port in {RANGE:?} after {DRAWS_MAX} attempts");
     }
 
-    /// The number.
+    /// The TCP port number.
     pub fn number(&self) -> u16 {
         self.number
     }

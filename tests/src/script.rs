@@ -2,11 +2,11 @@
 //!
 //! ```text
 //! # A comment.
-//! members 3                          founding members, default 1
+//! members 3                          initial members, default 1
 //! label roles                        members are shown by role instead of by name
 //! flag --snapshot-count=100          a server flag
 //! progress-interval 200ms            interval of watch progress notifications
-//! tls                                runs over TLS alone
+//! tls                                runs only over TLS
 //! $ etcdctl put a 1                  runs, and is compared: output, error text, exit code
 //! | a line for its standard input
 //! sorted$ etcdctl member list        as `$`, with the output lines sorted first
@@ -14,7 +14,7 @@
 //! save LEASE 2                       variable from the 2nd word of the last output
 //! & w1 etcdctl watch a --rev=2       starts in the background
 //! wait w1 until last                 its output up to the line containing `last`, or its end
-//! as alice                           commands show the certificate of this common name; needs TLS
+//! as alice                           commands present the certificate of this common name; needs TLS
 //! as ''                              a certificate without a common name
 //! as nobody                          no certificate
 //! ```
@@ -26,7 +26,7 @@
 
 use std::fmt;
 
-/// Shows no certificate.
+/// The name in `as nobody`, which presents no client certificate.
 const NOBODY: &str = "nobody";
 
 /// A parsed script.
@@ -34,13 +34,13 @@ const NOBODY: &str = "nobody";
 pub struct Script {
     /// How many members its cluster has.
     pub members: usize,
-    /// Whether members are shown by role: who leads differs from run to run.
+    /// Whether members are shown by role, because the leader differs from run to run.
     pub by_role: bool,
     /// Server flags.
     pub flags: Vec<String>,
     /// Interval of progress notifications, if it matters.
     pub progress_interval: Option<String>,
-    /// Whether it makes sense over TLS alone.
+    /// Whether the script runs only over TLS.
     pub needs_tls: bool,
     /// What to do, in order.
     pub steps: Vec<Step>,
@@ -49,18 +49,18 @@ pub struct Script {
 /// One step of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Run a command to its end.
+    /// Run a command until it exits.
     Run {
         /// As written, for the transcript.
         text: String,
         /// Lines for standard input.
         input: String,
-        /// Whether the order of output lines is not part of the contract.
+        /// Whether output lines are sorted before they are compared.
         sorted: bool,
         /// Whether it is repeated until it succeeds: the cluster may not be ready for it yet.
         retried: bool,
     },
-    /// Keep a word of the last output.
+    /// Store a word of the last output in a variable.
     Save {
         /// The variable.
         name: String,
@@ -69,26 +69,26 @@ pub enum Step {
     },
     /// Start a command in the background.
     Start {
-        /// What `wait` calls it.
+        /// The name by which `wait` refers to the command.
         name: String,
-        /// As written.
+        /// The command line as written.
         text: String,
     },
     /// Wait for a background command's output.
     Wait {
-        /// Which one.
+        /// The name of the background command.
         name: String,
-        /// Ends the output; without it the command has to end.
+        /// Read up to the line with this text. If `None`, read until the command exits.
         until: Option<String>,
     },
-    /// Show another certificate from now on.
+    /// Present another client certificate from now on.
     Identify {
         /// Its common name, maybe empty; `None` is no certificate.
         common_name: Option<String>,
     },
 }
 
-/// A line that is not part of the language.
+/// A script line that cannot be parsed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScriptError {
     /// Counted from 1.
@@ -99,7 +99,7 @@ pub struct ScriptError {
 
 impl fmt::Display for ScriptError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}: not understood: {}", self.line, self.text)
+        write!(f, "line {}: cannot parse: {}", self.line, self.text)
     }
 }
 
@@ -188,7 +188,7 @@ impl Script {
     }
 }
 
-/// Splits a command into words: blanks separate, single and double quotes keep together.
+/// Splits a command into words at whitespace, respecting single and double quotes.
 pub(crate) fn words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn certificates_are_named_empty_or_none() {
+    fn as_directive_takes_a_name_an_empty_name_or_nobody() {
         let script = Script::parse("as alice\nas ''\nas nobody\n").unwrap();
         let names = [Some("alice".to_owned()), Some(String::new()), None];
         let steps = names.map(|common_name| Step::Identify { common_name });
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_directive_is_named_with_its_line() {
+    fn unknown_directive_is_reported_with_its_line() {
         assert_eq!(Script::parse("\nfoo bar").unwrap_err().line, 2);
     }
 }

@@ -1,4 +1,4 @@
-//! A cluster as etcdctl reaches it over TLS, and the certificates it shows there.
+//! TLS endpoints and client certificates for etcdctl scripts.
 
 use std::path::PathBuf;
 
@@ -7,21 +7,21 @@ use crate::cluster::Cluster;
 use crate::ports::Port;
 use crate::script::Step;
 
-/// Whose certificate commands show until the script says otherwise.
+/// Common name of the client certificate, until the script selects another.
 const CLIENT: &str = "client";
 
-/// What commands need over TLS. The members go on listening without it too, for the harness alone:
-/// its client speaks no TLS.
+/// TLS settings for a script's commands. The members also keep a plaintext port, because the harness's own client does
+/// not support TLS.
 pub(crate) struct Secured {
     certificates: Certificates,
     /// One for each member.
     ports: Vec<Port>,
-    /// Whose certificate is shown.
+    /// Common name of the client certificate in use.
     common_name: Option<String>,
 }
 
 impl Secured {
-    /// Makes the certificates these steps show, and the members listen where they are asked for.
+    /// Issues the client certificates that these steps use, and adds an mTLS listener to each member.
     pub(crate) fn prepare(cluster: &mut Cluster, steps: &[Step]) -> Self {
         let certificates = Certificates::new();
         certificates.issue_client(CLIENT);
@@ -43,7 +43,7 @@ impl Secured {
         Self { certificates, ports, common_name: Some(CLIENT.to_owned()) }
     }
 
-    /// What etcdctl is told by its environment.
+    /// The environment variables that configure etcdctl's TLS.
     pub(crate) fn environment(&self) -> Vec<(&'static str, PathBuf)> {
         let mut environment = vec![("ETCDCTL_CACERT", self.certificates.authority())];
         if let Some(name) = &self.common_name {
@@ -63,7 +63,7 @@ impl Secured {
         self.ports[index].address()
     }
 
-    /// Later commands show another certificate, or none.
+    /// Selects the client certificate for later commands, or none.
     pub(crate) fn show(&mut self, common_name: Option<String>) {
         self.common_name = common_name;
     }

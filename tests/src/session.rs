@@ -1,4 +1,4 @@
-//! Plays a script against one server and writes down what a user would have seen.
+//! Runs a script against one server and records a transcript of what a user would see.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -24,9 +24,9 @@ const LONG_COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 /// How commands reach the members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
-    /// As they are.
+    /// Without TLS.
     Plain,
-    /// Encrypted, and with a certificate that the members demand.
+    /// With mTLS.
     Tls,
 }
 
@@ -185,13 +185,13 @@ impl<'a> Session<'a> {
             .spawn()
             .expect("etcdctl starts");
         let mut stdin = child.stdin.take().expect("a pipe");
-        // A command that reads nothing may close its end first.
+        // A command that reads no input may already have closed stdin.
         let _ = stdin.write_all(input.as_bytes()).await;
         drop(stdin);
         let limit = if text.contains(" check ") { LONG_COMMAND_TIMEOUT } else { COMMAND_TIMEOUT };
         tokio::time::timeout(limit, child.wait_with_output())
             .await
-            .unwrap_or_else(|_| panic!("`{text}` does not end within {limit:?}"))
+            .unwrap_or_else(|_| panic!("`{text}` did not exit within {limit:?}"))
             .expect("the output of a child")
     }
 
@@ -248,7 +248,7 @@ impl<'a> Session<'a> {
         if let Ok(id) = u64::from_str_radix(&value, 16) {
             self.normaliser.hide_id(id, name);
         }
-        // The line it came from is in the transcript already.
+        // The transcript already contains the value, so mask it there too.
         self.transcript = self.transcript.replace(&value, &format!("<{name}>"));
         self.set(name, value);
     }
@@ -268,7 +268,7 @@ impl<'a> Session<'a> {
 
     async fn wait(&mut self, name: &str, until: Option<&str>) {
         let mut background =
-            self.background.remove(name).unwrap_or_else(|| panic!("nothing runs as {name}"));
+            self.background.remove(name).unwrap_or_else(|| panic!("no background command is named {name}"));
         let mut seen = String::new();
         let ended = loop {
             let line = tokio::time::timeout(COMMAND_TIMEOUT, background.lines.next_line())

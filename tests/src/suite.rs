@@ -26,7 +26,7 @@ struct Case {
 }
 
 impl Suite {
-    /// No cases yet.
+    /// A suite without cases.
     pub fn new() -> Self {
         Self::default()
     }
@@ -41,8 +41,7 @@ impl Suite {
         self.cases.push(Case { name: name.into(), skip, body });
     }
 
-    /// The case `name` once for ours and once for every real etcd found; without any etcd the
-    /// second one is listed as skipped.
+    /// Adds the case `name` for Quorate and for every etcd found. Without any etcd, the etcd case is listed as skipped.
     pub fn on_each<F, R>(&mut self, name: &str, body: F)
     where
         F: FnOnce(Server) -> R + Send + Clone + 'static,
@@ -69,7 +68,7 @@ impl Suite {
         }
     }
 
-    /// The case `name` for ours only. A product that is not built fails the case: it is no skip.
+    /// Adds the case `name` for Quorate only. A missing binary fails the case instead of skipping it.
     pub fn on_ours<F, R>(&mut self, name: &str, skip: Option<String>, body: F)
     where
         F: FnOnce(Server) -> R + Send + 'static,
@@ -88,8 +87,8 @@ impl Suite {
         let arguments = Arguments::from_args();
         // The message says what differs; a backtrace through the runtime would bury it.
         std::panic::set_hook(Box::new(|panic| eprintln!("{panic}")));
-        // Runners list twice, the second time only ignored cases, and then run each case by its
-        // exact name: say the reasons once.
+        // Runners list twice, the second time only ignored cases, and then run each case by its exact name. Print the
+        // skip reasons only once.
         let speak = if arguments.list { !arguments.ignored } else { !arguments.exact };
         let trials = self.cases.into_iter().map(|case| {
             if let Some(reason) = case.skip.as_ref().filter(|_| speak) {
@@ -110,7 +109,7 @@ impl Suite {
     }
 }
 
-/// Whether long tests were asked for; else the reason to skip them.
+/// The reason to skip long tests, or `None` if `QUORATE_EXTENDED=1` is set.
 pub fn extended() -> Option<String> {
     let asked = std::env::var("QUORATE_EXTENDED").is_ok_and(|value| value == "1");
     (!asked).then(|| "long; set QUORATE_EXTENDED=1".to_owned())

@@ -1,19 +1,19 @@
-//! Small disks.
+//! Small file systems for disk-full tests.
 
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A small file system of its own; unmounted when dropped.
+/// A tmpfs mount, unmounted when dropped.
 #[derive(Debug)]
 pub struct Tmpfs(PathBuf);
 
 impl Tmpfs {
-    /// Mounts one there, with these options: `size=45m` for instance.
+    /// Mounts a tmpfs with these options, such as `size=45m`.
     ///
     /// # Errors
-    /// What `mount` says.
+    /// The error output of `mount`.
     pub fn mount(at: &Path, options: &str) -> Result<Self, String> {
         fs::create_dir_all(at).map_err(|error| error.to_string())?;
         let output = Command::new("mount")
@@ -27,7 +27,7 @@ impl Tmpfs {
         Err(String::from_utf8_lossy(&output.stderr).into_owned())
     }
 
-    /// Takes all the room that is left, until the file is removed.
+    /// Fills all free space with one file and returns its path. Remove the file to free the space.
     pub fn fill(&self) -> PathBuf {
         let path = self.0.join("ballast");
         let mut file = File::create(&path).expect("a file can be made");
@@ -40,7 +40,7 @@ impl Tmpfs {
 
 impl Drop for Tmpfs {
     fn drop(&mut self) {
-        // A failure leaves a mount behind in the test's own directory; nothing to be done here.
+        // A failure only leaves a mount in the test's own directory.
         let _ = Command::new("umount").arg("--lazy").arg(&self.0).status();
     }
 }

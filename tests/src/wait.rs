@@ -4,10 +4,10 @@ use std::time::{Duration, Instant};
 
 /// The deadline of [`eventually`]: generous, because a loaded 2-core machine elects slowly.
 const EVENTUALLY: Duration = Duration::from_secs(30);
-/// Pause between two looks at the condition.
+/// Interval between two polls of the condition.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
-/// Looks until `condition` gives a value; panics naming `what` after 30 s.
+/// Polls until `condition` returns a value. Panics with `what` after 30 s.
 pub async fn eventually<T, F>(what: &str, condition: F) -> T
 where
     F: AsyncFnMut() -> Option<T>,
@@ -25,7 +25,7 @@ where
         if let Some(value) = condition().await {
             return value;
         }
-        assert!(Instant::now() < deadline, "not within {limit:?}: {what}");
+        assert!(Instant::now() < deadline, "timed out after {limit:?} waiting for: {what}");
         tokio::time::sleep(LOOK_EVERY).await;
     }
 }

@@ -13,7 +13,7 @@ const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Largest body read.
 const BODY_BYTES_MAX: usize = 16 << 20;
 
-/// What to ask for.
+/// An HTTP request for [`fetch`].
 #[derive(Clone, Debug)]
 pub struct WebRequest {
     /// The method.
@@ -28,7 +28,7 @@ pub struct WebRequest {
     pub body: Bytes,
 }
 
-/// What came back.
+/// An HTTP response with its whole body.
 #[derive(Clone, Debug)]
 pub struct Page {
     /// The status.
@@ -51,20 +51,20 @@ impl WebRequest {
         }
     }
 
-    /// The same with another method.
+    /// Replaces the method.
     pub fn method(mut self, method: Method) -> Self {
         self.method = method;
         self
     }
 
-    /// One header more.
+    /// Adds a header.
     pub fn header(mut self, name: &'static str, value: &str) -> Self {
         self.headers.push((name, value.to_owned()));
         self
     }
 }
 
-/// Sends the request; an error text when there is no complete answer within 15 s.
+/// Sends the request. Fails if no complete response arrives within 15 s.
 pub async fn fetch(request: WebRequest) -> Result<Page, String> {
     match tokio::time::timeout(EXCHANGE_TIMEOUT, exchange(request)).await {
         Ok(result) => result,

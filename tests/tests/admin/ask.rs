@@ -1,4 +1,4 @@
-//! Members with an admin socket, and the command that asks them.
+//! Helpers that start members with an admin socket and run `quorate admin`.
 
 use std::path::{Path, PathBuf};
 use std::process::Output;
@@ -7,7 +7,7 @@ use quorate_tests::{Cluster, Member, Server, Shape, eventually};
 use serde_json::Value;
 use tokio::process::Command;
 
-/// Where a member of a test has its socket.
+/// Path of the member's admin socket.
 pub fn socket_of(member: &Member) -> PathBuf {
     let directory = member.data_dir().parent().unwrap().to_owned();
     directory.join("admin.sock")
@@ -19,7 +19,7 @@ pub fn give_socket(member: &mut Member) {
     member.flags_mut().extra.push(flag);
 }
 
-/// A cluster whose members have sockets.
+/// Starts a cluster whose members have admin sockets.
 pub async fn cluster_of(server: &Server, members: usize) -> Cluster {
     let mut cluster = Cluster::prepare(server, Shape::of(members));
     for member in &mut cluster.members {
@@ -30,7 +30,7 @@ pub async fn cluster_of(server: &Server, members: usize) -> Cluster {
     cluster
 }
 
-/// How a command ended.
+/// Exit code and output of a command.
 #[derive(Debug)]
 pub struct Answer {
     pub code: Option<i32>,
@@ -39,7 +39,7 @@ pub struct Answer {
     pub stderr: String,
 }
 
-/// The member's binary with these words and nothing of the developer's environment.
+/// The server binary with these arguments and a clean environment.
 pub fn command(server: &Server, words: &[&str]) -> Command {
     let mut command = Command::new(&server.path);
     for (name, _) in std::env::vars_os() {
@@ -60,7 +60,7 @@ pub fn answer(output: Output) -> Answer {
     }
 }
 
-/// `quorate admin` at a socket.
+/// Runs `quorate admin` against a socket path.
 pub async fn admin_at(server: &Server, socket: &Path, words: &str) -> Answer {
     let mut all = vec!["admin", "--timeout-s=90"];
     all.extend(words.split_whitespace());
@@ -68,7 +68,7 @@ pub async fn admin_at(server: &Server, socket: &Path, words: &str) -> Answer {
     answer(command.env("ETCD_ADMIN_SOCKET", socket).output().await.unwrap())
 }
 
-/// `quorate admin` to a member.
+/// Runs `quorate admin` against a member.
 pub async fn admin(server: &Server, member: &Member, words: &str) -> Answer {
     admin_at(server, &socket_of(member), words).await
 }

@@ -1,4 +1,4 @@
-//! A member that gets its place by itself, as far as the process around it is concerned.
+//! A member that joins through seeds: its status, service manager notifications and shutdown.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -8,15 +8,15 @@ use quorate_tests::{Cluster, Member, Server, Suite, eventually};
 use crate::ask::{cluster_of, give_socket, status, status_when};
 use crate::manager::Manager;
 
-/// Whoever stops a service must not wait for a cluster.
+/// Shutdown must be this quick even while no cluster is reachable.
 const STOP_MAX: Duration = Duration::from_secs(5);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("a_joiner_that_waits_says_why_and_stops_at_once", None, a_joiner_that_waits);
-    suite.on_ours("a_joiner_is_ready_when_it_serves", None, a_joiner_is_ready_when_it_serves);
+    suite.on_ours("waiting_member_reports_why_and_stops_promptly", None, a_joiner_that_waits);
+    suite.on_ours("joining_member_is_ready_once_it_serves", None, joining_member_is_ready_once_it_serves);
 }
 
-/// A joiner with a socket and a file of seeds that is not there yet.
+/// Prepares a joining member with an admin socket and a seeds file that does not exist yet.
 fn seeded(cluster: &mut Cluster, name: &str) -> usize {
     let index = cluster.joiner(name);
     let member = &mut cluster.members[index];
@@ -37,7 +37,7 @@ async fn a_joiner_that_waits(server: Server) {
     let manager = Manager::listen(joiner.data_dir().parent().unwrap());
     joiner.set_env("NOTIFY_SOCKET", manager.address());
     joiner.start();
-    let waiting = status_when(&server, joiner, "it says why it waits", |status| {
+    let waiting = status_when(&server, joiner, "the joining member reports why it waits", |status| {
         status["state"] == "joining" && status["reason"] != ""
     })
     .await;
@@ -54,7 +54,7 @@ async fn a_joiner_that_waits(server: Server) {
     assert!(ended.success(), "{ended} after {:?}", asked.elapsed());
 }
 
-async fn a_joiner_is_ready_when_it_serves(server: Server) {
+async fn joining_member_is_ready_once_it_serves(server: Server) {
     let mut cluster = cluster_of(&server, 1).await;
     let index = seeded(&mut cluster, "m2");
     let seed = cluster.members[0].peer_url();
@@ -62,17 +62,17 @@ async fn a_joiner_is_ready_when_it_serves(server: Server) {
     let manager = Manager::listen(joiner.data_dir().parent().unwrap());
     joiner.set_env("NOTIFY_SOCKET", manager.address());
     joiner.start();
-    status_when(&server, joiner, "it waits", |status| status["state"] == "joining").await;
+    status_when(&server, joiner, "the joining member waits", |status| status["state"] == "joining").await;
     fs::write(seeds_file(joiner), format!("# written late\n{seed}\n")).unwrap();
     let mut heard = Vec::new();
-    eventually("the manager hears that it is ready", async || {
+    eventually("the service manager is notified of readiness", async || {
         heard.extend(manager.heard());
         heard.iter().any(|line| line == "READY=1").then_some(())
     })
     .await;
     let status = status(&server, &cluster.members[index]).await;
     assert_eq!((status["state"].as_str(), status["name"].as_str()), (Some("member"), Some("m2")));
-    status_when(&server, &cluster.members[0], "it votes", |status| {
+    status_when(&server, &cluster.members[0], "the joining member is a voter", |status| {
         let members = status["members"].as_array().cloned().unwrap_or_default();
         members.iter().any(|member| member["name"] == "m2" && member["is_learner"] == false)
             && status["operation"].is_null()

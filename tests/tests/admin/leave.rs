@@ -1,4 +1,4 @@
-//! A member gives its place up, or is taken out.
+//! A member leaves the cluster, or is removed.
 
 use std::error::Error;
 use std::fs;
@@ -69,18 +69,19 @@ async fn a_leader_of_three_leaves_and_its_process_stays_idle(server: Server) {
     let ended = cluster.members[leaver].ends_within(Duration::from_secs(10)).await;
     assert!(ended.success(), "{ended}");
 
-    // Started again with nobody to ask, it has still left, and says so instead of ending.
+    // Restarted without seeds, the member still reports that it has left, and does not exit.
     let leaver = &mut cluster.members[leaver];
     let seeds = leaver.data_dir().with_file_name("seeds");
     fs::write(&seeds, "# nobody\n").unwrap();
     leaver.flags_mut().extra.push(format!("--join-seeds-file={}", seeds.display()));
     leaver.start();
-    status_when(&server, leaver, "it is idle again", |status| status["state"] == "left").await;
+    status_when(&server, leaver, "the member that left is idle again", |status| status["state"] == "left").await;
     leaver.terminate();
     assert!(leaver.ends_within(Duration::from_secs(10)).await.success());
 }
 
-/// What the process still holds open of its data: storage that is to go must not be busy.
+/// The files that the process holds open in its data directory. Any open file would keep the volume from being
+/// detached.
 fn open_below_data_dir(member: &Member) -> Vec<String> {
     let data_dir = member.data_dir();
     let links = fs::read_dir(format!("/proc/{}/fd", member.pid().unwrap())).unwrap();
@@ -109,8 +110,8 @@ async fn a_dead_member_of_three_is_removed(server: Server) {
     assert_eq!(tombstone["reason"], "scale-in");
 }
 
-/// Each member has writers of its own, which go on to the one that stays as etcd's client does: when a call
-/// was refused before anything was done for it, and then only.
+/// Each member has its own writers. Like etcd's client, a writer fails over to the remaining member only when its
+/// request was rejected without being processed.
 async fn four_of_five_leave_and_no_write_fails(server: Server) {
     const WRITERS: usize = 4;
     let cluster = cluster_of(&server, 5).await;
@@ -141,7 +142,7 @@ async fn four_of_five_leave_and_no_write_fails(server: Server) {
     assert_eq!(counted, i64::try_from(written.iter().sum::<usize>()).unwrap());
 }
 
-/// Writes keys without a pause until everybody has left. Returns how many there are.
+/// Writes keys continuously until all leaving members have left. Returns the number of keys.
 async fn write_on(
     prefix: String,
     mut member: Client,
@@ -160,7 +161,7 @@ async fn write_on(
     written
 }
 
-/// Whether a call certainly reached nobody, by HTTP/2's and TCP's word.
+/// Whether HTTP/2 or TCP guarantees that the server did not process the request.
 fn is_untouched(status: &Status) -> bool {
     let mut cause = status.source();
     while let Some(error) = cause {

@@ -1,4 +1,4 @@
-//! The admin socket and the commands around it, with real processes. Only ours has them.
+//! The admin socket and `quorate admin`, with real processes. Quorate only.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 

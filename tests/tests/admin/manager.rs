@@ -1,9 +1,9 @@
-//! A service manager's end of the notify protocol.
+//! A mock service manager that receives `sd_notify` messages.
 
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 
-/// Bytes of a message; systemd takes no longer ones either.
+/// Largest message, the same limit as systemd's.
 const MESSAGE_BYTES_MAX: usize = 4096;
 
 /// Collects what a process tells its service manager.
@@ -26,7 +26,7 @@ impl Manager {
         self.path.to_str().unwrap()
     }
 
-    /// The lines that have come since the last call.
+    /// The lines received since the last call.
     pub fn heard(&self) -> Vec<String> {
         let mut buffer = [0; MESSAGE_BYTES_MAX];
         let mut lines = Vec::new();

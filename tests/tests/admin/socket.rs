@@ -1,4 +1,4 @@
-//! The socket's file, and who may use it.
+//! The admin socket's file and its access control.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -9,12 +9,12 @@ use quorate_tests::{Cluster, Server, Shape, Suite};
 
 use crate::ask::{admin, admin_at, answer, cluster_of, command, give_socket, socket_of};
 
-/// Nobody's, on every system the suite runs on.
+/// The UID of `nobody`.
 const OTHER_UID: u32 = 65_534;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("the_socket_goes_with_its_process", None, the_socket_goes_with_its_process);
-    suite.on_ours("a_killed_process_leaves_no_obstacle", None, a_killed_process_leaves_no_obstacle);
+    suite.on_ours("socket_file_is_removed_on_exit", None, socket_file_is_removed_on_exit);
+    suite.on_ours("stale_socket_file_does_not_block_a_restart", None, stale_socket_file_does_not_block_a_restart);
     suite.on_ours(
         "a_second_process_on_the_socket_is_refused",
         None,
@@ -23,10 +23,10 @@ pub fn add(suite: &mut Suite) {
     let is_root = rustix::process::geteuid().is_root();
     let skip = (!is_root).then(|| "only root can become another user".to_owned());
     suite.on_ours("another_user_is_refused", skip, another_user_is_refused);
-    suite.on_ours("no_member_is_no_answer", None, no_member_is_no_answer);
+    suite.on_ours("absent_or_unresponsive_member_is_an_error", None, absent_or_unresponsive_member_is_an_error);
 }
 
-async fn the_socket_goes_with_its_process(server: Server) {
+async fn socket_file_is_removed_on_exit(server: Server) {
     let mut cluster = cluster_of(&server, 1).await;
     let member = &mut cluster.members[0];
     let socket = socket_of(member);
@@ -38,11 +38,11 @@ async fn the_socket_goes_with_its_process(server: Server) {
     assert_eq!(unreachable.code, Some(3), "{unreachable:?}");
 }
 
-async fn a_killed_process_leaves_no_obstacle(server: Server) {
+async fn stale_socket_file_does_not_block_a_restart(server: Server) {
     let mut cluster = cluster_of(&server, 1).await;
     let member = &mut cluster.members[0];
     member.kill();
-    assert!(socket_of(member).exists(), "nobody could remove it");
+    assert!(socket_of(member).exists(), "a killed process leaves its socket file");
     let refused = admin(&server, member, "status").await;
     assert_eq!(refused.code, Some(3), "{refused:?}");
     assert!(refused.stderr.starts_with("quorate: no member listens on "), "{refused:?}");
@@ -71,7 +71,7 @@ async fn a_second_process_on_the_socket_is_refused(server: Server) {
 async fn another_user_is_refused(server: Server) {
     let cluster = cluster_of(&server, 1).await;
     let socket = socket_of(&cluster.members[0]);
-    // A place of the test's own where the other user may go, and the program it may run.
+    // A directory that the other user can enter, with a binary that it can run.
     let place = tempfile::Builder::new().prefix("quorate-test-").tempdir().unwrap();
     fs::set_permissions(place.path(), Permissions::from_mode(0o755)).unwrap();
     let program = place.path().join("quorate");
@@ -80,10 +80,10 @@ async fn another_user_is_refused(server: Server) {
     let other = Server { path: program, ..server.clone() };
 
     let denied = as_other(&other, &socket).await;
-    assert_eq!(denied.code, Some(1), "the mode keeps others away: {denied:?}");
+    assert_eq!(denied.code, Some(1), "the socket's file mode denies other users: {denied:?}");
     assert!(denied.stderr.contains("only root and the member's own user may"), "{denied:?}");
 
-    // Somebody opens every door there is: the member still asks who comes.
+    // Even with wide-open file permissions, the member checks the caller's UID.
     for directory in [cluster.directory(), socket.parent().unwrap()] {
         fs::set_permissions(directory, Permissions::from_mode(0o755)).unwrap();
     }
@@ -102,14 +102,14 @@ async fn as_other(server: &Server, socket: &Path) -> crate::ask::Answer {
     answer(command.output().await.unwrap())
 }
 
-async fn no_member_is_no_answer(server: Server) {
+async fn absent_or_unresponsive_member_is_an_error(server: Server) {
     let directory = tempfile::Builder::new().prefix("quorate-test-").tempdir().unwrap();
     let nowhere = directory.path().join("admin.sock");
     let answer = admin_at(&server, &nowhere, "status").await;
     assert_eq!(answer.code, Some(3), "{answer:?}");
     assert!(answer.json.is_null() && answer.stderr.lines().count() == 1, "{answer:?}");
 
-    // A process that is there and says nothing is waited for only so long.
+    // The command times out if the process does not respond.
     let mut cluster = Cluster::prepare(&server, Shape::of(1));
     give_socket(&mut cluster.members[0]);
     cluster.members[0].start();

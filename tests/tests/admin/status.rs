@@ -1,4 +1,4 @@
-//! What a member tells of itself and of the others.
+//! The status that a member reports for itself and its peers.
 
 use quorate_tests::{Server, Suite, eventually, pb};
 use serde_json::{Value, json};
@@ -9,16 +9,16 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("a_lone_member_is_ready_and_leads", None, a_lone_member_is_ready_and_leads);
     suite.on_ours("operators_compact_and_defragment", None, operators_compact_and_defragment);
     suite.on_ours(
-        "three_members_see_each_other_and_who_is_gone",
+        "three_members_report_live_and_unreachable_peers",
         None,
-        three_members_see_each_other_and_who_is_gone,
+        three_members_report_live_and_unreachable_peers,
     );
-    suite.on_ours("who_has_no_vote_yet_is_told", None, who_has_no_vote_yet_is_told);
+    suite.on_ours("status_shows_members_that_cannot_vote_yet", None, status_shows_members_that_cannot_vote_yet);
 }
 
 async fn a_lone_member_is_ready_and_leads(server: Server) {
     let cluster = cluster_of(&server, 1).await;
-    let status = status_when(&server, &cluster.members[0], "it serves", |status| {
+    let status = status_when(&server, &cluster.members[0], "the member serves", |status| {
         status["state"] == "member"
     })
     .await;
@@ -57,7 +57,7 @@ async fn operators_compact_and_defragment(server: Server) {
     assert_eq!(admin(&server, member, "disarm").await.json, json!({ "disarmed": [] }));
 }
 
-async fn three_members_see_each_other_and_who_is_gone(server: Server) {
+async fn three_members_report_live_and_unreachable_peers(server: Server) {
     let mut cluster = cluster_of(&server, 3).await;
     let leader = cluster.leader().await;
     let gone = (leader + 1) % 3;
@@ -79,7 +79,7 @@ async fn three_members_see_each_other_and_who_is_gone(server: Server) {
     assert_eq!(status_of_leader["is_ready"], true);
     let other = 3 - leader - gone;
     for asked in [leader, other] {
-        let told = status_when(&server, &cluster.members[asked], "it is degraded", |status| {
+        let told = status_when(&server, &cluster.members[asked], "the status is degraded", |status| {
             status["health"] == "degraded"
         })
         .await;
@@ -89,7 +89,7 @@ async fn three_members_see_each_other_and_who_is_gone(server: Server) {
         assert!(advice[0].as_str().unwrap().contains(&format!("member {gone_name} ")), "{told}");
     }
     cluster.members[other].kill();
-    status_when(&server, &cluster.members[leader], "it is not ready alone", |status| {
+    status_when(&server, &cluster.members[leader], "the member is unready without a quorum", |status| {
         status["is_ready"] == false && status["health"] == "down"
     })
     .await;
@@ -98,8 +98,9 @@ async fn three_members_see_each_other_and_who_is_gone(server: Server) {
     assert_eq!(status(&server, &cluster.members[leader]).await["state"], "member");
 }
 
-/// One that was added as a voter to three has to catch up first, and was shown as a voter from the start.
-async fn who_has_no_vote_yet_is_told(server: Server) {
+/// A member added as a voter to a cluster of three cannot vote until it has caught up. Regression: the status showed it
+/// as a voter from the start.
+async fn status_shows_members_that_cannot_vote_yet(server: Server) {
     let mut cluster = cluster_of(&server, 3).await;
     let joiner = cluster.joiner("m4");
     let peer_urls = vec![cluster.members[joiner].peer_url()];
@@ -121,7 +122,7 @@ async fn who_has_no_vote_yet_is_told(server: Server) {
     give_socket(&mut cluster.members[joiner]);
     cluster.members[joiner].start();
     for member in &cluster.members {
-        status_when(&server, member, "it votes", |status| is_learner(status) == Some(json!(false)))
+        status_when(&server, member, "the new member is a voter", |status| is_learner(status) == Some(json!(false)))
             .await;
     }
     assert_eq!(status(&server, &cluster.members[joiner]).await["is_learner"], false);

@@ -1,4 +1,4 @@
-//! One member at a time.
+//! The operator lock, which only one member holds at a time.
 
 use quorate_tests::{Server, Suite, eventually};
 use serde_json::json;
@@ -6,15 +6,15 @@ use serde_json::json;
 use crate::ask::{admin, cluster_of};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("three_members_take_turns", None, three_members_take_turns);
+    suite.on_ours("three_members_hold_the_operator_lock_one_at_a_time", None, three_members_hold_the_operator_lock_one_at_a_time);
     suite.on_ours(
-        "a_turn_of_three_ends_with_its_holder",
+        "operator_lock_of_three_expires_when_its_holder_dies",
         None,
-        a_turn_of_three_ends_with_its_holder,
+        operator_lock_of_three_expires_when_its_holder_dies,
     );
 }
 
-async fn three_members_take_turns(server: Server) {
+async fn three_members_hold_the_operator_lock_one_at_a_time(server: Server) {
     let cluster = cluster_of(&server, 3).await;
     let [first, second, third] = &cluster.members[..] else { panic!("three members") };
     let taken = admin(&server, first, "lock take restart --ttl-s 60").await;
@@ -35,14 +35,14 @@ async fn three_members_take_turns(server: Server) {
     assert_eq!(refused.json["holder"], "m2");
 }
 
-async fn a_turn_of_three_ends_with_its_holder(server: Server) {
+async fn operator_lock_of_three_expires_when_its_holder_dies(server: Server) {
     let mut cluster = cluster_of(&server, 3).await;
     let holder = cluster.leader().await;
     let next = (holder + 1) % 3;
     let taken = admin(&server, &cluster.members[holder], "turn take restart --ttl-s 3").await;
     assert_eq!(taken.code, Some(0), "{taken:?}");
     cluster.members[holder].kill();
-    eventually("the turn is free again", async || {
+    eventually("the operator lock is released", async || {
         let answer = admin(&server, &cluster.members[next], "turn take restart").await;
         (answer.code == Some(0)).then_some(())
     })

@@ -1,4 +1,4 @@
-//! `quorate check`: it finds what a start would refuse, and starts and leaves nothing.
+//! `quorate check` reports what would make a start fail, without starting a member or leaving files.
 
 use std::net::TcpListener;
 
@@ -8,7 +8,7 @@ use crate::place::{Place, said};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("check_reads_the_settings_and_starts_nothing", None, reads_and_starts_nothing);
-    suite.on_ours("check_refuses_what_a_start_refuses_in_the_same_words", None, refuses_the_same);
+    suite.on_ours("check_and_start_report_the_same_errors", None, refuses_the_same);
     suite.on_ours("check_finds_data_that_a_start_cannot_use", None, reads_the_data);
     suite.on_ours("check_accepts_the_settings_of_a_member_that_runs", None, accepts_while_running);
 }
@@ -60,7 +60,7 @@ async fn refuses_the_same(server: Server) {
     }
 }
 
-/// What a disk has lost is found before the start that would end with it.
+/// The check detects missing or damaged data files that would make the next start fail.
 async fn reads_the_data(server: Server) {
     for (folder, ending, reason) in [
         ("member/snap", ".db", "file is not a database"),
@@ -70,7 +70,7 @@ async fn reads_the_data(server: Server) {
         let mut words = place.flags();
         let mut member = place.start(&server, &words);
         let client = Client::new(&place.client.url());
-        eventually("it serves", async || {
+        eventually("the member serves", async || {
             client.range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await.ok()
         })
         .await;
@@ -98,7 +98,7 @@ async fn accepts_while_running(server: Server) {
     words.push("--admin-socket=admin.sock".to_owned());
     let _member = place.start(&server, &words);
     let client = Client::new(&place.client.url());
-    eventually("it serves", async || {
+    eventually("the member serves", async || {
         client.range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await.ok()
     })
     .await;
@@ -107,7 +107,7 @@ async fn accepts_while_running(server: Server) {
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("a member runs in "), "{text}");
     assert!(place.path("admin.sock").exists(), "its socket is left alone");
-    // What would keep the next one from starting is found all the same.
+    // While a member runs, the check still detects settings that would make the next start fail.
     words.push("--listen-client-http-urls=unix://none/socket".to_owned());
     let (code, text) = said(place.command(&server, &words)).await;
     assert!(

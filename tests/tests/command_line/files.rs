@@ -1,11 +1,11 @@
-//! Configuration files: the same one makes the same member as with etcd.
+//! A configuration file configures Quorate the same way as etcd.
 
 use quorate_tests::{Client, Server, Suite, WebRequest, eventually, fetch, pb};
 use tokio::process::Child;
 
 use crate::place::Place;
 
-/// Spellings that etcd takes, one of a kind.
+/// One example of each unusual YAML spelling that etcd accepts.
 const SETTINGS: &str = "\
 name: node-one
 Quota-Backend-Bytes: 8.589934592e+09
@@ -19,13 +19,13 @@ bcrypt-cost: 99
 ";
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("a_file_makes_the_member_that_etcd_makes", makes_the_same_member);
+    suite.on_each("config_file_has_the_same_effect_as_in_etcd", makes_the_same_member);
     suite.on_ours("a_file_in_utf_16_from_windows_starts_a_member", None, of_windows);
 }
 
 async fn makes_the_same_member(server: Server) {
     let place = Place::new();
-    // 3.4 knows its levels in small letters alone.
+    // etcd 3.4 accepts only lower-case log levels.
     let level = if server.at_least(3, 5) { "log-level: INFO\n" } else { "" };
     let text = format!("{SETTINGS}{level}{}", place.settings());
     let _member = started(&server, &place, text.as_bytes()).await;
@@ -47,7 +47,7 @@ async fn of_windows(server: Server) {
     let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let _member = started(&server, &place, &bytes).await;
     let client = Client::new(&place.client.url());
-    eventually("it has told its name", async || {
+    eventually("the member has published its name", async || {
         let members = client.member_list(pb::MemberListRequest::default()).await.ok()?.members;
         (members[0].name == "853e1").then_some(())
     })
@@ -59,8 +59,8 @@ async fn started(server: &Server, place: &Place, file: &[u8]) -> Child {
     std::fs::write(place.path("config.yaml"), file).unwrap();
     let mut member = place.start(server, &["--config-file", "config.yaml"]);
     let client = Client::new(&place.client.url());
-    eventually("it serves", async || {
-        assert!(member.try_wait().unwrap().is_none(), "it ended: {}", place.log());
+    eventually("the member serves", async || {
+        assert!(member.try_wait().unwrap().is_none(), "the member exited: {}", place.log());
         client.range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await.ok()
     })
     .await;

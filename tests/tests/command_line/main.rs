@@ -1,4 +1,4 @@
-//! What people type and write for a member: files, words, and the lines that answer a mistake.
+//! The command line: configuration files, arguments, and the error messages for mistakes.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 

@@ -30,7 +30,7 @@ async fn survives_idle_clients(server: Server) {
             ..Default::default()
         })
     };
-    eventually("it serves", async || put(1).await.ok()).await;
+    eventually("the member serves", async || put(1).await.ok()).await;
     let limits = std::fs::read_to_string(format!("/proc/{}/limits", member.id().unwrap())).unwrap();
     let line = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
     assert_eq!(line.split_whitespace().next(), Some(HARD_LIMIT.to_string().as_str()));

@@ -1,4 +1,4 @@
-//! Members of one machine that reach each other by files.
+//! Members on one machine that use unix sockets as peer URLs.
 
 use quorate_tests::{Client, Server, Suite, eventually, pb};
 
@@ -30,12 +30,12 @@ async fn by_unix_sockets(server: Server) {
     let mut members = [0, 1, 2].map(start);
     let clients = places.each_ref().map(|place| Client::new(&place.client.url()));
     written(&clients[0], "one").await;
-    // A member whose process was killed leaves its file behind and finds its place again.
+    // A killed member leaves its socket file behind and must still restart and rejoin.
     members[0].kill().await.unwrap();
     written(&clients[1], "two").await;
     members[0] = start(0);
     for client in &clients {
-        eventually("every member has it", async || {
+        eventually("every member has the key", async || {
             let request = pb::RangeRequest { key: "key".into(), ..Default::default() };
             let found = client.range(request).await.ok()?;
             (found.kvs.first()?.value == "two").then_some(())

@@ -1,4 +1,4 @@
-//! A directory and two ports for one member that is started by hand.
+//! A directory and two ports for a member whose command line the test writes itself.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -23,7 +23,7 @@ impl Place {
         self.directory.path().join(name)
     }
 
-    /// What every member must be told, as lines of a configuration file.
+    /// The required settings, as lines of a configuration file.
     pub fn settings(&self) -> String {
         let (client, peer) = (self.client.url(), self.peer.url());
         format!(
@@ -33,7 +33,7 @@ impl Place {
         )
     }
 
-    /// The same as flags.
+    /// The required settings, as flags.
     pub fn flags(&self) -> Vec<String> {
         let settings = self.settings();
         let flag =
@@ -41,7 +41,7 @@ impl Place {
         settings.lines().filter_map(flag).collect()
     }
 
-    /// The binary with these words and nothing of the developer's environment.
+    /// The server binary with these arguments and a clean environment.
     pub fn command<W: AsRef<std::ffi::OsStr>>(&self, server: &Server, words: &[W]) -> Command {
         let mut command = Command::new(&server.path);
         for (name, _) in std::env::vars_os() {
@@ -54,7 +54,7 @@ impl Place {
         command
     }
 
-    /// Starts a member with these words; its lines go to the file `log`.
+    /// Starts a member with these arguments. Its output goes to the file `log`.
     pub fn start<W: AsRef<std::ffi::OsStr>>(&self, server: &Server, words: &[W]) -> Child {
         let log = std::fs::File::create(self.path("log")).unwrap();
         let mut command = self.command(server, words);
@@ -66,7 +66,7 @@ impl Place {
     }
 }
 
-/// How a command ended, and its lines.
+/// Runs a command and returns its exit code and output.
 pub async fn said(mut command: Command) -> (Option<i32>, String) {
     let output = command.output().await.unwrap();
     let text = [output.stdout, output.stderr].concat();

@@ -1,11 +1,11 @@
-//! Words that are no flags: obeyed, or answered in one line with what to type.
+//! Positional arguments are either accepted, or rejected with one line that says what to type.
 
 use quorate_tests::{Server, Suite};
 
 use crate::place::{Place, said};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("words_are_obeyed_or_answered_with_what_to_type", None, obeyed_or_answered);
+    suite.on_ours("positional_arguments_work_or_fail_with_a_hint", None, obeyed_or_answered);
 }
 
 async fn obeyed_or_answered(server: Server) {

@@ -1,5 +1,5 @@
-//! Random steps over a small key space, so that they meet: the same seed gives the same steps as
-//! long as the reference answers the same.
+//! Generates random steps over a small key space, so that they interact. The same seed gives the same steps as long as
+//! the reference responds the same.
 
 use bytes::Bytes;
 use quorate_tests::pb;
@@ -13,19 +13,19 @@ use crate::step::Step;
 const STREAMS: usize = 3;
 /// How deep transactions nest.
 const DEPTH_MAX: u32 = 2;
-/// The flag the servers are started with; low, so that sequences reach it.
+/// The servers' `--max-txn-ops`: low, so that sequences reach the limit.
 pub const TXN_OPS_MAX: usize = 7;
 
-/// The first ones are as different as the others.
+/// Ordered so that the first few keys are as varied as the whole list.
 const KEYS: &[&[u8]] =
     &[b"a", b"a\0", b"b", b"ba", b"\xff", b"aa", b"ab", b"c", b"d", b"\x01", b"\xff\xff"];
 const ENDS: &[&[u8]] =
     &[b"\0", b"\0", b"a", b"ac", b"b", b"b\0", b"c", b"e", b"\xff", b"\xff\xff\xff"];
 const VALUES: &[&[u8]] = &[b"", b"0", b"1", b"2", b"10", b"\xff", b"longer value"];
-/// Ids that sequences ask for; 0 lets the server choose.
+/// Lease IDs that sequences request; 0 lets the server choose.
 const LEASES: &[i64] = &[1, 2, 3, 4, -7];
 
-/// Where the reference is: what random revisions are drawn around.
+/// The reference's current state. Random revisions are chosen near it.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Now {
     pub revision: i64,
@@ -38,12 +38,12 @@ pub struct Now {
 pub struct Generator {
     random: StdRng,
     keys: &'static [&'static [u8]],
-    /// Leases differ in time to live by more than a run takes, so that their order is certain.
+    /// Lease TTLs differ by more than a run takes, so that their expiry order is deterministic.
     ttl_s: i64,
 }
 
 impl Generator {
-    /// Steps that never put more than `keys_max` keys, the mark among them.
+    /// Generates steps that never put more than `keys_max` keys, including the marker key.
     pub fn new(seed: u64, keys_max: usize) -> Self {
         let keys = &KEYS[..KEYS.len().min(keys_max - 1)];
         Self { random: StdRng::seed_from_u64(seed), keys, ttl_s: 1_000 }
@@ -82,7 +82,7 @@ impl Generator {
         Bytes::from_static(of[self.random.random_range(0..of.len())])
     }
 
-    /// Now and then none at all.
+    /// A random key, occasionally empty.
     fn key(&mut self) -> Bytes {
         if self.random.random_range(0..150) == 0 { Bytes::new() } else { self.any(self.keys) }
     }
@@ -135,7 +135,7 @@ impl Generator {
     }
 
     fn delete_range(&mut self) -> pb::DeleteRangeRequest {
-        // Half of them single, or nothing would ever be left.
+        // Half of the deletes are for a single key, or the store would stay empty.
         let (key, range_end) =
             if self.chance(50) { (self.key(), Bytes::new()) } else { self.span() };
         pb::DeleteRangeRequest { key, range_end, prev_kv: self.chance(50) }
@@ -153,7 +153,7 @@ impl Generator {
 
     fn grant(&mut self) -> pb::LeaseGrantRequest {
         self.ttl_s += 200;
-        // In any order, but never twice the same.
+        // TTLs come in any order, but never repeat.
         let ttl = if self.chance(50) { self.ttl_s } else { 1_000_000 - self.ttl_s };
         match self.random.random_range(0..20) {
             0 => pb::LeaseGrantRequest { ttl: 9_000_000_001, id: 0 },
@@ -193,7 +193,7 @@ impl Generator {
         }
     }
 
-    /// Mostly known, sometimes compacted, in the future, or below zero.
+    /// Usually an existing revision; sometimes a compacted, future or negative one.
     fn revision(&mut self, now: &Now) -> i64 {
         match self.random.random_range(0..20) {
             0 => now.revision + self.random.random_range(1..4),
@@ -212,8 +212,8 @@ impl Generator {
     }
 
     fn txn(&mut self, now: &Now, depth: u32) -> pb::TxnRequest {
-        // etcd up to 3.5 dies of a put that keeps the value of a key deleted earlier in the same
-        // transaction, so no transaction has both.
+        // etcd up to 3.5 crashes on a put that keeps the value of a key deleted earlier in the same transaction, so no
+        // transaction has both.
         let may_keep = self.chance(30);
         self.txn_with(now, depth, may_keep)
     }
@@ -255,7 +255,7 @@ impl Generator {
 
     fn compare(&mut self, now: &Now) -> pb::Compare {
         let target = self.random.random_range(0..5);
-        // Now and then an operand of another kind, or none, or a target nobody knows.
+        // Occasionally use an operand of the wrong type, no operand, or an unknown target.
         let kind = if self.chance(96) { target } else { self.random.random_range(0..6) };
         let with = match kind {
             0 => Some(pb::CompareWith::Version(self.random.random_range(0..4))),
@@ -267,7 +267,7 @@ impl Generator {
         };
         let mut result = self.random.random_range(0..4);
         if target == 4 && (1..3).contains(&result) {
-            // Ids the servers chose have no common order.
+            // Server-chosen lease IDs do not sort the same way on both servers.
             result = 3;
         }
         let range_end = if self.chance(30) { self.any(ENDS) } else { Bytes::new() };
@@ -279,7 +279,7 @@ impl Generator {
     }
 }
 
-/// Sets the flags of a put that keep something; a `valid` one then brings nothing itself.
+/// Sets a put's `ignore_value` and `ignore_lease`. A `valid` put then omits the ignored fields.
 fn keeping(mut put: pb::PutRequest, value: bool, lease: bool, valid: bool) -> pb::PutRequest {
     (put.ignore_value, put.ignore_lease) = (value, lease);
     if value && valid {

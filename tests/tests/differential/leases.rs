@@ -1,9 +1,9 @@
-//! Lease ids that the server chose: both servers choose others, the sequence calls them by number.
+//! Maps server-chosen lease IDs, which differ between the two servers, to aliases that the sequence uses.
 
 use quorate_tests::pb;
 
-/// The first lease whose id the server chose is called this, the next one more. No server chooses
-/// ids so small, and no sequence names one so large.
+/// The alias of the first server-chosen lease; later ones count up. No server chooses an ID this small, and no sequence
+/// requests one this large.
 pub const CHOSEN: i64 = 1_000_000;
 
 /// The ids one server has chosen so far, in order.
@@ -18,13 +18,13 @@ impl Leases {
         self.chosen.push(id);
     }
 
-    /// What the sequence calls `name`, as this server knows it.
+    /// This server's lease ID for the alias `name`.
     pub fn id(&self, name: i64) -> i64 {
         let number = usize::try_from(name - CHOSEN).ok();
         number.and_then(|number| self.chosen.get(number)).copied().unwrap_or(name)
     }
 
-    /// What the sequence calls the lease this server knows as `id`.
+    /// The alias for this server's lease `id`.
     pub fn name(&self, id: i64) -> i64 {
         match self.chosen.iter().position(|&chosen| chosen == id) {
             Some(number) => CHOSEN + number as i64,

@@ -1,20 +1,19 @@
-//! Random sequences of requests on real etcd and on ours: every answer must be equal.
+//! Sends random request sequences to etcd and to Quorate: every response must be equal.
 //!
-//! Each case is one seed on a fresh single member of either. What is known to differ:
+//! Each case runs one seed on a fresh single member of each server. Known differences:
 //!
-//! - taken out in `plain`: identities, terms, lease ids the server chose, seconds passed, the order
-//!   of a lease's keys (a hash map in etcd), the reason of an empty watch range and the header of a
-//!   compacted start (both changed with 3.6);
-//! - taken out in `watches`: at exactly the compacted revision, deletions (kept since 3.4.34 and
-//!   3.5.16) and previous versions (ours has them as long as they are in memory); the id of a
-//!   watcher with a compacted start, which etcd keeps until the client cancels too;
-//! - never asked for in `generate`: watchers with a negative start and unknown sort orders (changed
-//!   with 3.6, the `wire` suite has them), puts with two faults in one transaction (the order of the
-//!   checks changed with 3.6), puts that etcd dies of, more keys than Go sorts stably.
+//! - masked in responses: cluster and member IDs, terms, server-chosen lease IDs, elapsed seconds, the order of a
+//!   lease's keys (a hash map in etcd), the cancel reason for an empty watch range and the header for a compacted start
+//!   revision (both changed in 3.6);
+//! - masked in `watches`: at exactly the compacted revision, deletions (kept since 3.4.34 and 3.5.16) and previous
+//!   versions (Quorate has them as long as they are in memory); the ID of a watcher with a compacted start revision,
+//!   which etcd keeps until the client cancels too;
+//! - never requested by `generate`: watchers with a negative start revision and unknown sort orders (changed in 3.6,
+//!   covered by the `wire` suite), puts with two errors in one transaction (the order of the checks changed in 3.6),
+//!   puts that crash etcd, more keys than Go sorts stably.
 //!
-//! `QUORATE_DIFFERENTIAL_SEEDS` is `first..last` or one number, `QUORATE_DIFFERENTIAL_STEPS` the
-//! length of each sequence. A seed that fails prints the shortest sequence found that still does;
-//! its number replays it.
+//! `QUORATE_DIFFERENTIAL_SEEDS` is `first..last` or one number, and `QUORATE_DIFFERENTIAL_STEPS` is the length of each
+//! sequence. A failing seed prints the shortest failing sequence found. Pass the seed's number to replay it.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -34,7 +33,7 @@ use quorate_tests::{Server, Suite};
 use generate::Generator;
 use run::{Source, run, shrink};
 
-/// What runs when nothing is asked for.
+/// The default seeds.
 const SEEDS: RangeInclusive<u64> = 1..=10;
 /// Steps of each sequence.
 const STEPS: usize = 300;
@@ -64,8 +63,8 @@ async fn compare(reference: &Server, ours: &Server, seed: u64, steps: usize) {
     panic!("seed {seed} differs from {label}\n{difference}");
 }
 
-/// How many rows the reference sorts without changing the order of those that are equal: etcd
-/// leaves that to Go, which changed it with 1.19. With more, a limit may cut different ones off.
+/// How many rows the reference sorts stably. etcd uses Go's sort, which changed in Go 1.19. With more rows, a limit may
+/// cut off different ones.
 fn stable_rows(reference: &Server) -> usize {
     let output =
         Command::new(&reference.path).arg("--version").output().expect("it has run before");

@@ -1,5 +1,5 @@
-//! Answers without what must differ between two servers: identities, terms, chosen lease ids, and
-//! the seconds that have passed.
+//! Masks the parts of responses that differ between any two servers: cluster and member IDs, terms, server-chosen lease
+//! IDs and elapsed seconds.
 
 use std::fmt::Debug;
 
@@ -7,16 +7,16 @@ use quorate_tests::{Answer, pb};
 
 use crate::leases::Leases;
 
-/// A lease of which less than this has passed counts as untouched, seconds; runs are shorter.
+/// A lease that has aged fewer seconds than this counts as having its full TTL. Runs are shorter.
 const TTL_PASSED_S_MAX: i64 = 90;
 
-/// An answer that can be made comparable.
+/// A response that can be normalised for comparison.
 pub trait Plain {
-    /// Takes out what must differ.
+    /// Masks the fields that differ between servers.
     fn plain(&mut self, leases: &Leases);
 }
 
-/// What a server said, for comparison: the plain answer, or code and text of the error.
+/// The normalised response, or the error's code and message, as text for comparison.
 pub fn said<T: Plain + Debug>(answer: Answer<T>, leases: &Leases) -> String {
     match answer {
         Ok(mut answer) => {
@@ -27,7 +27,7 @@ pub fn said<T: Plain + Debug>(answer: Answer<T>, leases: &Leases) -> String {
     }
 }
 
-/// Only whether a field is set stays.
+/// Keeps only whether each ID and the term are set.
 fn header(header: &mut Option<pb::Header>) {
     if let Some(header) = header {
         header.cluster_id = header.cluster_id.min(1);

@@ -1,4 +1,4 @@
-//! A sequence on both servers, step by step, until they differ; and a shorter one that still does.
+//! Runs a sequence on both servers until they differ, and shrinks a failing sequence.
 
 use std::fmt;
 use std::ops::Range;
@@ -10,16 +10,16 @@ use crate::generate::{Generator, Now};
 use crate::side::Side;
 use crate::step::{Step, terse};
 
-/// Steps between two looks at the watchers.
+/// Steps between two checks of the watchers.
 const SETTLE_EVERY: usize = 40;
-/// How long a failing sequence is shortened; the runner ends a test after two minutes.
+/// Time limit for shrinking a failing sequence; the runner kills a test after two minutes.
 const SHRINK_FOR: Duration = Duration::from_secs(60);
 
 /// Where the steps come from.
 pub enum Source {
-    /// So many random ones.
+    /// This many random steps.
     Random(Box<Generator>, usize),
-    /// These.
+    /// A fixed list of steps.
     Listed(Vec<Step>),
 }
 
@@ -37,7 +37,7 @@ impl Source {
 /// Two answers that should have been equal.
 #[derive(Debug)]
 pub struct Difference {
-    /// What led to it, each step with the revisions it took.
+    /// The steps that led to the difference, each with the number of revisions it created.
     steps: Vec<(Step, i64)>,
     what: String,
     expected: String,
@@ -93,7 +93,7 @@ struct Pair {
 
 impl Pair {
     async fn take(&mut self, step: &Step) -> Result<(), Differ> {
-        // Whether a watcher is overtaken by a compaction or by its end must not be chance.
+        // Let watchers catch up first, so that they never race with a compaction or a cancellation.
         if matches!(step, Step::Settle | Step::Compact(_) | Step::CancelWatch(..)) {
             self.settle().await?;
         }
@@ -104,7 +104,7 @@ impl Pair {
         same("the last answer", expected, actual)
     }
 
-    /// Follows the reference.
+    /// Updates the generator's view of the state from the reference's response.
     fn observe(&mut self, step: &Step, answer: &str) {
         let done = !answer.contains(": etcdserver:");
         match step {
@@ -123,7 +123,7 @@ impl Pair {
             self.now.revision = *revision;
             return Ok(());
         }
-        // Also when both fail alike: that is the suite's own fault, but no agreement.
+        // Identical failures on both servers also count: they point to a bug in this suite, not to agreement.
         let (expected, actual) = (format!("{expected:?}"), format!("{actual:?}"));
         Err(Differ { what: "what watchers wait for", expected, actual })
     }
@@ -136,8 +136,8 @@ impl Pair {
     }
 }
 
-/// Leaves out steps as long as the difference stays, in ever smaller pieces: first with marks in
-/// their place, so that later steps still name the revisions they meant, then altogether.
+/// Removes ever smaller groups of steps as long as the difference remains. Steps are first replaced with marker writes,
+/// so that later steps keep their revisions, and then dropped.
 pub async fn shrink(reference: &Server, ours: &Server, first: Difference) -> Difference {
     let deadline = Instant::now() + SHRINK_FOR;
     let mut best = first;
@@ -167,7 +167,7 @@ fn is_marks(steps: &[(Step, i64)]) -> bool {
     steps.iter().all(|(step, _)| *step == Step::Mark)
 }
 
-/// The steps without some of them.
+/// The steps with the range `left_out` removed.
 fn without(steps: &[(Step, i64)], left_out: Range<usize>, marked: bool) -> Vec<Step> {
     let marks: i64 = steps[left_out.clone()].iter().map(|(_, taken)| taken).sum();
     let marks = if marked { usize::try_from(marks).unwrap_or(0) } else { 0 };

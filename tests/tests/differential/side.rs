@@ -1,4 +1,4 @@
-//! One of the two servers: takes steps and says what came of them.
+//! One of the two compared servers: executes steps and returns their results.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::plain::said;
 use crate::step::Step;
 use crate::watches::Stream;
 
-/// Written to know where the watchers should be; outside of the random keys.
+/// A marker key, written to tell when watchers have caught up. It is not among the random keys.
 const MARK: &[u8] = b"m";
 
 /// A fresh single member with its leases and watchers.
@@ -21,7 +21,7 @@ pub struct Side {
     pub streams: BTreeMap<usize, Stream>,
     /// One watcher that sees every event live.
     pub journal: Stream,
-    /// Watches marks.
+    /// Watches the marker key.
     marks: Stream,
     client: Client,
     cluster: Cluster,
@@ -44,7 +44,7 @@ impl Side {
         &self.journal.watchers[0].events
     }
 
-    /// Does one step; gives the answer for comparison.
+    /// Executes one step and returns the response for comparison.
     pub async fn take(&mut self, step: &Step, compacted: i64) -> String {
         let (client, leases) = (&self.client, &mut self.leases);
         match step.clone() {
@@ -108,11 +108,10 @@ impl Side {
         }
     }
 
-    /// Writes a mark and reads until all watchers have everything up to it; gives its revision.
+    /// Writes the marker key, reads until all watchers have caught up with it, and returns its revision.
     ///
-    /// A watcher that starts at the mark is behind when it is created. etcd lets all watchers that
-    /// are behind catch up in one pass, so when this one has its event, those without any event to
-    /// get have caught up too.
+    /// A watcher that starts at the marker's revision is unsynced when it is created. etcd syncs all unsynced watchers
+    /// in one pass, so once this watcher has its event, watchers with no pending events have caught up too.
     pub async fn settle(&mut self) -> Result<i64, String> {
         let answer =
             self.client.put(mark()).await.map_err(|status| format!("a mark: {status:?}"))?;
@@ -132,7 +131,7 @@ impl Side {
         Ok(revision)
     }
 
-    /// Reads what is left of each stream: answers to requests come in order.
+    /// Drains each stream. Responses to requests arrive in order.
     pub async fn finish(&mut self) {
         for stream in self.streams.values_mut() {
             stream.create(watching(MARK, b"", 0, false), 0, &self.leases).await;

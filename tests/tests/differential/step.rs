@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use quorate_tests::pb;
 use regex::Regex;
 
-/// What is done to both servers.
+/// An operation that is executed on both servers.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Step {
     Put(pb::PutRequest),
@@ -15,7 +15,7 @@ pub enum Step {
     Txn(pb::TxnRequest),
     Compact(pb::CompactionRequest),
     Grant(pb::LeaseGrantRequest),
-    /// A grant that would expire within the run, and its revocation at once.
+    /// Grants a lease that would expire during the run, and revokes it at once.
     GrantAndRevoke(pb::LeaseGrantRequest),
     Revoke(i64),
     KeepAlive(i64),
@@ -24,9 +24,9 @@ pub enum Step {
     /// A watcher on the numbered stream, which is opened when it is not open yet.
     Watch(usize, pb::WatchCreateRequest),
     CancelWatch(usize, i64),
-    /// All watchers get what is due.
+    /// Waits until all watchers have caught up.
     Settle,
-    /// Takes a revision in the place of a step that was left out.
+    /// Creates a revision in place of a step that shrinking removed.
     Mark,
 }
 
@@ -36,7 +36,7 @@ impl fmt::Display for Step {
     }
 }
 
-/// The `Debug` form of messages without the fields that say nothing.
+/// The `Debug` form of messages without fields that have default values.
 pub fn terse(debug: &str) -> String {
     static SILENT: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r#"\b[a-z_]+: (?:0|false|b""|""|\[\]|None)(?:, | ?(\}))"#)

@@ -1,4 +1,4 @@
-//! What the watchers of one stream have been told.
+//! Records the responses that the watchers of one stream receive.
 
 use std::time::Duration;
 
@@ -7,38 +7,37 @@ use quorate_tests::{Client, Duplex, pb};
 use crate::leases::Leases;
 use crate::plain::Plain;
 
-/// How long anything may take that must come; only a failing run waits for it.
+/// Timeout for an expected message; only a failing run reaches it.
 const PATIENCE: Duration = Duration::from_secs(8);
 
-/// One watcher.
 #[derive(Debug)]
 pub struct Watcher {
     pub id: i64,
     pub request: pb::WatchCreateRequest,
-    /// Events from this revision on are its.
+    /// The first revision whose events this watcher must receive.
     pub start: i64,
-    /// What was compacted when it was created.
+    /// The compacted revision when the watcher was created.
     pub compacted: i64,
     pub events: Vec<pb::Event>,
-    /// Cancellations, in the order they came; etcd repeats that of a compacted start when the
-    /// client cancels it.
+    /// Cancellations in order of arrival. After a compacted start revision, etcd sends a second one when the client
+    /// cancels.
     pub ended: Vec<String>,
 }
 
 impl Watcher {
-    /// The events of the journal that it must get.
+    /// The events in the journal that this watcher must receive.
     fn due<'a>(&self, journal: &'a [pb::Event]) -> impl Iterator<Item = &'a pb::Event> {
         let wanted = journal.iter().filter(|event| self.wants(event));
         wanted.filter(|event| self.is_comparable(event, journal))
     }
 
-    /// Those of its events that can be compared.
+    /// This watcher's events, without those that differ between etcd releases.
     pub fn comparable(&self, journal: &[pb::Event]) -> impl Iterator<Item = &pb::Event> {
         self.events.iter().filter(|event| self.is_comparable(event, journal))
     }
 
-    /// The previous version of an event at exactly the compacted revision is compacted: etcd never
-    /// tells it, ours does as long as it has it in memory.
+    /// The previous version of an event at exactly the compacted revision is compacted: etcd never returns it, while
+    /// Quorate does as long as it is in memory.
     pub fn without_compacted(&self, event: &pb::Event) -> pb::Event {
         let mut event = event.clone();
         if key_and_revision(&event).1 == self.compacted {
@@ -68,7 +67,7 @@ impl Watcher {
     }
 }
 
-/// A watch stream on a connection of its own, so that nobody waits for who does not read.
+/// A watch stream on its own connection, so that an unread stream blocks no other.
 #[derive(Debug)]
 pub struct Stream {
     duplex: Duplex<pb::WatchRequest, pb::WatchResponse>,
@@ -117,8 +116,8 @@ impl Stream {
         }
     }
 
-    /// Reads the cancellation of the newest watcher, which starts too early, and makes sure that
-    /// its id is free: with etcd it is taken until the client cancels too.
+    /// Reads the cancellation of the newest watcher, whose start revision is compacted, and frees its ID: etcd keeps
+    /// the ID until the client cancels too.
     async fn end(&mut self, leases: &Leases) -> String {
         let index = self.watchers.len() - 1;
         let id = self.watchers[index].id;
@@ -127,7 +126,7 @@ impl Stream {
         ended
     }
 
-    /// Cancels a watcher; waits for the answer if one is due and gives it.
+    /// Cancels a watcher and returns the response, if one is expected.
     pub async fn cancel(&mut self, watch_id: i64, leases: &Leases) -> String {
         let ask = pb::WatchAsk::Cancel(pb::WatchCancelRequest { watch_id });
         self.duplex.send(pb::WatchRequest { ask: Some(ask) }).await;
@@ -192,7 +191,7 @@ impl Stream {
         Some(response)
     }
 
-    /// Progress and messages of nobody are left out: when they come is the server's business.
+    /// Ignores progress notifications and responses for unknown watchers, because their timing is unspecified.
     fn take(&mut self, response: pb::WatchResponse) {
         let Some(index) = self.newest(response.watch_id) else { return };
         let watcher = &mut self.watchers[index];

@@ -5,10 +5,10 @@ use quorate_tests::{Cluster, Server, Shape, Suite, pb};
 use crate::service::{start, strangers};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("members_find_one_another_by_keys", by_keys);
+    suite.on_each("members_bootstrap_through_v3_discovery", by_keys);
 }
 
-/// Which cluster holds the keys changes; those that look are ours.
+/// `holder` is the server that stores the discovery keys. The bootstrapping members are always Quorate.
 async fn by_keys(holder: Server) {
     let service = Cluster::start(&holder, Shape::of(1)).await;
     let key = "/_etcd/registry/t/_config/size";

@@ -1,4 +1,4 @@
-//! Founders that nobody lists find one another: by a service of ours or of real etcd, ours and real etcd.
+//! Bootstrap through a discovery service, with Quorate and etcd both as the service and as members.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 

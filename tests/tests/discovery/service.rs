@@ -1,4 +1,4 @@
-//! A discovery service, and members that know nothing but a token of it.
+//! A discovery service, and members configured only with a discovery token.
 
 use http::{Method, StatusCode};
 use quorate_tests::{Cluster, Page, Server, Shape, WebRequest, fetch};
@@ -13,7 +13,7 @@ pub async fn ours() -> Cluster {
     service
 }
 
-/// What `/new` gives for so many members.
+/// Requests a token for a cluster of `size` members from `/new`.
 pub async fn token(service: &Cluster, size: usize) -> String {
     let page = ask(service, Method::GET, &format!("/new?size={size}")).await;
     assert_eq!(page.status, StatusCode::OK, "{}", page.body);
@@ -25,7 +25,7 @@ pub async fn ask(service: &Cluster, method: Method, path: &str) -> Page {
     fetch(WebRequest::get(&address, path).method(method)).await.unwrap()
 }
 
-/// Members that nobody has listed, not started yet.
+/// Prepares members without `--initial-cluster`, not started yet.
 pub fn strangers(server: &Server, count: usize, flags: &[String]) -> Cluster {
     let shape = flags.iter().fold(Shape::of(count), |shape, flag| shape.flag(flag));
     let mut cluster = Cluster::prepare(server, shape);

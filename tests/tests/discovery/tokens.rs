@@ -11,15 +11,15 @@ use crate::service::{ask, ours, start, strangers, token};
 const ENDS_WITHIN: Duration = Duration::from_secs(30);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("members_find_one_another_by_our_service", by_our_service);
+    suite.on_each("members_bootstrap_through_our_discovery_service", by_our_service);
     let with_v2 = Server::references().into_iter().find(|server| !server.at_least(3, 6));
     let skip = with_v2.is_none().then(|| "no etcd with a v2 API installed".to_owned());
-    suite.on_ours("members_find_one_another_by_keys_of_real_etcd", skip, by_real_etcd);
+    suite.on_ours("members_bootstrap_through_v2_keys_of_real_etcd", skip, by_real_etcd);
     suite.on_ours("a_token_is_for_one_cluster", None, one_cluster);
-    suite.on_ours("a_token_keeps_who_has_registered", None, keeps);
-    suite.on_ours("a_marker_is_swapped_even_for_a_forgotten_token", None, swaps);
-    suite.on_ours("a_token_that_nobody_knows_is_told_at_once", None, unknown);
-    suite.on_ours("tokens_are_given_to_whom_may_write", None, to_whom_may_write);
+    suite.on_ours("registrations_survive_a_service_restart", None, keeps);
+    suite.on_ours("marker_swap_works_for_an_unknown_token", None, swaps);
+    suite.on_ours("unknown_token_is_reported_at_once", None, unknown);
+    suite.on_ours("creating_a_token_requires_write_permission", None, to_whom_may_write);
     suite.on_ours("a_v2_api_is_a_witness_once_it_has_the_token", None, |ours| {
         as_witness(with_v2.unwrap_or(ours))
     });
@@ -38,7 +38,7 @@ async fn swaps(_: Server) {
         assert_eq!(page.status, status, "{query}");
     }
     let size = ask(&service, Method::GET, &format!("{config}/size")).await;
-    assert_eq!(size.status, StatusCode::NOT_FOUND, "nobody founds with it");
+    assert_eq!(size.status, StatusCode::NOT_FOUND, "the token must be unknown");
 }
 
 async fn as_witness(server: Server) {
@@ -109,7 +109,7 @@ async fn by_real_etcd(server: Server) {
     assert_eq!(members(&cluster).await, 3);
 }
 
-/// One that comes too late, and one that has lost its disk.
+/// Covers a member that registers too late and a member that has lost its disk.
 async fn one_cluster(server: Server) {
     let service = ours().await;
     let url = token(&service, 1).await;
@@ -124,7 +124,7 @@ async fn one_cluster(server: Server) {
     assert!(!late.ends_within(ENDS_WITHIN).await.success());
     let log = late.log();
     assert!(log.contains("is complete with m1=") && log.contains("--join-seeds="), "{log}");
-    // What etcd 2 did with it.
+    // Fall back to proxy mode, as etcd 2 did.
     late.flags_mut().extra.push("--discovery-fallback=proxy".to_owned());
     late.start();
     let through = late.client();
@@ -134,7 +134,7 @@ async fn one_cluster(server: Server) {
     })
     .await;
 
-    // With data nobody is asked.
+    // A member that has data does not contact the discovery service.
     cluster.members[0].kill();
     drop(service);
     cluster.members[0].start();
@@ -153,12 +153,12 @@ async fn keeps(server: Server) {
     .await;
     let removed = ask(&service, Method::DELETE, &format!("{path}?recursive=true")).await;
     assert_eq!(removed.status, StatusCode::METHOD_NOT_ALLOWED);
-    // The service is replaced by itself, and the first member by one that knows nothing.
+    // Restart the service, and restart the first member with an empty data directory.
     service.members[0].kill();
     service.members[0].start();
     service.all_ready().await;
     cluster.members[0].kill();
-    // It may have written nothing yet.
+    // The member may not have created its directory yet.
     let _ = fs::remove_dir_all(cluster.members[0].data_dir());
     start(&mut cluster);
     cluster.all_ready().await;

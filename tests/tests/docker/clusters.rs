@@ -1,4 +1,4 @@
-//! Three members, which come back by themselves after their container and data were removed.
+//! Three members, each of which rejoins by itself after its container and data were removed.
 
 use std::cell::Cell;
 use std::fs;
@@ -67,12 +67,12 @@ pub async fn compose() {
     assert_eq!(count(&clients[0], 2).await, keys);
 }
 
-/// Removes member `n` and runs `again`, while the other two are written to; how many keys that made.
+/// Removes member `n` and runs the script `again`, while writing to the other two. Returns the number of keys written.
 async fn replace(host: &Host, clients: &[Client; 3], n: usize, again: &str) -> i64 {
     let before = voters(&clients[n - 1]).await;
     let survivors = others(n).map(|n| &clients[n - 1]);
     host.sh(&format!("docker rm -fv $ID-etcd{n}")).await;
-    // It may have been the leader. From the election on, no write may fail.
+    // The removed member may have been the leader. After the election, no write may fail.
     for client in survivors {
         voters(client).await;
     }
@@ -85,7 +85,7 @@ async fn replace(host: &Host, clients: &[Client; 3], n: usize, again: &str) -> i
     };
     let (after, keys) = tokio::join!(come_back, write_until(&is_back, survivors, n));
     let changed: Vec<_> = (1..=3).filter(|n| before[n - 1] != after[n - 1]).collect();
-    assert_eq!(changed, [n], "who has a new id");
+    assert_eq!(changed, [n], "the members whose ID changed");
     assert_eq!(count(&clients[n - 1], n).await, keys);
     keys
 }

@@ -1,4 +1,4 @@
-//! A shell at the machine's Docker, with a directory, a network and tags of one test's own.
+//! Runs shell scripts against the local Docker daemon, with a per-test directory, network and image tags.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use tempfile::TempDir;
 const ARCHIVE: &str = "QUORATE_TEST_IMAGE";
 pub const DEPLOY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy");
 pub const PATIENCE: Duration = Duration::from_secs(60);
-/// Each look into a container starts several processes.
+/// Polling is slow because each poll of a container starts several processes.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// Puts every container into the test's network, away from the machine's resolver.
@@ -24,7 +24,7 @@ docker() {
 }
 "#;
 
-/// Tests share the image, which goes with the last of their tags.
+/// Tests share the image, which Docker deletes when the last test removes its tag.
 const LOAD: &str = r#"
 manifest=$(tar -xOf "$ARCHIVE" manifest.json)
 case $manifest in *'"RepoTags":[]'*) ;; *) echo "$ARCHIVE has a tag; use --profile dev" >&2; exit 1; esac
@@ -34,7 +34,7 @@ docker tag $image $IMAGE
 docker tag $image balon/docker-rejoinable-etcd:$ID
 "#;
 
-/// Without masquerading nothing leads out of it; an internal network would publish no ports.
+/// Without masquerading, containers cannot reach outside hosts. An internal network would not publish ports.
 const NETWORK: &str = "
 docker network create -o com.docker.network.bridge.enable_ip_masquerade=false $ID >/dev/null
 docker network inspect -f '{{(index .IPAM.Config 0).Gateway}}' $ID
@@ -62,14 +62,14 @@ pub fn cannot_run() -> Option<String> {
     }
 }
 
-/// How Compose is called here.
+/// The Docker Compose command on this machine, if any.
 pub fn compose() -> Option<&'static str> {
     [("docker compose", "docker compose version"), ("docker-compose", "command -v docker-compose")]
         .into_iter()
         .find_map(|(name, probe)| succeeds(probe).then_some(name))
 }
 
-/// Scripts have `$ID`, with which every name begins, `$IMAGE`, `$HostIP` and `$DEPLOY`.
+/// Scripts get the variables `$ID` (the prefix of every name), `$IMAGE`, `$HostIP` and `$DEPLOY`.
 pub struct Host {
     directory: TempDir,
     variables: Vec<(String, String)>,
@@ -102,7 +102,7 @@ impl Host {
         self.variables.push((variable.to_owned(), value.to_owned()));
     }
 
-    /// A free port of the machine, which scripts have in this variable.
+    /// Reserves a free host port and passes it to scripts in this variable.
     pub fn port(&mut self, variable: &str) -> u16 {
         let port = Port::claim();
         let number = port.number();
@@ -111,17 +111,17 @@ impl Host {
         number
     }
 
-    /// In the working directory of scripts.
+    /// A path in the scripts' working directory.
     pub fn path(&self, name: impl AsRef<Path>) -> PathBuf {
         self.directory.path().join(name)
     }
 
-    /// What the script prints; it must succeed.
+    /// Runs a script that must succeed, and returns its output.
     pub async fn sh(&self, script: &str) -> String {
         self.try_sh(script).await.unwrap_or_else(|said| panic!("{script}\n{said}"))
     }
 
-    /// What the script prints once it succeeds.
+    /// Retries a script until it succeeds, and returns its output.
     pub async fn until(&self, script: &str) -> String {
         let mut pace = tokio::time::interval(LOOK_EVERY);
         eventually_within(PATIENCE, script, async || {
@@ -140,7 +140,7 @@ impl Host {
     pub async fn try_sh(&self, script: &str) -> Result<String, String> {
         let mut command = tokio::process::Command::from(self.command(script));
         let output = tokio::time::timeout(PATIENCE, command.kill_on_drop(true).output()).await;
-        said(&output.map_err(|_| "it does not end")?.expect("there is a shell"))
+        said(&output.map_err(|_| "the script timed out")?.expect("there is a shell"))
     }
 
     fn command(&self, script: &str) -> Command {
@@ -168,7 +168,7 @@ fn lock_images() -> File {
     file
 }
 
-/// Without the user's contexts and proxies: the daemon is this machine's.
+/// Ignores the user's Docker contexts and proxies, so that the local daemon is used.
 fn shell(script: &str) -> Command {
     let mut command = Command::new("sh");
     command.args(["-c", script]).stdin(Stdio::null()).env_clear();

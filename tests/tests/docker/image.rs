@@ -1,4 +1,4 @@
-//! What the image holds, and as whom it runs.
+//! The image's contents, and the user that it runs as.
 
 use std::fs;
 
@@ -23,7 +23,7 @@ pub async fn users() {
     host.sh("install -d -o 1234 -g 1234 data").await;
     assert_eq!(run(mounted).await, "1234");
     assert_eq!(host.sh("find data ! -uid 1234").await, "");
-    // As a restore by root leaves it.
+    // A restore run as root leaves files with this owner.
     host.sh("chown -R 0:0 data/*").await;
     assert_eq!(run(mounted).await, "0");
     assert_eq!(host.sh("find data ! -uid 0").await, "data");
@@ -43,12 +43,12 @@ pub async fn names() {
     let founders = "default=http://localhost:2380,absent=http://localhost:2390";
     host.sh(&format!("docker run -d --name $ID-a -e ETCD_INITIAL_CLUSTER={founders} $IMAGE")).await;
     host.until("docker exec $ID-a quorate admin status").await;
-    let refusal = host.try_sh("docker exec $ID-a healthcheck").await.expect_err("it is alone");
+    let refusal = host.try_sh("docker exec $ID-a healthcheck").await.expect_err("the health check fails without a quorum");
     assert!(refusal.contains(r#""is_ready":false"#), "{refusal}");
     assert_eq!(host.sh("docker stop -t 60 $ID-a >/dev/null; docker wait $ID-a").await, "0");
 }
 
-/// The first stage needs a registry; one with a single file stands in for it.
+/// The build stage needs a registry, so a single file replaces its output.
 pub async fn dockerfile() {
     let host = Host::new().await;
     let text = fs::read_to_string(format!("{DEPLOY}/Dockerfile")).expect("the Dockerfile");

@@ -1,4 +1,4 @@
-//! The container of kubeadm's static pod: its command line, probes and volumes, which are root's alone.
+//! The container of kubeadm's static pod: its command line, probes and root-only volumes.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use quorate_tests::Certificates;
 
 use crate::host::Host;
 
-/// Stands for the node, whose network the pod has and from where the kubelet probes.
+/// A container that acts as the node: the pod shares its network, and probes are sent from it.
 const NODE: &str = "docker run -d --name $ID-node --no-healthcheck $IMAGE sleep 300 >/dev/null
     docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' $ID-node";
 
@@ -45,7 +45,7 @@ pub async fn static_pod() {
 
     start(&host, OLDER).await;
     host.sh(&format!("{CTL} put /registry/a b; docker rm -f $ID-etcd")).await;
-    // Hardening guides give the data to a user, and leave the keys to root.
+    // Hardening guides make a non-root user own the data, while root still owns the keys.
     host.sh("chown -R 1234:1234 etcd").await;
     start(&host, NEWER).await;
     assert_eq!(host.sh(&format!("{CTL} get /registry/a --print-value-only")).await, "b");

@@ -1,5 +1,5 @@
-//! The image in Docker, by the commands that people have for etcd's images. Only names of containers,
-//! tags and ports of the host differ from theirs: those of the machine's user are never touched.
+//! Runs the Docker image with the commands that people use for etcd's images. Only container names, tags and host ports
+//! differ, so that the user's own containers and images are never touched.
 
 mod clusters;
 mod host;
@@ -18,9 +18,9 @@ fn main() -> ExitCode {
     suite.case("one_member_is_saved_destroyed_and_restored", skip.clone(), single::restored);
     suite.case("kubeadms_static_pod_runs_unchanged", skip.clone(), kubeadm::static_pod);
     suite.case("a_member_runs_as_the_owner_of_its_data", skip.clone(), image::users);
-    suite.case("every_name_answers_and_health_needs_a_quorum", skip.clone(), image::names);
-    suite.case("the_dockerfile_has_the_settings_of_the_archive", skip.clone(), image::dockerfile);
-    suite.case("three_members_rejoin_by_the_same_line", skip.clone(), clusters::rejoinable);
+    suite.case("every_program_name_works_and_health_needs_a_quorum", skip.clone(), image::names);
+    suite.case("dockerfile_and_image_archive_have_the_same_settings", skip.clone(), image::dockerfile);
+    suite.case("three_members_rejoin_with_the_same_command", skip.clone(), clusters::rejoinable);
     suite.case("three_members_of_compose_replace_one", skip.or_else(no_compose), clusters::compose);
     suite.main()
 }

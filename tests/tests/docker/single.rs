@@ -1,4 +1,4 @@
-//! One member on a directory that Docker makes, for root.
+//! One member on a root-owned directory that Docker creates.
 
 use crate::host::Host;
 
@@ -32,7 +32,7 @@ pub async fn restored() {
         assert_eq!(ctl(&format!("put foo{n} bar{n}")).await, "OK");
     }
     assert_eq!(ctl("get --prefix --limit=2 foo --print-value-only").await, "bar1\nbar2");
-    // It ends with the container.
+    // The watch exits when the container is removed.
     host.sh(&format!("exec >events 2>&1; {CTL} watch --prefix /registry &")).await;
     let seen = format!("{CTL} put /registry/a b >/dev/null; grep -qx b events; head -3 events");
     assert_eq!(host.until(&seen).await, "PUT\n/registry/a\nb");

@@ -1,4 +1,4 @@
-//! kill -9, in every number.
+//! kill -9 of one member, of members in turn, and of all members.
 
 use std::time::{Duration, Instant};
 
@@ -28,7 +28,7 @@ pub async fn members_killed_in_a_loop(server: Server) {
         load.more_acknowledged(50, RESUME).await;
         let victim = rand::rng().random_range(0..3);
         cluster.members[victim].kill();
-        // The other two are a majority.
+        // The other two members still have a quorum.
         load.more_acknowledged(20, RESUME).await;
         cluster.members[victim].start();
         cluster.members[victim].ready().await;

@@ -1,4 +1,4 @@
-//! Disks that tear, rot, fill up or refuse.
+//! Torn writes, corruption, full disks and read-only directories.
 
 use std::fs::{self, OpenOptions};
 use std::io::{Seek, SeekFrom, Write};
@@ -10,7 +10,7 @@ use quorate_tests::{
     Client, Cluster, Member, MemberFlags, Server, Shape, Tmpfs, eventually_within, pb,
 };
 
-/// How long a refusal may take.
+/// Deadline for a member to exit when it refuses to start.
 const REFUSAL: Duration = Duration::from_secs(15);
 
 fn put(number: usize) -> pb::PutRequest {
@@ -30,8 +30,7 @@ async fn count(client: &Client) -> i64 {
     client.range(request).await.unwrap().count
 }
 
-/// The log file with the newest entries, and where what was written in it ends: segments are
-/// preallocated with zeros.
+/// The newest WAL segment and the offset where its data ends. Segments are preallocated with zeros.
 fn end_of_log(member: &Member) -> (PathBuf, usize) {
     let directory = member.data_dir().join("member/wal");
     let mut files: Vec<PathBuf> = fs::read_dir(&directory)
@@ -62,8 +61,8 @@ pub async fn torn_end(server: Server) {
     fill(&cluster.client(), 200).await;
     cluster.members[0].kill();
     let (path, end) = end_of_log(&cluster.members[0]);
-    // A write that was cut off: never acknowledged, so it may be dropped, and nothing else. The
-    // last record may end in zeros, so a gap is left to stay clear of it.
+    // Simulate a torn write. It was never acknowledged, so the member may drop it, but nothing else. The last record
+    // may end in zeros, so leave a gap after it.
     overwrite(&path, end + 64, &[0xAB; 300]);
     cluster.members[0].start();
     cluster.members[0].ready().await;
@@ -91,7 +90,7 @@ pub async fn corrupt_middle(server: Server) {
     let name = path.file_name().unwrap().to_string_lossy().into_owned();
     assert!(log.contains(&name), "the file is not named:\n{log}");
     assert!(fs::read(&path).unwrap() == damaged, "corruption was repaired silently");
-    // The bit flipped back, it is the same log as ever.
+    // With the bit flipped back, the log is intact again.
     overwrite(&path, end / 2, &[before]);
     cluster.members[0].start();
     cluster.members[0].ready().await;
@@ -124,7 +123,7 @@ pub async fn read_only(server: Server) {
 
 pub async fn full(server: Server) {
     let directory = tempfile::tempdir().unwrap();
-    // Declared before the member: it is unmounted after the member was killed.
+    // Declared before the member, so that the disk is unmounted after the member is killed.
     let data_dir = directory.path().join("data");
     let _mount = Tmpfs::mount(&data_dir, "size=512m").unwrap();
     let mut member = alone(&server, directory.path());
@@ -137,7 +136,7 @@ pub async fn full(server: Server) {
     while file.write_all(&[1; 1 << 20]).is_ok() {}
     drop(file);
 
-    // Preallocated space may take some more; then a write fails or the member ends.
+    // Some writes may still fit in preallocated space; then a write fails or the member exits.
     let mut acknowledged = 100;
     eventually_within(Duration::from_secs(60), "the full disk is noticed", async || {
         if member.exited().is_some() {
@@ -159,19 +158,19 @@ pub async fn full(server: Server) {
     member.start();
     member.ready().await;
     let present = count(&member.client()).await;
-    // The one that failed may have been written all the same.
+    // The failed write may have been applied anyway.
     let expected = acknowledged as i64;
     assert!((expected..=expected + 1).contains(&present), "{present} of {expected} are there");
 }
 
-/// The file of a backup would fill the disk: it is given up in time, and room is all it takes.
+/// A backup whose temporary file would fill the disk is aborted in time, and succeeds once there is free space.
 pub async fn backup_without_room(server: Server) {
     const LEFT_BYTES: u64 = 8 << 20;
     let directory = tempfile::tempdir().unwrap();
     let data_dir = directory.path().join("data");
     let _mount = Tmpfs::mount(&data_dir, "size=96m").unwrap();
     let mut member = alone(&server, directory.path());
-    // Elsewhere, so that its segments do not decide what is left.
+    // Put the WAL on another disk, so that its segments do not affect the free space.
     let log = directory.path().join("log-files");
     member.flags_mut().extra.push(format!("--wal-dir={}", log.display()));
     member.start();
@@ -183,7 +182,7 @@ pub async fn backup_without_room(server: Server) {
         client.put(request).await.unwrap();
     }
     assert!(backup(&client).await.is_ok_and(|bytes| bytes > 16_000_000));
-    // The values are in the database's own file then, and need no more room.
+    // After this the values are in the main database file and need no more space.
     client.defragment(pb::Empty::default()).await.unwrap();
 
     let ballast = data_dir.join("ballast");
@@ -205,7 +204,7 @@ pub async fn backup_without_room(server: Server) {
     assert!(backup(&client).await.is_ok_and(|bytes| bytes > 16_000_000));
 }
 
-/// Bytes of a backup.
+/// Takes a backup and returns its size in bytes.
 async fn backup(client: &Client) -> Result<usize, tonic::Status> {
     let mut stream = client.snapshot().await?;
     let mut bytes = 0;
@@ -215,7 +214,7 @@ async fn backup(client: &Client) -> Result<usize, tonic::Status> {
     Ok(bytes)
 }
 
-/// One disk is full, the others are not: the cluster must not refuse for the sake of its leader.
+/// Only the leader's disk is full: the cluster must keep accepting writes.
 pub async fn full_leader(server: Server) {
     let mut cluster = Cluster::prepare(&server, Shape::of(3));
     let mounts: Vec<Tmpfs> = cluster
@@ -240,7 +239,7 @@ pub async fn full_leader(server: Server) {
         number += 1;
         let mut request = put(number);
         request.value = Bytes::from(vec![b'x'; 50_000]);
-        // What is refused meanwhile is the old leader's trouble, not the test's.
+        // Writes may fail until leadership has moved.
         let _ = other.put(request).await;
         let leader = other.status(pb::Empty {}).await.ok()?.leader;
         (leader != 0 && leader != old_id).then_some(())

@@ -1,4 +1,4 @@
-//! Leaders that die, hang or leave.
+//! Leaders that are killed, paused or terminated.
 
 use std::time::{Duration, Instant};
 
@@ -34,7 +34,7 @@ pub async fn paused(server: Server) {
         load.more_acknowledged(50, RESUME).await;
         cluster.members[leader].pause();
         load.more_acknowledged(50, RESUME).await;
-        // It wakes up believing that it leads: its reads must not be stale (etcd issue 20418).
+        // The resumed member still believes that it is leader. Its reads must not be stale (etcd issue 20418).
         cluster.members[leader].resume();
         cluster.members[leader].ready().await;
     }
@@ -59,13 +59,14 @@ pub async fn terminated(server: Server) {
     let asked = Instant::now();
     cluster.members[leader].terminate();
     let status = cluster.members[leader].ends_within(Duration::from_secs(15)).await;
-    assert!(status.success(), "a clean end: {status}");
+    assert!(status.success(), "expected a clean exit: {status}");
     eventually_within(RESUME, "writes go on", async || other.put(put("after")).await.ok()).await;
     assert!(asked.elapsed() < Duration::from_secs(30), "that was an election, not a transfer");
     assert_ne!(cluster.leader().await, leader);
 }
 
-/// What a client is told whose write is in no log: Kubernetes and etcd's own clients go by the code.
+/// Whether this is the error for a write that never reached any raft log. Kubernetes and etcd's clients act on the
+/// code.
 fn never_proposed(status: &tonic::Status) -> bool {
     (status.code(), status.message())
         == (tonic::Code::DeadlineExceeded, "context deadline exceeded")
@@ -79,23 +80,23 @@ pub async fn no_majority(server: Server) {
     survivor.lease_grant(pb::LeaseGrantRequest { ttl: 600, id: lease.id }).await.unwrap();
     cluster.members[1].kill();
     cluster.members[2].kill();
-    // Both have to fail within the server's own request timeout of seven seconds and some. Whether the
-    // first got into the log of a leader that was alone depends on who led.
+    // Both requests must fail within the server's request timeout of about seven seconds. Whether the first one reached
+    // a raft log depends on whether the survivor was the leader.
     let status = survivor.put(put("b")).await.unwrap_err();
     let unknown = status.message().starts_with("etcdserver: request timed out");
     assert!(status.code() == tonic::Code::Unavailable && unknown || never_proposed(&status));
     let read = pb::RangeRequest { key: "a".into(), ..Default::default() };
-    // This one finds nobody who leads.
+    // By now there is no leader.
     let late = put("b");
     let (read_through, written) = tokio::join!(survivor.range(read.clone()), survivor.put(late));
     read_through.unwrap_err();
     assert!(never_proposed(&written.unwrap_err()));
     let local = pb::RangeRequest { serializable: true, ..read };
-    assert_eq!(survivor.range(local).await.unwrap().count, 1, "a local read needs no majority");
+    assert_eq!(survivor.range(local).await.unwrap().count, 1, "a serializable read needs no quorum");
     let known = survivor.lease_leases(pb::Empty {}).await.unwrap().leases;
-    assert_eq!(known.len(), 1, "and so does the list of leases");
-    // Other members may have elected somebody who lets the lease end: a leader that was cut off went on
-    // renewing it, and two clients held one lock.
+    assert_eq!(known.len(), 1, "listing leases needs no quorum");
+    // Renewals must fail: the other members may have elected a leader that expires the lease. Regression: a partitioned
+    // leader kept renewing a lease, and two clients held the same lock.
     let mut renewals = survivor.keep_alive().await.unwrap();
     renewals.send(lease).await;
     let refused = renewals.next().await.unwrap_err();

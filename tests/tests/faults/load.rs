@@ -1,4 +1,4 @@
-//! Clients that write and read all the time and note what came of it.
+//! Clients that write and read continuously and record a history.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -9,7 +9,7 @@ use quorate_tests::{
 };
 use tokio::task::JoinHandle;
 
-/// How long a client waits for one answer before it calls the outcome unknown.
+/// How long a client waits for a response before it records the outcome as unknown.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Keys each client writes in turn: few, so that reads meet many versions.
 const KEYS: usize = 5;
@@ -58,7 +58,7 @@ impl Load {
         .await;
     }
 
-    /// Ends the load and gives what happened.
+    /// Stops the load and returns its history.
     pub async fn stop(self) -> History {
         self.stop.store(true, Ordering::Relaxed);
         let mut history = History::default();
@@ -90,7 +90,7 @@ async fn work(
             Some(Outcome::Written { .. }) => {
                 acknowledged.fetch_add(1, Ordering::Relaxed);
             }
-            // A dead member refuses at once: give others the processor.
+            // A dead member fails requests at once: pause, so as not to spin on the CPU.
             Some(Outcome::Unknown { .. }) | None => {
                 tokio::time::sleep(Duration::from_millis(20)).await
             }
@@ -118,7 +118,7 @@ async fn write(client: &Client, key: String, value: String) -> Outcome {
     }
 }
 
-/// A read without an answer says nothing.
+/// A failed read is not recorded.
 async fn read(client: &Client, key: String) -> Option<Outcome> {
     let request = pb::RangeRequest { key: key.clone().into(), ..Default::default() };
     let answer = client.range(request).await.ok()?;
@@ -129,7 +129,7 @@ async fn read(client: &Client, key: String) -> Option<Outcome> {
     Some(Outcome::Read { key, found, revision: answer.header.expect("a header").revision })
 }
 
-/// The verdict: nothing acknowledged is lost on any member, one order explains all, hashes agree.
+/// Checks that no member lost an acknowledged write, that the history is linearizable, and that all hashes agree.
 pub async fn judge(cluster: &Cluster, history: &History) {
     let running: Vec<Client> = cluster
         .members
@@ -201,14 +201,14 @@ async fn every_acknowledged_write_is_in_the_history(client: &Client, history: &H
     }
 }
 
-/// HashKV is the same everywhere, at a revision everybody has.
+/// Checks that HashKV is equal on all members, at a revision that all have applied.
 pub async fn hashes_agree(members: &[Client]) {
     let range = pb::RangeRequest { key: "any".into(), ..Default::default() };
     let now = members[0].range(range).await.expect("a healthy cluster answers");
     let revision = now.header.expect("a header").revision;
     let mut hashes = Vec::new();
     for member in members {
-        // A follower may still have to apply what the revision names.
+        // A follower may not have applied this revision yet.
         let answer = eventually("the member has the revision", async || {
             let member = member.with_timeout(Duration::from_secs(5));
             member.hash_kv(pb::HashKvRequest { revision }).await.ok()

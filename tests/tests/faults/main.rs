@@ -1,7 +1,7 @@
-//! What must hold while things break: ours only, real processes, every wait with a deadline.
+//! Fault injection with real processes. Quorate only.
 //!
-//! The judge of all crash cases is the same: each acknowledged write is there with its value, the
-//! history has an order that explains it ([`quorate_tests::History`]), and all members hash equal.
+//! Every crash test ends with the same checks: each acknowledged write is present with its value, the history is
+//! linearizable ([`quorate_tests::History`]), and all members have the same hash.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -25,26 +25,26 @@ fn main() -> ExitCode {
     suite.on_ours("a_single_member_killed_under_load_loses_nothing", None, crash::single_member);
     suite.on_ours("all_members_killed_at_once_come_back", None, crash::all_at_once);
     suite.on_ours("a_killed_leader_is_replaced", None, leaders::killed);
-    suite.on_ours("five_members_go_on_without_two", None, leaders::five_lose_two);
+    suite.on_ours("five_members_survive_the_loss_of_two", None, leaders::five_lose_two);
     suite.on_ours("a_paused_leader_is_replaced_and_steps_down", None, leaders::paused);
-    suite.on_ours("a_terminated_leader_hands_over_at_once", None, leaders::terminated);
+    suite.on_ours("terminated_leader_transfers_leadership_at_once", None, leaders::terminated);
     suite.on_ours(
         "a_lease_keeps_its_deadline_across_elections_and_restarts",
         None,
         leases::remaining_ttl_survives,
     );
-    suite.on_ours("without_a_majority_nothing_is_acknowledged", None, leaders::no_majority);
-    suite.on_ours("a_follower_that_was_away_gets_a_snapshot", None, membership::snapshot_catch_up);
+    suite.on_ours("without_a_quorum_nothing_is_acknowledged", None, leaders::no_majority);
+    suite.on_ours("lagging_follower_gets_a_snapshot", None, membership::snapshot_catch_up);
     suite.on_ours("a_member_is_replaced_under_load", None, membership::replaced);
     suite.on_ours("a_learner_joins_under_load_and_is_promoted", None, membership::learner);
-    suite.on_ours("a_removed_member_ends_and_stays_out", None, membership::removed);
+    suite.on_ours("removed_member_exits_and_stays_out", None, membership::removed);
     suite.on_ours(
-        "a_removal_that_costs_the_majority_is_refused",
+        "removal_that_would_lose_quorum_is_rejected",
         None,
         membership::removal_without_majority,
     );
     suite.on_ours(
-        "two_of_three_write_on_when_one_is_lost_before_the_third_starts",
+        "two_of_three_accept_writes_when_one_dies_before_the_third_starts",
         None,
         newcomers::two_of_three_write_on,
     );
@@ -56,10 +56,10 @@ fn main() -> ExitCode {
     suite.on_ours("a_follower_with_a_wiped_disk_does_not_vote", None, membership::wiped);
     suite.on_ours("a_member_of_another_cluster_does_not_join", None, strangers::other_cluster);
     suite.on_ours("garbage_on_both_ports_does_no_harm", None, strangers::garbage);
-    suite.on_ours("half_a_frame_holds_nobody_up", None, strangers::half_a_frame);
+    suite.on_ours("partial_frame_blocks_no_other_client", None, strangers::half_a_frame);
     suite.on_ours("wrong_flags_and_variables_are_named", None, refusals::flags);
     suite.on_ours(
-        "a_founder_that_is_not_in_the_initial_cluster_is_refused",
+        "member_missing_from_initial_cluster_is_rejected",
         None,
         refusals::wrong_initial_cluster,
     );
@@ -78,12 +78,12 @@ fn main() -> ExitCode {
     suite.on_ours("a_read_only_directory_is_named", cannot_mount(), disks::read_only);
     suite.on_ours("a_full_disk_loses_nothing", cannot_mount(), disks::full);
     suite.on_ours(
-        "a_leader_with_a_full_disk_gives_leadership_away",
+        "leader_with_a_full_disk_transfers_leadership",
         cannot_mount(),
         disks::full_leader,
     );
     suite.on_ours(
-        "a_backup_without_room_for_its_file_harms_nobody",
+        "backup_without_disk_space_fails_safely",
         cannot_mount(),
         disks::backup_without_room,
     );

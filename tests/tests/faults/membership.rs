@@ -1,4 +1,4 @@
-//! Members that are away, replaced, added, removed or wiped.
+//! Members that fall behind, or are replaced, added, removed or wiped.
 
 use std::time::Duration;
 
@@ -62,7 +62,7 @@ pub async fn snapshot_catch_up(server: Server) {
     cluster.members[away].start();
     cluster.members[away].ready().await;
     hashes_agree(&cluster.clients()).await;
-    // It is a full member again: the other follower may go.
+    // The member has caught up, so the cluster survives the loss of the other follower.
     let other = (0..3).find(|&index| index != away && index != leader).unwrap();
     cluster.members[other].kill();
     let client = cluster.members[away].client();
@@ -117,26 +117,25 @@ pub async fn removed(server: Server) {
     let gone = cluster.follower().await;
     let asked = cluster.members[gone].client();
     let removal = pb::MemberIdRequest { id: id_of(&asked).await };
-    // Asked itself, and busy with what needs the leader: its answer went down with it when the leader
-    // had cut it off, or when it ended before it had said anything.
+    // Send the removal to the member being removed, while it is busy with requests that need the leader. Regression:
+    // the response was lost when the leader disconnected the member, or when the member exited first.
     let answered = eventually("the member says that it is removed", async || {
         asked.member_remove(removal.clone()).await.ok()
     });
     let reads = async {
         let key = pb::RangeRequest { key: b"a".to_vec().into(), ..Default::default() };
         loop {
-            // Refused from the removal on.
+            // These reads fail once the member is removed.
             let _ = asked.range(key.clone()).await;
         }
     };
     let left = tokio::select! {
         answer = answered => answer.members,
-        () = reads => unreachable!("it reads for ever"),
+        () = reads => unreachable!("the read loop never ends"),
     };
     assert_eq!(left.len(), 2);
     let client = cluster.members[leader].client();
-    // It learns of its removal and ends; started again, it does not come back. (etcd's exit status
-    // is 0 both times.)
+    // The member learns of its removal and exits. Restarted, it exits again. (etcd's exit status is 0 both times.)
     cluster.members[gone].ends_within(Duration::from_secs(30)).await;
     cluster.members[gone].start();
     cluster.members[gone].ends_within(Duration::from_secs(30)).await;
@@ -145,8 +144,8 @@ pub async fn removed(server: Server) {
     assert_eq!(listed.members.len(), 2);
 }
 
-/// With one of three down, the removal of another was begun all the same: nobody could decide it, and
-/// nothing else either, until the dead one was back; then it was carried out.
+/// With one of three members down, removing a live member must be rejected. Regression: the removal was proposed,
+/// blocked all commits until the dead member returned, and was then applied.
 pub async fn removal_without_majority(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(3)).await;
     let leader = cluster.leader().await;
@@ -164,11 +163,11 @@ pub async fn removal_without_majority(server: Server) {
     assert_eq!(client.member_add(newcomer).await.unwrap_err().message(), unhealthy);
     client.put(put("a", "1")).await.unwrap();
     let left = client.member_remove(gone).await.unwrap().members;
-    assert_eq!(left.len(), 2, "the dead one may go");
+    assert_eq!(left.len(), 2, "removing the dead member is allowed");
     client.put(put("a", "2")).await.unwrap();
 }
 
-/// An empty disk under an old name forgot what it voted for: with it, a majority is none.
+/// A wiped member has forgotten its votes and its log, so it must not count towards a quorum.
 pub async fn wiped(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(3)).await;
     let leader = cluster.leader().await;
@@ -179,15 +178,15 @@ pub async fn wiped(server: Server) {
     std::fs::remove_dir_all(cluster.members[wiped].data_dir()).unwrap();
     cluster.members[other].kill();
     cluster.members[wiped].start();
-    // One valid disk of three: no write may be acknowledged, whatever the wiped one says.
+    // Only one of three disks is valid: no write may be acknowledged.
     let client = cluster.members[leader].client();
     for _ in 0..2 {
         let answer = client.put(put("a", "must not be acknowledged")).await;
-        answer.expect_err("a wiped member made up a majority");
+        answer.expect_err("a wiped member counted towards the quorum");
     }
-    // The valid majority comes back and has everything.
+    // With two valid disks there is a quorum again, and no data is lost.
     cluster.members[other].start();
-    eventually_within(Duration::from_secs(40), "the valid majority serves", async || {
+    eventually_within(Duration::from_secs(40), "the two members with valid disks serve", async || {
         client.put(put("b", "2")).await.ok()
     })
     .await;

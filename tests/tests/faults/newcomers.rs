@@ -1,4 +1,4 @@
-//! Members that are lost while others come.
+//! Members fail while another member is joining.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use quorate_tests::{Client, Cluster, Server, Shape, eventually, eventually_withi
 
 use crate::membership::{id_of, join, put};
 
-/// Writes that had stopped went on after an election at most.
+/// Deadline for writes to resume, which may take an election.
 const RESUME: Duration = Duration::from_secs(60);
 
 async fn writes(cluster: &Cluster, through: &[usize]) {
@@ -18,7 +18,7 @@ async fn writes(cluster: &Cluster, through: &[usize]) {
 }
 
 async fn has_vote(client: &Client, id: u64) {
-    eventually_within(RESUME, "its vote", async || {
+    eventually_within(RESUME, "the new member is a voter", async || {
         let listed = client.member_list(pb::MemberListRequest { linearizable: true }).await.ok()?;
         let member = listed.members.into_iter().find(|member| member.id == id)?;
         (!member.name.is_empty() && !member.is_learner).then_some(())
@@ -26,8 +26,8 @@ async fn has_vote(client: &Client, id: u64) {
     .await;
 }
 
-/// The newcomer had no vote before it had caught up, and with one of the two others dead nobody could give
-/// it one: no write went through any more, with two of three alive.
+/// Regression: a joining member could not vote before it had caught up, and with one of the two other members dead it
+/// could not be promoted. Writes stopped although two of three members were alive.
 pub async fn two_of_three_write_on(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(2)).await;
     let leader = cluster.leader().await;
@@ -40,7 +40,7 @@ pub async fn two_of_three_write_on(server: Server) {
     cluster.list_for(joiner, &[0, 1, joiner]);
     cluster.members[joiner].start();
     writes(&cluster, &[1 - leader, joiner]).await;
-    // Its place is taken by another one, and then one of the first two may be lost as well.
+    // Once the dead member is replaced, the cluster survives the loss of another of the first two.
     let left = cluster.members[1 - leader].client();
     let dead = pb::MemberIdRequest { id: gone(&left, &cluster.members[leader].peer_url()).await };
     eventually("the dead member is removed", async || left.member_remove(dead.clone()).await.ok())
@@ -57,7 +57,7 @@ async fn gone(client: &Client, peer_url: &str) -> u64 {
     listed.members.into_iter().find(is_meant).unwrap().id
 }
 
-/// Everybody had to be alive for an addition, so the dead member had to be removed first.
+/// Regression: adding a member required all members to be alive, so the dead member had to be removed first.
 pub async fn one_of_five_is_replaced(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(5)).await;
     let leader = cluster.leader().await;
@@ -66,7 +66,7 @@ pub async fn one_of_five_is_replaced(server: Server) {
     cluster.members[dead].kill();
     let (joiner, id) = join(&mut cluster, leader, "m6", false).await;
     has_vote(&cluster.members[leader].client(), id).await;
-    // Four of six.
+    // Four of six members remain, which is a quorum.
     cluster.members[other].kill();
     writes(&cluster, &[leader, joiner]).await;
     let client = cluster.members[leader].client();

@@ -7,10 +7,10 @@ use std::time::Duration;
 use quorate_tests::{Cluster, Member, MemberFlags, Server, Shape};
 use tokio::process::Command;
 
-/// How long a refusal may take.
+/// Deadline for a member to exit when it refuses to start.
 const REFUSAL: Duration = Duration::from_secs(15);
 
-/// Runs the binary with these arguments; it has to fail, and its last words are returned.
+/// Runs the binary with these arguments, expects it to fail, and returns its error output.
 async fn fails(server: &Server, arguments: &[&str], environment: &[(&str, &str)]) -> String {
     let directory = tempfile::tempdir().unwrap();
     let child = Command::new(&server.path)
@@ -52,16 +52,15 @@ pub async fn flags(server: Server) {
     let said = fails(&server, &[], &[("ETCD_ELECTION_TIMEOUT", "abc")]).await;
     let named = said.contains("ETCD_ELECTION_TIMEOUT") || said.contains("election-timeout");
     assert!(named, "the variable is not named: {said}");
-    // The same setting on both sides is a conflict, not a silent choice.
+    // Setting both a flag and its environment variable is an error.
     let said = fails(&server, &["--name=a"], &[("ETCD_NAME", "b")]).await;
     assert!(said.contains("ETCD_NAME"), "the conflict is not named: {said}");
-    // An election timeout must leave room for heartbeats.
+    // The election timeout must span several heartbeats.
     let said = fails(&server, &["--heartbeat-interval=1000", "--election-timeout=1000"], &[]).await;
     assert!(said.contains("election"), "{said}");
 }
 
-/// The check existed and nothing called it: a mistyped name made a member that waited for ever in a
-/// cluster that did not have it.
+/// Regression: with a mistyped name, a member waited forever in a cluster that did not list it.
 pub async fn wrong_initial_cluster(server: Server) {
     let anywhere = [
         "--name=a",
@@ -94,7 +93,7 @@ pub async fn port_in_use(server: Server) {
         assert!(log.contains(&address), "{address} is not named:\n{log}");
         drop(holder);
     }
-    // Nothing was spoiled by the failed starts.
+    // The failed starts have damaged nothing.
     cluster.members[0].start();
     cluster.members[0].ready().await;
 }

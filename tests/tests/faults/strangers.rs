@@ -1,4 +1,4 @@
-//! Whoever talks to the ports without being a client or a peer.
+//! Connections that come from neither a valid client nor a peer.
 
 use std::io::Write;
 use std::net::TcpStream;
@@ -10,7 +10,7 @@ use rand::Rng;
 /// How many connections are left open at once.
 const CONNECTIONS: usize = 40;
 
-/// What an HTTP/2 client says first.
+/// The HTTP/2 client connection preface.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 async fn still_serves(cluster: &Cluster) {
@@ -32,7 +32,7 @@ pub async fn garbage(server: Server) {
             let mut bytes = vec![0; 1 + round * 97];
             rand::rng().fill_bytes(&mut bytes);
             let mut stream = TcpStream::connect(&address).unwrap();
-            // The member may hang up in the middle of it.
+            // The member may close the connection before the write completes.
             let _ = stream.write_all(&bytes);
             let mut stream = TcpStream::connect(&address).unwrap();
             let _ = stream.write_all(PREFACE).and_then(|()| stream.write_all(&bytes));
@@ -70,7 +70,7 @@ pub async fn other_cluster(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(3)).await;
     still_serves(&cluster).await;
     let before = cluster.client().member_list(pb::MemberListRequest::default()).await.unwrap();
-    // The stranger lists our members beside itself, but has its own token and was never added.
+    // The foreign member lists this cluster's members, but has another cluster token and was never added.
     let mut strangers = Cluster::prepare(&server, Shape::of(1));
     let ours: Vec<String> = cluster
         .members
@@ -83,10 +83,10 @@ pub async fn other_cluster(server: Server) {
     stranger.flags_mut().initial_cluster = listed;
     stranger.start();
     let client = stranger.client().with_timeout(Duration::from_secs(2));
-    // It ends, or it waits for ever for a majority it does not get: both are fine.
+    // The foreign member may exit, or wait forever for a quorum: both are fine.
     let write = pb::PutRequest { key: "stranger".into(), ..Default::default() };
     for _ in 0..3 {
-        client.put(write.clone()).await.expect_err("a stranger serves");
+        client.put(write.clone()).await.expect_err("a member of another cluster accepted a write");
     }
     let after = cluster.client().member_list(pb::MemberListRequest::default()).await.unwrap();
     assert_eq!(after.members, before.members);

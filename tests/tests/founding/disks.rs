@@ -1,20 +1,20 @@
-//! Members of a cluster whose disks are lost: with the lines of the first day they found no second one.
+//! Members that lose their disks and restart with their bootstrap flags must not bootstrap a second cluster.
 
 use std::fs;
 use std::time::Duration;
 
 use quorate_tests::{Cluster, Server, Shape, Suite, eventually, pb};
 
-/// How long a member may take to end.
+/// Deadline for a member to exit.
 const END_MAX: Duration = Duration::from_secs(30);
 
 const BOOTSTRAPPED: &str = "has already been bootstrapped";
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("two_wiped_of_three_end_while_the_third_runs", None, two_beside_one);
-    suite.on_ours("two_wiped_of_three_wait_for_the_third_and_end", None, two_without_one);
-    suite.on_ours("two_wiped_of_three_found_nothing_after_a_try_to_join", None, by_way_of_joining);
-    suite.on_ours("members_wiped_one_after_the_other_end_and_may_come_back", None, in_turn);
+    suite.on_ours("two_wiped_of_three_exit_while_the_third_runs", None, two_beside_one);
+    suite.on_ours("two_wiped_of_three_wait_for_the_third_and_exit", None, two_without_one);
+    suite.on_ours("two_wiped_of_three_do_not_bootstrap_after_a_join_attempt", None, by_way_of_joining);
+    suite.on_ours("members_wiped_in_turn_exit_and_can_be_added_again", None, in_turn);
 }
 
 pub fn put(key: &'static str) -> pb::PutRequest {
@@ -33,7 +33,7 @@ fn wipe(cluster: &mut Cluster, member: usize) {
     cluster.members[member].clear_log();
 }
 
-/// Waits for the end of a wiped member, which says what it is and what to do, once.
+/// Waits until a wiped member exits, and checks that it logs the cause and the remedy once.
 async fn is_turned_away(cluster: &mut Cluster, member: usize) {
     let ended = cluster.members[member].ends_within(END_MAX).await;
     let log = cluster.members[member].log();
@@ -42,7 +42,7 @@ async fn is_turned_away(cluster: &mut Cluster, member: usize) {
     assert!(log.contains("etcdctl member remove") && log.contains("--join-seeds"), "{log}");
 }
 
-/// A cluster with a key on all disks, and who leads it.
+/// Starts a cluster with a key on every disk. Also returns the leader's index.
 async fn with_a_key(server: &Server) -> (Cluster, usize) {
     let cluster = Cluster::start(server, Shape::of(3)).await;
     cluster.client().put(put("a")).await.unwrap();
@@ -71,7 +71,7 @@ async fn two_beside_one(server: Server) {
     assert!(has(&cluster, leader, "a").await);
 }
 
-/// Who joins is known by its address, and a directory made for that is no founder's.
+/// A joining member is identified by its peer URL. A data directory created for joining must not be used to bootstrap.
 async fn by_way_of_joining(server: Server) {
     let (mut cluster, leader) = with_a_key(&server).await;
     let wiped = [(leader + 1) % 3, (leader + 2) % 3];
@@ -91,7 +91,7 @@ async fn by_way_of_joining(server: Server) {
     assert!(has(&cluster, leader, "a").await);
 }
 
-/// No answer is not absence: the third may hold everything, whoever led before.
+/// An unreachable member may still hold all the data, so two wiped members must wait for it.
 async fn two_without_one(server: Server) {
     let (mut cluster, leader) = with_a_key(&server).await;
     let third = (leader + 1) % 3;
@@ -107,7 +107,7 @@ async fn two_without_one(server: Server) {
     let missing =
         format!("m{} at {} does not answer", third + 1, cluster.members[third].peer_url());
     for member in wiped {
-        eventually("it says whom it waits for", async || {
+        eventually("the log names the unreachable member", async || {
             cluster.members[member].log().contains(&missing).then_some(())
         })
         .await;
@@ -119,7 +119,7 @@ async fn two_without_one(server: Server) {
     for member in wiped {
         is_turned_away(&mut cluster, member).await;
     }
-    // Without a leader to ask it serves what it has, after a while.
+    // Without a leader, the member starts serving its local data after a delay.
     eventually("the third has everything", async || {
         let read = pb::RangeRequest { key: "a".into(), serializable: true, ..Default::default() };
         cluster.members[third].client().range(read).await.ok().filter(|found| found.kvs.len() == 1)
@@ -133,7 +133,7 @@ async fn in_turn(server: Server) {
     wipe(&mut cluster, first);
     cluster.members[first].start();
     is_turned_away(&mut cluster, first).await;
-    // What it said helps: the member is replaced by itself.
+    // The remedy in the message works: remove the member and add it again.
     let client = cluster.members[leader].client();
     let listed = client.member_list(pb::MemberListRequest { linearizable: true }).await.unwrap();
     let name = cluster.members[first].name().to_owned();
@@ -141,12 +141,12 @@ async fn in_turn(server: Server) {
     client.member_remove(pb::MemberIdRequest { id }).await.unwrap();
     let url = cluster.members[first].peer_url();
     let addition = pb::MemberAddRequest { peer_urls: vec![url], ..Default::default() };
-    eventually("it is added again", async || client.member_add(addition.clone()).await.ok()).await;
+    eventually("the member is added again", async || client.member_add(addition.clone()).await.ok()).await;
     cluster.members[first].flags_mut().state = "existing";
     cluster.members[first].start();
     cluster.members[first].ready().await;
     assert!(has(&cluster, first, "a").await);
-    // And the next one, while the first has a new disk.
+    // Wipe the next member, now that the first has a new disk.
     wipe(&mut cluster, second);
     cluster.members[second].start();
     is_turned_away(&mut cluster, second).await;

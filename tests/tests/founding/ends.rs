@@ -1,20 +1,20 @@
-//! What is said when a member does not start, and when it ends.
+//! The messages that a member logs when it refuses to start or exits.
 
 use std::time::Duration;
 
 use quorate_tests::{Cluster, Server, Shape, Suite, pb};
 
-/// How long a member may take to end.
+/// Deadline for a member to exit.
 const END_MAX: Duration = Duration::from_secs(30);
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(
-        "the_directory_of_another_member_is_refused_by_both_names",
+        "data_dir_of_another_member_is_rejected_naming_both",
         None,
         wrong_directory,
     );
-    suite.on_ours("a_removed_member_ends_well_and_says_what_to_do", None, removed);
-    suite.on_ours("a_start_that_fails_says_so_once_and_a_stop_logs_no_error", None, once);
+    suite.on_ours("removed_member_exits_cleanly_and_logs_the_remedy", None, removed);
+    suite.on_ours("failed_start_logs_one_error_and_clean_stop_logs_none", None, once);
 }
 
 async fn wrong_directory(server: Server) {
@@ -31,7 +31,7 @@ async fn wrong_directory(server: Server) {
     let log = cluster.members[1].log();
     assert!(!ended.success(), "{log}");
     assert!(log.contains("belongs to member m1, and this is to be member m2"), "{log}");
-    // Nothing has happened to it.
+    // The data directory is unchanged.
     cluster.members[0].start();
     cluster.members[0].ready().await;
 }

@@ -1,4 +1,4 @@
-//! The first start of a cluster.
+//! Bootstrap of a new cluster.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use quorate_tests::{Cluster, Server, Shape, Suite, eventually};
 use crate::disks::put;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("founders_begin_together_however_late_the_last_one_is", None, in_any_order);
-    suite.on_ours("by_etcds_policy_a_majority_begins_and_the_third_follows", None, by_majority);
-    suite.on_ours("a_founder_that_waits_is_stopped_in_order", None, stopped);
-    suite.on_ours("a_founder_with_another_initial_cluster_is_named", None, another_list);
+    suite.on_ours("bootstrap_waits_for_the_last_initial_member", None, in_any_order);
+    suite.on_ours("with_etcds_policy_a_quorum_bootstraps_and_the_third_follows", None, by_majority);
+    suite.on_ours("member_waiting_to_bootstrap_stops_cleanly", None, stopped);
+    suite.on_ours("member_with_a_different_initial_cluster_is_reported", None, another_list);
 }
 
 async fn in_any_order(server: Server) {
@@ -21,7 +21,7 @@ async fn in_any_order(server: Server) {
             member.start();
         }
         let first = (last + 1) % 3;
-        eventually("the first ones name the last", async || {
+        eventually("the first members log that they wait for the last", async || {
             cluster.members[first].log().contains(&format!("{name} at ")).then_some(())
         })
         .await;
@@ -37,7 +37,7 @@ async fn by_majority(server: Server) {
     cluster.members[1].start();
     cluster.all_ready().await;
     cluster.client().put(put("a")).await.unwrap();
-    // The last one goes by the default, and is expected.
+    // The last member uses the default policy. The cluster already lists it, so it can start.
     cluster.members[2].flags_mut().extra.clear();
     cluster.members[2].start();
     cluster.members[2].ready().await;
@@ -50,12 +50,12 @@ async fn another_list(server: Server) {
         member.start();
     }
     let url = cluster.members[2].peer_url();
-    eventually("the others say what differs", async || {
+    eventually("the other members log the mismatch", async || {
         let log = cluster.members[0].log();
         log.contains(&format!("m3 at {url} is to be in another cluster")).then_some(())
     })
     .await;
-    // Started as the others are, it makes the cluster with them.
+    // Restarted with the same flags as the others, the member bootstraps with them.
     cluster.members[2].kill();
     cluster.list_for(2, &[0, 1, 2]);
     cluster.members[2].start();
@@ -68,7 +68,7 @@ async fn stopped(server: Server) {
     let mut cluster = Cluster::prepare(&server, Shape::of(3));
     let member = &mut cluster.members[0];
     member.start();
-    eventually("it waits", async || member.log().contains("waits for all founders").then_some(()))
+    eventually("the member waits for the other initial members", async || member.log().contains("waits for all founders").then_some(()))
         .await;
     member.terminate();
     let ended = member.ends_within(Duration::from_secs(30)).await;

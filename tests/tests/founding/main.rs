@@ -1,4 +1,4 @@
-//! How members begin, and how they end: ours only, real processes.
+//! Bootstrap, readiness and exit of members, with real processes. Quorate only.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 

@@ -1,4 +1,4 @@
-//! When a member that starts serves clients, and what the service manager hears until then.
+//! When a starting member begins to serve clients, and what it reports to the service manager until then.
 
 use std::time::Duration;
 
@@ -12,9 +12,9 @@ const TXNS_MISSED: usize = 60;
 const KEYS_PER_TXN: usize = 100;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("the_first_answer_of_a_restarted_member_has_every_key", None, whole);
-    suite.on_ours("the_service_manager_gives_a_start_its_time", None, extended);
-    suite.on_ours("a_start_without_a_majority_goes_on_asking_for_time", None, alone);
+    suite.on_ours("first_response_of_a_restarted_member_has_every_key", None, whole);
+    suite.on_ours("startup_extends_the_service_manager_timeout", None, extended);
+    suite.on_ours("startup_without_a_quorum_keeps_extending_the_timeout", None, alone);
     suite.on_ours("a_member_that_never_caught_up_serves_nothing", None, never_caught_up);
 }
 
@@ -39,7 +39,7 @@ async fn whole(server: Server) {
     }
     cluster.members[away].start();
     let returning = cluster.members[away].client();
-    let count = eventually("it answers", async || {
+    let count = eventually("the member responds", async || {
         let all = pb::RangeRequest {
             key: b"k".to_vec().into(),
             range_end: b"l".to_vec().into(),
@@ -61,7 +61,7 @@ async fn extended(server: Server) {
     cluster.members[0].ready().await;
     cluster.client().put(put("a")).await.unwrap();
     let mut heard = Vec::new();
-    eventually("it is ready", async || {
+    eventually("the member reports readiness", async || {
         heard.extend(manager.heard());
         heard.iter().any(|line| line == "READY=1").then_some(())
     })
@@ -70,7 +70,7 @@ async fn extended(server: Server) {
     assert!(place("EXTEND_TIMEOUT_USEC=").unwrap() < place("READY=1").unwrap(), "{heard:?}");
 }
 
-/// Its database is that of a member that lost the leader before it had applied its own name.
+/// The database looks as if the member had lost its leader before applying its own membership entry.
 async fn never_caught_up(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(3)).await;
     cluster.client().put(put("a")).await.unwrap();
@@ -84,7 +84,7 @@ async fn never_caught_up(server: Server) {
     rusqlite::Connection::open(database).unwrap().execute_batch(forget).unwrap();
     cluster.members[0].clear_log();
     cluster.members[0].start();
-    let log = eventually("it asks for an operator", async || {
+    let log = eventually("the member logs that it needs an operator", async || {
         Some(cluster.members[0].log()).filter(|log| log.contains("no_data"))
     })
     .await;
@@ -92,11 +92,11 @@ async fn never_caught_up(server: Server) {
     cluster.members[1].start();
     let client = cluster.members[0].client();
     let range = pb::RangeRequest { key: "a".into(), serializable: true, ..Default::default() };
-    let found = eventually("it serves", async || client.range(range.clone()).await.ok()).await;
+    let found = eventually("the member serves", async || client.range(range.clone()).await.ok()).await;
     assert_eq!(found.kvs.len(), 1);
 }
 
-/// Started anew by the service manager it would be no further.
+/// A member without a quorum extends its start timeout, because a restart by the service manager would not help.
 async fn alone(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(3)).await;
     for member in &mut cluster.members {
@@ -106,13 +106,13 @@ async fn alone(server: Server) {
     cluster.members[0].set_env("NOTIFY_SOCKET", manager.address());
     cluster.members[0].start();
     let client = cluster.members[0].client();
-    eventually("it serves what it has", async || {
+    eventually("the member serves its local data", async || {
         let range = pb::RangeRequest { key: "a".into(), serializable: true, ..Default::default() };
         client.range(range).await.ok()
     })
     .await;
     let mut heard = Vec::new();
-    eventually("it asks for time again", async || {
+    eventually("the member extends its start timeout again", async || {
         heard.extend(manager.heard());
         let asked = heard.iter().filter(|line| line.starts_with("EXTEND_TIMEOUT_USEC="));
         (asked.count() > 1).then_some(())

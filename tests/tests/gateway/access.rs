@@ -1,4 +1,4 @@
-//! Who may ask over HTTP, and what there is beside the API.
+//! HTTP access control (Host, CORS, tokens), and the routes besides the API.
 
 use http::{Method, StatusCode};
 use quorate_tests::{Cluster, Page, Server, Shape, WebRequest, fetch};
@@ -33,11 +33,11 @@ pub async fn a_foreign_host(server: Server) {
     assert!(page.starts_with("HTTP/1.1 421 "), "{page}");
     let page = foreign(&address, "etcd.test:1", Method::GET, "/version").await;
     assert!(page.starts_with("HTTP/1.1 200 "), "{page}");
-    // gRPC has no pages that could be rebound.
+    // gRPC is exempt: DNS rebinding affects only browsers.
     cluster.client().status(quorate_tests::pb::Empty {}).await.unwrap();
 }
 
-/// The first bytes of the answer to a request with a host of its own.
+/// The first bytes of the response to a request with this Host header.
 async fn foreign(address: &str, host: &str, method: Method, path: &str) -> String {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
@@ -67,7 +67,7 @@ pub async fn origins(server: Server) {
     assert_eq!(methods, "POST, GET, OPTIONS, PUT, DELETE");
 }
 
-/// A token opens the gateway with and without `Bearer`, and as metadata.
+/// The gateway accepts a token with and without `Bearer`, and as gRPC metadata.
 pub async fn a_token(server: Server) {
     let (_cluster, address) = with(&server, &[]).await;
     for (path, body) in [
@@ -94,7 +94,7 @@ pub async fn a_token(server: Server) {
         let mut request = WebRequest::get(&address, "/v3/kv/put").method(Method::POST);
         request.body = put.into();
         let page = fetch(request.header(name, &value)).await.unwrap();
-        // Before 3.6 a simple token must stand alone.
+        // Before 3.6, etcd accepts a simple token only without a prefix.
         let is_taken = match value.as_str() {
             "wrong.1" => false,
             bearer if bearer.starts_with("Bearer ") => server.at_least(3, 6),

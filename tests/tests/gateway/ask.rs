@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
-/// No line is waited for longer.
+/// Timeout for one line of a streamed response.
 const LINE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// `curl -d body address/v3/path`.
@@ -26,7 +26,7 @@ pub fn json(page: &Page) -> Value {
     serde_json::from_str(&page.body).unwrap_or_else(|error| panic!("{error} in {page:?}"))
 }
 
-/// An answer of which only so much is read as the test asks for.
+/// A streamed response, read only as far as the test requests.
 pub struct Stream {
     pub status: StatusCode,
     pub headers: HeaderMap,
@@ -36,7 +36,7 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Waits for the head of the answer.
+    /// Sends the request and waits for the response headers.
     pub async fn open(address: &str, path: &str, body: impl Into<Bytes>) -> Self {
         let stream = TcpStream::connect(address).await.unwrap();
         let (mut sender, connection) =

@@ -1,4 +1,4 @@
-//! The gateway over TLS: a certificate opens the door, and never says who asks.
+//! The gateway over TLS: a client certificate allows the connection but never identifies a user.
 
 use bytes::Bytes;
 use http::{Method, Request, StatusCode};
@@ -12,7 +12,7 @@ use super::ask::{json, post};
 
 const RANGE: &str = r#"{"key":"YQ=="}"#;
 
-/// A member with TLS, and whom it knows.
+/// A member with TLS, and its certificates.
 struct Site {
     certificates: Certificates,
     port: Port,
@@ -36,7 +36,7 @@ impl Site {
         Self { certificates, port, cluster }
     }
 
-    /// Asks over TLS with the certificate of this name.
+    /// Sends a request over TLS with the client certificate of this common name.
     async fn ask(&self, name: &str, alpn: Alpn, request: Request<Full<Bytes>>) -> Page {
         let files = ClientFiles {
             ca: Some(self.certificates.authority()),
@@ -64,7 +64,7 @@ impl Site {
     fn request(&self, verb: Method, path: &str, token: Option<&str>) -> Request<Full<Bytes>> {
         let address = self.port.address();
         let mut builder = Request::builder().method(&verb).uri(format!("https://{address}{path}"));
-        // As curl does; without it etcd takes the certificate of the member itself for the client's.
+        // Set Host as curl does. Without it, etcd treats the member's own certificate as the client's.
         builder = builder.header("host", &address).header("accept", "*/*");
         if let Some(token) = token {
             builder = builder.header("authorization", token);
@@ -90,14 +90,14 @@ impl Site {
     }
 }
 
-/// Whoever comes with a certificate that names somebody would expect to be that user: it is told that
-/// it is not, before anything is done, and even with a token. Other pages are for everybody.
+/// A client whose certificate has a common name would expect to act as that user. The gateway rejects its requests
+/// before processing them, even with a token. Routes outside the gateway are not affected.
 pub async fn a_name_is_refused(server: Server) {
     let site = Site::start(&server).await;
     let range = |token| site.request(Method::POST, "/v3/kv/range", token);
     for alpn in [Alpn::Http11, Alpn::H2] {
         let page = site.ask("root", alpn, range(None)).await;
-        assert_eq!(page.status, StatusCode::OK, "without users nobody is asked: {page:?}");
+        assert_eq!(page.status, StatusCode::OK, "with authentication off, no credentials are needed: {page:?}");
     }
     let token = site.enable_auth().await;
     for alpn in [Alpn::Http11, Alpn::H2] {
@@ -113,7 +113,7 @@ pub async fn a_name_is_refused(server: Server) {
                 let page = site.ask("root", alpn, site.request(verb.clone(), path, token)).await;
                 assert_eq!(page.status, StatusCode::BAD_REQUEST, "{verb} {path}: {page:?}");
                 assert_eq!(page.headers["content-type"], "text/plain; charset=utf-8");
-                assert!(!page.body.trim().is_empty(), "it says why");
+                assert!(!page.body.trim().is_empty(), "the response gives a reason");
             }
         }
         for path in ["/version", "/health", "/metrics"] {

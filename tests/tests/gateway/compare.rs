@@ -1,4 +1,4 @@
-//! The same requests to two servers, and what their answers have in common.
+//! Sends the same requests to two servers and compares the normalised responses.
 
 use http::Method;
 use quorate_tests::{Cluster, Server, Shape, WebRequest, eventually, fetch, readable_diff};
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::ask::{Stream, post};
 use super::plays::{Same, Step};
 
-/// Plays the steps and panics with a diff of the transcripts.
+/// Runs the steps on both servers. Panics with a diff if the transcripts differ.
 pub async fn play(ours: &Server, reference: &Server, steps: &[Step]) {
     let steps = steps.iter().filter(|step| reference.at_least(3, 5) || !step.since_3_5);
     let steps: Vec<Step> = steps.copied().collect();
@@ -25,7 +25,7 @@ pub async fn play(ours: &Server, reference: &Server, steps: &[Step]) {
 async fn transcript(server: &Server, steps: &[Step]) -> Vec<String> {
     let cluster = Cluster::start(server, Shape::of(1)).await;
     let address = cluster.members[0].client_address();
-    // A member serves before it has told the cluster its name.
+    // A member serves clients before it has published its name.
     eventually("the member has its name", async || {
         let list = post(&address, "cluster/member/list", "{}").await;
         list.body.contains(r#""name":"m1""#).then_some(())
@@ -71,15 +71,15 @@ async fn streamed(address: &str, step: &Step, count: usize) -> Vec<String> {
     lines
 }
 
-/// Code and text, in the form of any version; the text only where it is etcd's own.
+/// An error's code and message in a version-independent form. The message is kept only if etcd itself produces it.
 fn refusal(status: u16, error: &Value, same: Same) -> String {
     let code = error["code"].as_i64();
-    // Routing: 3.6 says it in JSON too, earlier ones do not.
+    // Routing errors are JSON in 3.6 and plain text before.
     let routed = status == 404 && code == Some(5);
     if routed && error["message"].as_str().is_some_and(|text| !text.starts_with("etcdserver")) {
         return status.to_string();
     }
-    // The one status that the gateway of 3.4 has otherwise.
+    // The only code that etcd 3.4 maps to a different HTTP status.
     let status = if code == Some(9) { 400 } else { status };
     let message = match same {
         Same::Text => error["message"].clone(),
@@ -88,13 +88,13 @@ fn refusal(status: u16, error: &Value, same: Same) -> String {
     format!("{status} {}", json!({ "code": code, "message": message }))
 }
 
-/// Without what no two clusters share.
+/// Masks the fields that differ between any two clusters.
 pub fn common(mut answer: Value) -> Value {
     strip(&mut answer);
     answer
 }
 
-/// Names whose values are a member's or a moment's own.
+/// Fields whose values depend on the member or on timing.
 const OWN: &[&str] = &[
     "cluster_id",
     "member_id",
@@ -119,9 +119,9 @@ const OWN: &[&str] = &[
 fn strip(value: &mut Value) {
     match value {
         Value::Object(fields) => {
-            // `version` is a key's too.
+            // Key-value pairs also have a `version` field, which must be compared.
             let is_pair = fields.contains_key("mod_revision");
-            // A member's id, where it is not a leadership.
+            // `leader` is a member ID here, unless it is an election's leader key.
             if fields.get("leader").is_some_and(Value::is_string) {
                 fields.remove("leader");
             }

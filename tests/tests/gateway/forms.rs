@@ -1,4 +1,4 @@
-//! The outer form of answers: status, fields of errors, chunks.
+//! The format of responses: HTTP status, error fields and chunks.
 
 use http::{Method, StatusCode};
 use quorate_tests::{Cluster, Server, Shape, WebRequest, fetch, pb};
@@ -39,7 +39,7 @@ pub async fn other_verbs(server: Server) {
     }
 }
 
-/// As etcd from 3.6 on: a client that knows more words than the member gets an answer.
+/// An unknown enum value is ignored, as in etcd 3.6 and later.
 pub async fn an_unknown_word(server: Server) {
     let (_cluster, address) = one(&server).await;
     post(&address, "kv/put", r#"{"key":"YQ=="}"#).await;
@@ -90,11 +90,11 @@ pub async fn a_long_chunk(server: Server) {
     assert_eq!(value.len(), (1usize << 20).div_ceil(3) * 4);
 }
 
-/// The body of an answer as its chunks.
+/// Reads a response body chunk by chunk.
 struct Chunks(BufReader<TcpStream>);
 
 impl Chunks {
-    /// Asks, and reads the head of the answer.
+    /// Sends the request and reads the response headers.
     async fn open(address: &str, path: &str, body: &str) -> Self {
         let mut stream = TcpStream::connect(address).await.unwrap();
         let length = body.len();

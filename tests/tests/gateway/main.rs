@@ -1,4 +1,4 @@
-//! The API as JSON: what `curl` sees, compared with real etcd, and what nobody should send.
+//! The JSON gateway: responses compared with real etcd, and handling of malformed requests.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -25,32 +25,32 @@ fn main() -> ExitCode {
     suite.on_ours("as_etcd::web_sockets", skip, move |ours| async move {
         sockets::as_etcd(ours, reference.expect("skipped without one")).await;
     });
-    suite.on_ours("a_token_opens_a_web_socket", None, sockets::a_token);
-    suite.on_each("a_name_in_a_certificate_is_refused", certificates::a_name_is_refused);
+    suite.on_ours("token_authenticates_a_web_socket", None, sockets::a_token);
+    suite.on_each("certificate_with_a_common_name_is_rejected", certificates::a_name_is_refused);
     // etcd's HTTP/1 server reads a body to its end before it answers.
-    suite.on_ours("a_watch_goes_on_while_requests_come", None, streams::a_watch_goes_on);
-    suite.on_ours("a_client_that_left_watches_no_more", None, streams::a_client_that_left);
-    suite.on_ours("a_slow_reader_costs_nobody_else", None, streams::a_slow_reader);
-    suite.on_each("a_large_answer_comes_whole", streams::a_large_answer);
-    suite.on_each("an_error_is_found_by_clients_of_any_release", forms::an_error);
-    suite.on_each("a_call_is_a_post", forms::other_verbs);
-    suite.on_ours("an_unknown_word_is_ignored", None, forms::an_unknown_word);
-    suite.on_each("paths_of_beta_lead_to_the_same_calls", forms::paths_of_beta);
+    suite.on_ours("watch_streams_while_the_request_body_is_open", None, streams::a_watch_goes_on);
+    suite.on_ours("watchers_are_cancelled_when_the_client_disconnects", None, streams::a_client_that_left);
+    suite.on_ours("slow_reader_does_not_affect_other_clients", None, streams::a_slow_reader);
+    suite.on_each("large_response_arrives_complete", streams::a_large_answer);
+    suite.on_each("errors_have_the_fields_of_every_release", forms::an_error);
+    suite.on_each("calls_require_post", forms::other_verbs);
+    suite.on_ours("unknown_enum_value_is_ignored", None, forms::an_unknown_word);
+    suite.on_each("v3beta_paths_serve_the_same_calls", forms::paths_of_beta);
     suite.on_each("an_empty_store_has_a_size", forms::an_empty_store);
-    suite.on_each("every_answer_of_a_stream_is_a_chunk", forms::chunks);
-    suite.on_ours("a_long_answer_of_a_stream_is_one_chunk", None, forms::a_long_chunk);
-    suite.on_each("a_foreign_host_is_misdirected", access::a_foreign_host);
-    suite.on_each("origins_are_those_that_were_named", access::origins);
-    suite.on_each("a_token_opens_the_gateway", access::a_token);
+    suite.on_each("every_stream_response_is_a_chunk", forms::chunks);
+    suite.on_ours("long_stream_response_is_one_chunk", None, forms::a_long_chunk);
+    suite.on_each("unlisted_host_header_gets_421", access::a_foreign_host);
+    suite.on_each("cors_allows_only_configured_origins", access::origins);
+    suite.on_each("token_authenticates_gateway_requests", access::a_token);
     suite.on_each("the_gateway_can_be_turned_off", access::turned_off);
-    suite.on_each("variables_are_published", access::variables);
-    suite.on_ours("paths_of_old_are_gone", None, access::paths_of_old);
-    suite.on_ours("silent_and_slow_clients_stop_nobody", None, strangers::silent_and_slow);
-    suite.on_ours("a_port_scan_stops_nobody", None, strangers::a_port_scan);
+    suite.on_each("debug_vars_are_served", access::variables);
+    suite.on_ours("obsolete_paths_are_not_served", None, access::paths_of_old);
+    suite.on_ours("silent_and_slow_clients_block_no_other_client", None, strangers::silent_and_slow);
+    suite.on_ours("port_scan_does_not_disturb_the_member", None, strangers::a_port_scan);
     suite.main()
 }
 
-/// Plays one list of requests on the newest etcd there is and on ours.
+/// Adds a case that compares one list of requests on the newest etcd and on Quorate.
 fn against_etcd(suite: &mut Suite, name: &'static str, play: &'static [plays::Step]) {
     let (reference, skip) = newest_etcd();
     suite.on_ours(&format!("as_etcd::{name}"), skip, move |ours| async move {

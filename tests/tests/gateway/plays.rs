@@ -1,11 +1,11 @@
-//! What is asked, list by list; each list starts on an empty store.
+//! Lists of requests to compare. Each list starts on an empty store.
 
-/// How far an error must be the same.
+/// Which parts of an error must match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Same {
-    /// Code and text: it comes from etcd itself.
+    /// Code and message: etcd itself produces the message.
     Text,
-    /// The code: the text is that of the JSON library, and changes with it.
+    /// Only the code: the message comes from the JSON library and varies with its version.
     Code,
 }
 
@@ -15,10 +15,10 @@ pub struct Step {
     /// Under `/v3/`.
     pub path: &'static str,
     pub body: &'static str,
-    /// Lines to read of a stream; 0 is an answer in one piece.
+    /// Lines to read from a stream; 0 for a unary response.
     pub lines: usize,
     pub same: Same,
-    /// 3.4 does not have it.
+    /// Whether the request is skipped for etcd 3.4.
     pub since_3_5: bool,
 }
 
@@ -38,7 +38,7 @@ const fn since_3_5(step: Step) -> Step {
     Step { since_3_5: true, ..step }
 }
 
-/// By name.
+/// All request lists, with their names.
 pub const ALL: [(&str, &[Step]); 9] = [
     ("keys", KEYS),
     ("transactions", TRANSACTIONS),
@@ -48,7 +48,7 @@ pub const ALL: [(&str, &[Step]); 9] = [
     ("users_and_roles", USERS),
     ("locks_and_elections", LOCKS),
     ("routing", ROUTING),
-    ("what_is_no_request", GARBAGE),
+    ("malformed_requests", GARBAGE),
 ];
 
 const KEYS: &[Step] = &[
@@ -159,7 +159,7 @@ const WATCHES: &[Step] = &[
 const MAINTENANCE: &[Step] = &[
     post("cluster/member/list", "{}"),
     since_3_5(post("cluster/member/list", r#"{"linearizable":true}"#)),
-    // No other change of members: 3.5.1 now and then leaves the second one unanswered.
+    // No second membership change: etcd 3.5.1 sometimes never responds to it.
     post("cluster/member/remove", r#"{"ID":"1"}"#),
     post("cluster/member/add", r#"{"peerURLs":["not a url"]}"#),
     post("maintenance/status", "{}"),

@@ -15,13 +15,13 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role};
 use super::ask::{json, post};
 use super::compare::common;
 
-/// No message is waited for longer.
+/// Timeout for one message.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Longest head of an answer.
+/// Size limit for the response headers.
 const HEAD_BYTES_MAX: usize = 4096;
 
-/// One socket, and what it has said so far.
+/// A WebSocket and the transcript of what it has received.
 struct Socket {
     head: String,
     stream: WebSocketStream<TcpStream>,
@@ -29,7 +29,7 @@ struct Socket {
 }
 
 impl Socket {
-    /// Opens one on a path of the gateway; `extra` are lines of headers.
+    /// Opens a WebSocket on a gateway path; `extra` holds additional header lines.
     async fn open(address: &str, path: &str, extra: &str) -> Self {
         let mut stream = TcpStream::connect(address).await.unwrap();
         let handshake = format!(
@@ -55,7 +55,7 @@ impl Socket {
         self.stream.send(Message::text(request.to_owned())).await.unwrap();
     }
 
-    /// The next message; none when there is no other.
+    /// The next message, or `None` at the end of the connection.
     async fn message(&mut self) -> Option<Message> {
         let next = tokio::time::timeout(PATIENCE, self.stream.next()).await;
         next.unwrap_or_else(|_| panic!("silence after {:?}", self.heard))?.ok()
@@ -72,7 +72,7 @@ impl Socket {
         }
     }
 
-    /// Notes so many lines.
+    /// Reads `count` lines into the transcript.
     async fn hear(&mut self, count: usize) {
         for _ in 0..count {
             let line = common(self.line().await).to_string();
@@ -80,8 +80,8 @@ impl Socket {
         }
     }
 
-    /// Notes that a request was refused, which ends the socket. The texts are those of the JSON
-    /// libraries, and the form of the error is that of the version.
+    /// Records that a request was rejected, which closes the socket. The error is not compared: its text depends on the
+    /// JSON library and its format on the version.
     async fn hear_refusal(&mut self) {
         let line = self.line().await;
         assert!(!line["error"].is_null(), "{line}");
@@ -89,7 +89,7 @@ impl Socket {
         self.heard.push("refused".to_owned());
     }
 
-    /// Closes as a page does, and notes whether the server agrees.
+    /// Closes the socket as a browser does, and records whether the server completes the closing handshake.
     async fn close(mut self) -> Vec<String> {
         let normal = CloseFrame { code: 1000.into(), reason: "".into() };
         self.stream.send(Message::Close(Some(normal))).await.unwrap();
@@ -105,7 +105,7 @@ impl Socket {
     }
 }
 
-/// What etcd's proxy says, ours says.
+/// Quorate's WebSocket messages must match those of etcd's WebSocket proxy.
 pub async fn as_etcd(ours: Server, reference: Server) {
     let expected = transcript(&reference).await.join("\n");
     let actual = transcript(&ours).await.join("\n");
@@ -124,7 +124,7 @@ async fn transcript(server: &Server) -> Vec<String> {
     enable_auth(&address).await;
     let mut nobody = Socket::open(&address, "watch", "").await;
     nobody.say(r#"{"create_request":{"key":"YQ=="}}"#).await;
-    // The reason and the number of such a watcher changed within 3.5.
+    // The cancel reason and ID of such a watcher changed between 3.5 patch releases.
     let result = &nobody.line().await["result"];
     heard.push(format!("created {}, canceled {}", result["created"], result["canceled"]));
     heard
@@ -187,8 +187,8 @@ async fn what_cannot_be_read(address: &str, client: &Client) -> Vec<String> {
         page.hear_refusal().await;
         heard.extend(page.heard);
     }
-    // Behind a request that was in order it ends the requests, not the stream. (etcd's proxy does not
-    // even hear that the page closes then.)
+    // After a valid request, a malformed one ends the request stream but not the response stream. (etcd's proxy then
+    // does not even notice that the client closes.)
     let mut page = Socket::open(address, "watch", "").await;
     page.say(r#"{"create_request":{"key":"YQ=="}}"#).await;
     page.hear(1).await;
@@ -211,8 +211,8 @@ async fn enable_auth(address: &str) {
     }
 }
 
-/// A page cannot set headers, so its token is a sub-protocol. (etcd takes the same, but before 3.6
-/// no simple token behind `Bearer`.)
+/// A browser cannot set WebSocket headers, so the token is sent as a subprotocol. (etcd accepts this too, but before
+/// 3.6 not a simple token after `Bearer`.)
 pub async fn a_token(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(1).flag("--bcrypt-cost=4")).await;
     let address = cluster.members[0].client_address();
@@ -223,7 +223,7 @@ pub async fn a_token(server: Server) {
         let protocol = format!("sec-websocket-protocol: Bearer, {token}\r\n");
         let mut page = Socket::open(&address, "watch", &protocol).await;
         assert!(page.head.contains("sec-websocket-protocol: bearer\r\n"), "{}", page.head);
-        assert!(!page.head.contains(&token.to_lowercase()), "a token is not said back");
+        assert!(!page.head.contains(&token.to_lowercase()), "the response must not echo the token");
         page.say(r#"{"create_request":{"key":"YQ=="}}"#).await;
         let line = page.line().await;
         assert_eq!(line["result"]["canceled"].is_null(), is_taken, "{line}");

@@ -1,5 +1,5 @@
-//! Clients that hold connections and give nothing for them. Real time, because the limits are the
-//! product's own: the waits are for conditions, with deadlines above those limits.
+//! Idle and slow clients that hold connections open. These tests run in real time against Quorate's own timeouts, so
+//! their deadlines are longer than those timeouts.
 
 use std::time::{Duration, Instant};
 
@@ -8,16 +8,15 @@ use rand::Rng;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// Connections of each kind; thousands when there is time.
+/// Connections of each kind; thousands in an extended run.
 fn connections() -> usize {
     if extended().is_none() { 1500 } else { 150 }
 }
 
-/// What is given up has this long: the longest limit of the port is that of a request's body.
+/// Deadline for the member to close a slow connection. The port's longest timeout is the one for a request body.
 const GIVEN_UP_MAX: Duration = Duration::from_secs(45);
 
-/// No request of a client that behaves takes longer meanwhile: it does not wait until those that are
-/// silent have gone, which have 10 s.
+/// Deadline for a well-behaved client's request meanwhile. It must not wait for the idle connections' 10 s timeout.
 const ANSWER_MAX: Duration = Duration::from_secs(9);
 
 async fn still_serves(client: &Client) {
@@ -35,7 +34,7 @@ async fn open(address: &str, opening: &[u8]) -> TcpStream {
     stream
 }
 
-/// Sends a byte more when it still can; false when the member has hung up.
+/// Sends one more byte. Returns false if the member has closed the connection.
 async fn dribble(stream: &mut TcpStream, byte: u8) -> bool {
     let mut answer = [0; 1024];
     match tokio::time::timeout(Duration::from_millis(1), stream.read(&mut answer)).await {
@@ -63,7 +62,7 @@ pub async fn silent_and_slow(server: Server) {
         slow.push((open(&address, b"GET /vers").await, b'i'));
     }
     still_serves(&client).await;
-    // All of those that dribble are cut off, however busy they look, and nobody waits for them.
+    // All slow senders are disconnected although they keep sending, and they delay no other client.
     eventually_within(GIVEN_UP_MAX, "slow clients are cut off", async || {
         let mut open = Vec::new();
         for (mut stream, byte) in slow.drain(..) {
@@ -105,7 +104,7 @@ pub async fn a_port_scan(server: Server) {
     for round in 0..connections() / 5 {
         for probe in probes {
             let mut stream = TcpStream::connect(&address).await.unwrap();
-            // The member may hang up in the middle of it.
+            // The member may close the connection before the write completes.
             let _ = stream.write_all(probe).await;
             let mut noise = vec![0; 1 + round % 97];
             rand::rng().fill_bytes(&mut noise);

@@ -1,4 +1,4 @@
-//! Answers that go on, and answers that are long.
+//! Streamed responses and large responses.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ async fn one(server: &Server) -> (Cluster, String) {
     (cluster, address)
 }
 
-/// What `/metrics` says under this name.
+/// The value of this metric in `/metrics`.
 async fn metric(address: &str, name: &str) -> Option<f64> {
     let page = fetch(WebRequest::get(address, "/metrics")).await.ok()?;
     let sample = page.body.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
@@ -28,7 +28,7 @@ async fn watchers(address: &str) -> Option<f64> {
     metric(address, "etcd_debugging_mvcc_watcher_total").await
 }
 
-/// A body that is sent in chunks while the answer is read.
+/// The request body is sent in chunks while the response is being read.
 pub async fn a_watch_goes_on(server: Server) {
     let (cluster, address) = one(&server).await;
     let mut stream = TcpStream::connect(&address).await.unwrap();
@@ -87,7 +87,7 @@ pub async fn a_client_that_left(server: Server) {
         .await;
 }
 
-/// A watcher that stops reading is held back at its socket; what it missed it gets afterwards.
+/// A watcher that stops reading gets backpressure from its socket, and receives the missed events later.
 pub async fn a_slow_reader(server: Server) {
     let (cluster, address) = one(&server).await;
     let mut slow = Stream::open(&address, "watch", r#"{"create_request":{"key":"YQ=="}}"#).await;
@@ -99,8 +99,7 @@ pub async fn a_slow_reader(server: Server) {
         let put = pb::PutRequest { key: "a".into(), value: value.clone(), ..Default::default() };
         client.put(put).await.unwrap();
     }
-    // 60 MiB of values are 80 MiB of JSON: none of it may wait in memory beyond what the store
-    // itself keeps of them.
+    // 60 MiB of values are 80 MiB of JSON, which must not be buffered in addition to what the store itself keeps.
     let grown = resident(&address).await.saturating_sub(before);
     let kept = post(&address, "kv/range", r#"{"key":"YQ=="}"#).await;
     assert_eq!(parsed(&kept)["kvs"][0]["version"], "60");
@@ -120,7 +119,7 @@ async fn resident(address: &str) -> u64 {
     metric(address, "process_resident_memory_bytes").await.unwrap() as u64
 }
 
-/// 2000 rows of some size: the answer is more than any piece it is made in.
+/// 2000 rows make a response that is larger than any single chunk.
 pub async fn a_large_answer(server: Server) {
     let (cluster, address) = one(&server).await;
     let client = cluster.client();

@@ -14,7 +14,7 @@ const HELD_BACK: &str = "disable, update-state, stop";
 
 pub fn add(suite: &mut Suite) {
     suite.case("beside_etcd_a_new_service_is_neither_enabled_nor_started", missing(), installs);
-    suite.case("an_upgrade_holds_back_only_a_service_that_waits_for_a_port", missing(), upgrades);
+    suite.case("upgrade_disables_only_a_service_whose_port_is_taken", missing(), upgrades);
 }
 
 async fn installs() {

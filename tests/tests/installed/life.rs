@@ -1,4 +1,4 @@
-//! One package, from its installation to its end.
+//! The package's life cycle, from installation to removal.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -36,7 +36,7 @@ async fn keeps_data() {
     client.put(put).await.unwrap();
     assert!(service.stop().await.success());
 
-    // Over itself, as an upgrade does it.
+    // Reinstall over the existing package, as an upgrade does.
     system.install();
     assert_eq!(fs::read_to_string(system.path(SETTINGS)).unwrap(), settings);
     let self_healing = settings.replace("#self-healing: true", "self-healing: true");
@@ -78,21 +78,21 @@ async fn leaves_nothing() {
     assert!(!said.contains(DATA) && !system.path(DATA).exists(), "{said}");
 }
 
-/// What the unit file describes, run as a service manager without its sandbox would.
+/// The unit file's command, run as systemd would run it but without sandboxing.
 struct Service {
     process: Child,
-    /// Its end of what the member tells it.
+    /// Receives the member's `sd_notify` messages.
     manager: UnixDatagram,
 }
 
 impl Service {
-    /// Starts it and waits until it says that it is ready.
+    /// Starts the service and waits until it reports readiness.
     async fn start(system: &System) -> Self {
         let unit = system.path("lib/systemd/system/quorate.service");
         let unit = fs::read_to_string(unit).unwrap();
         let setting = |name| unit.lines().find_map(|line| line.strip_prefix(name)).unwrap();
         let address = system.path("run/notify.sock");
-        // Left by the start before.
+        // Remove the socket of the previous start.
         let _ = fs::remove_file(&address);
         let manager = UnixDatagram::bind(&address).unwrap();
         manager.set_nonblocking(true).unwrap();
@@ -111,16 +111,16 @@ impl Service {
         service
     }
 
-    /// SIGTERM, and how it ends.
+    /// Sends SIGTERM and returns the exit status.
     async fn stop(&mut self) -> ExitStatus {
         kill_process(Pid::from_child(&self.process), Signal::TERM).unwrap();
-        eventually("the member ends", async || self.process.try_wait().unwrap()).await
+        eventually("the member exits", async || self.process.try_wait().unwrap()).await
     }
 }
 
 impl Drop for Service {
     fn drop(&mut self) {
-        // Refused when it has ended.
+        // Fails if the process has already exited.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }

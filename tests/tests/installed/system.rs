@@ -1,5 +1,4 @@
-//! A root directory with as little in it as dpkg, the package's scripts and the member can do with: no
-//! service manager, no /proc, no /dev.
+//! A minimal root directory for dpkg, the package's scripts and the member: no service manager, no /proc, no /dev.
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
@@ -16,13 +15,13 @@ const PACKAGE: &str = "QUORATE_TEST_PACKAGE";
 const PROGRAMS: [&str; 9] =
     ["getent", "grep", "groupadd", "id", "install", "rmdir", "setpriv", "sh", "useradd"];
 
-/// What the package depends on: here as the machine has it.
+/// The package's dependencies, copied from the host.
 const DEPENDENCIES: [&str; 3] = ["libc6", "libgcc-s1", "passwd"];
 
-/// Where programs are, also of those that are not on everybody's PATH.
+/// Directories to search for programs, including those not on an ordinary user's PATH.
 const FOLDERS: [&str; 4] = ["/usr/bin", "/usr/sbin", "/bin", "/sbin"];
 
-/// Folders of /usr that every Debian has at the top as well.
+/// Directories of /usr that Debian also links at the top level.
 const MERGED: [&str; 4] = ["bin", "lib", "lib64", "sbin"];
 
 /// Why no package can be installed here, if so.
@@ -38,7 +37,7 @@ pub fn missing() -> Option<String> {
     (!is_named).then(|| format!("no package in {PACKAGE}; cargo xtask test makes one"))
 }
 
-/// An empty system; gone when dropped.
+/// A minimal root directory, removed when dropped.
 pub struct System {
     root: TempDir,
 }
@@ -67,15 +66,15 @@ impl System {
         system
     }
 
-    /// A place in it, without a slash in front.
+    /// Resolves a relative path inside this root.
     pub fn path(&self, path: &str) -> PathBuf {
         self.root.path().join(path)
     }
 
-    /// dpkg, working on this system; what it said.
+    /// Runs dpkg on this root and returns its output.
     pub fn dpkg(&self, action: &str, what: &str) -> String {
         let mut command = Command::new("dpkg");
-        // Its log would be the machine's.
+        // Otherwise dpkg would write to the host's log.
         command.arg(format!("--log={}", self.path("dpkg.log").display()));
         command.arg(format!("--root={}", self.root.path().display()));
         done(command.args([action, what]))
@@ -90,8 +89,8 @@ impl System {
         said
     }
 
-    /// A command line of this system under an account of it, without any variables. It dies with the thread
-    /// that starts it.
+    /// A command that runs inside this root as `account`, with an empty environment. The process is killed when the
+    /// starting thread exits.
     pub fn command(&self, account: &str, line: &str) -> Command {
         let mut command = Command::new(program("chroot").unwrap());
         let own = ["setpriv", "--clear-groups", "--pdeathsig=KILL"];
@@ -118,7 +117,7 @@ fn program(name: &str) -> Option<PathBuf> {
     FOLDERS.iter().map(|folder| Path::new(folder).join(name)).find(|path| path.is_file())
 }
 
-/// Runs it to its end; what it printed. A failure is one of the test.
+/// Runs a command that must succeed, and returns its output.
 fn done(command: &mut Command) -> String {
     let Output { status, stdout, stderr } = command.output().unwrap();
     let errors = String::from_utf8_lossy(&stderr);

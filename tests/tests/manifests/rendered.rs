@@ -68,8 +68,8 @@ impl Rendered {
         &port.unwrap_or_else(|| panic!("no port {name}"))["containerPort"]
     }
 
-    /// As the kubelet expands it: `$(NAME)` only from those above, whose order a patch can change.
-    /// A field of the pod stands as its path.
+    /// The environment as the kubelet expands it: `$(NAME)` sees only earlier variables, and a patch can change their
+    /// order. A field reference is represented by its path.
     pub fn environment(&self) -> BTreeMap<&str, String> {
         let mut known = BTreeMap::<_, String>::new();
         for variable in items(&self.container()["env"]) {
@@ -78,7 +78,7 @@ impl Rendered {
             for (name, value) in &known {
                 text = text.replace(&format!("$({name})"), value);
             }
-            assert!(!text.contains("$("), "{variable} comes before what it names");
+            assert!(!text.contains("$("), "{variable} refers to a variable that is defined later");
             known.insert(variable["name"].as_str().expect("a name"), text);
         }
         known

@@ -1,4 +1,4 @@
-//! What no schema knows: the mistakes by which valid manifests stop a cluster or lose its data.
+//! Checks for mistakes that pass schema validation but would stop a cluster or lose its data.
 
 use std::path::Path;
 use std::process::Command;
@@ -54,7 +54,7 @@ fn probes_never_kill_for_a_lost_quorum(it: &Rendered) {
     assert!(it.container()["lifecycle"].is_null(), "a stop changes no membership");
 }
 
-/// The Pod Security Standard of that name.
+/// Checks the "restricted" Pod Security Standard.
 fn the_pod_is_restricted(it: &Rendered) {
     let (pod, container) = (&it.pod()["securityContext"], &it.container()["securityContext"]);
     assert_eq!(pod["runAsNonRoot"], true);

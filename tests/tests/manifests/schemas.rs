@@ -19,7 +19,7 @@ pub fn validate() {
     let rendered = CLUSTERS.into_iter().chain([DISCOVERY]).flat_map(|it| Rendered::new(it).objects);
     let objects = Vec::from_iter(rendered.map(|it| it.to_string()).collect::<BTreeSet<_>>());
     let text = objects.join("\n---\n");
-    // It only warns of an unknown kind, and takes an older schema for an unknown version.
+    // The validator only warns about an unknown kind, and falls back to an older schema for an unknown version.
     let said = report(&text, MINORS);
     for minor in MINORS {
         let version = format!("against version 1.{minor}");

@@ -1,4 +1,4 @@
-//! What is written to a source, and a comparison that owes nothing to the tool's own.
+//! Test data for a source cluster, and a comparison that is independent of the tool's own.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub fn txn(requests: impl IntoIterator<Item = pb::Request>) -> pb::TxnRequest {
     pb::TxnRequest { success, ..Default::default() }
 }
 
-/// One revision.
+/// Applies the requests in one transaction, and so in one revision.
 pub async fn write(client: &Client, requests: impl IntoIterator<Item = pb::Request>) {
     client.txn(txn(requests)).await.unwrap();
 }
@@ -36,7 +36,7 @@ pub async fn grant(client: &Client, ttl: i64) -> i64 {
     client.lease_grant(pb::LeaseGrantRequest { ttl, id: 0 }).await.unwrap().id
 }
 
-/// Some hundred revisions by concurrent clients, in which keys come, change and go again.
+/// Concurrent clients create, update and delete keys over a few hundred revisions.
 pub async fn churn(client: &Client) {
     let writers = (0..16).map(async |writer| {
         for round in 0..15 {
@@ -62,7 +62,7 @@ pub async fn reaches(cluster: &Cluster, wanted: i64) {
     eventually_within(Duration::from_secs(120), "the revision is reached", has).await;
 }
 
-/// Keys, every event after `since`, leases, users and roles.
+/// Compares keys, every event after `since`, leases, users and roles.
 pub async fn assert_same(one: &Cluster, other: &Cluster, since: i64) {
     assert_eq!(revision(one).await, revision(other).await);
     let all = pb::RangeRequest { key: "\0".into(), range_end: "\0".into(), ..Default::default() };
@@ -73,7 +73,7 @@ pub async fn assert_same(one: &Cluster, other: &Cluster, since: i64) {
     assert_eq!(users_and_roles(one, "").await, users_and_roles(other, "").await);
 }
 
-/// As they are printed for who logs in with these flags.
+/// Users and roles as printed for a client that logs in with these flags.
 pub async fn users_and_roles(cluster: &Cluster, login: &str) -> String {
     let mut all = String::new();
     for kind in ["user", "role"] {

@@ -6,7 +6,7 @@ use quorate_tests::{Cluster, Server, Shape, eventually, pb};
 use crate::contents::{assert_same, churn, grant, put, reaches, revision, write};
 use crate::tool::{Run, seeded, single, start};
 
-/// Into three members that run already and are empty.
+/// The target is three members that are already running and empty.
 pub async fn killed(ours: Server) {
     let mut source = Cluster::start(Server::references().first().unwrap_or(&ours), single()).await;
     let mut target = Cluster::start(&ours, Shape::of(3)).await;
@@ -42,10 +42,10 @@ pub async fn leases(ours: Server) {
     drop(run);
     start(&mut target).await;
 
-    // No tool has ever reached the target: the snapshot alone holds its leases.
+    // The tool has never connected to the target, so only the snapshot can have suspended lease expiry.
     let id = grant(&target.client(), 2).await;
     let member = &target.members[0];
-    eventually("its time is up", async || member.log().find("no lease expires")).await;
+    eventually("the lease's TTL has passed", async || member.log().find("no lease expires")).await;
     let lease =
         member.client().lease_time_to_live(pb::LeaseTimeToLiveRequest { id, keys: false }).await;
     assert_eq!(lease.unwrap().granted_ttl, 2);

@@ -28,7 +28,7 @@ fn main() -> ExitCode {
         None,
         interruptions::leases,
     );
-    suite.on_ours("what_is_no_copy_is_not_written_to", None, refusals::targets);
+    suite.on_ours("target_that_is_not_a_copy_of_the_source_is_rejected", None, refusals::targets);
     suite.on_ours("unusable_snapshot_files_are_refused", None, refusals::files);
     let name = "the_storage_version_of_a_stopped_etcd_is_set";
     suite.on_each(name, storage_version::up_and_down);

@@ -1,4 +1,4 @@
-//! From a snapshot on, with every kind of revision, and the same way back.
+//! Migrates from a snapshot with every kind of revision, and back again.
 
 use futures::future::join_all;
 use quorate_tests::{Client, Cluster, Server, pb};
@@ -23,7 +23,7 @@ async fn migrate(source: &Cluster, server: &Server, meanwhile: &str) -> Cluster 
     let client = source.client();
     let (mut target, mut run) = seeded(source, server).await;
     churn(&client).await;
-    // Puts alone, some of one key: what etcd is sent in any order.
+    // Plain puts, some to the same key: the tool may send these to etcd in any order.
     join_all((0..300).map(|n| write(&client, [put(&format!("hot/{}", n % 7), 0)]))).await;
     awkward(&client).await;
     start(&mut target).await;

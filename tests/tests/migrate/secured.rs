@@ -1,4 +1,4 @@
-//! Each side has its own way in.
+//! Source and target have different credentials and TLS settings.
 
 use quorate_tests::{Certificates, Cluster, Port, Server};
 

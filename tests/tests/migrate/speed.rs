@@ -8,7 +8,7 @@ use quorate_tests::{Cluster, Server};
 use crate::contents::{put, reaches, revision, write};
 use crate::tool::{Run, seeded, single, start};
 
-/// Single puts that the source takes between the snapshot and the replay, and the clients that make them.
+/// The number of puts to the source between the snapshot and the replay, and the number of clients that send them.
 const BACKLOG: usize = 20_000;
 const CLIENTS: usize = 100;
 

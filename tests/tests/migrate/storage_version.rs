@@ -20,7 +20,7 @@ pub async fn up_and_down(server: Server) {
     }
     set(&cluster, "3.6").fails("in use").await;
     cluster.members[0].terminate();
-    eventually("it stops", async || cluster.members[0].exited()).await;
+    eventually("the member exits", async || cluster.members[0].exited()).await;
     if !server.at_least(3, 5) {
         return set(&cluster, "3.6").fails("no known storage version").await;
     }

@@ -42,27 +42,27 @@ impl Run {
         Self { child: command.spawn().unwrap(), output }
     }
 
-    /// Waits until it has printed this.
+    /// Waits until the tool has printed this text.
     pub async fn says(&mut self, text: &str) {
         eventually_within(PATIENCE, text, async || {
             let has_ended = self.child.try_wait().unwrap().is_some();
             let has_said = self.said().contains(text);
-            assert!(has_said || !has_ended, "ended without saying {text:?}");
+            assert!(has_said || !has_ended, "the tool exited without printing {text:?}");
             has_said.then_some(())
         })
         .await;
     }
 
-    /// Waits for its success, and gives what it printed.
+    /// Waits for the tool to succeed and returns its output.
     pub async fn succeeds(mut self) -> String {
-        assert!(self.ends().await, "it failed");
+        assert!(self.ends().await, "the tool failed");
         self.said()
     }
 
-    /// Waits for its failure with this text.
+    /// Waits for the tool to fail with this text.
     pub async fn fails(mut self, text: &str) {
         self.says(text).await;
-        assert!(!self.ends().await, "it succeeded");
+        assert!(!self.ends().await, "the tool succeeded unexpectedly");
     }
 
     async fn ends(&mut self) -> bool {
@@ -91,7 +91,7 @@ pub async fn ctl(cluster: &Cluster, lines: &str) -> String {
     said
 }
 
-/// One member with cheap passwords.
+/// One member with a low bcrypt cost.
 pub fn single() -> Shape {
     Shape::of(1).flag("--bcrypt-cost=4")
 }

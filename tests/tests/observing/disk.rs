@@ -1,4 +1,4 @@
-//! A log on a disk of its own.
+//! `--wal-dir`, and sockets inside the data directory.
 
 use std::fs;
 use std::time::Duration;
@@ -9,14 +9,14 @@ use crate::put;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(
-        "a_log_directory_of_its_own_is_used_and_not_exchanged",
+        "separate_wal_dir_is_used_and_cannot_be_swapped",
         None,
         a_log_directory_of_its_own,
     );
     suite.on_ours("sockets_may_be_in_a_new_data_directory", None, sockets_in_the_data_directory);
 }
 
-/// They are opened before the directory is looked at, and before there is one.
+/// Sockets are opened before the data directory is inspected or even exists.
 async fn sockets_in_the_data_directory(server: Server) {
     let mut cluster = Cluster::prepare(&server, Shape::of(1));
     let member = &mut cluster.members[0];
@@ -43,7 +43,7 @@ async fn a_log_directory_of_its_own(server: Server) {
     assert_eq!(logs.len(), 1, "{logs:?}");
     assert!(fs::read_dir(logs[0].path()).unwrap().count() > 0);
 
-    // What was acknowledged is only in the log yet.
+    // At this point the acknowledged write is only in the WAL.
     cluster.members[0].kill();
     cluster.members[0].start();
     cluster.members[0].ready().await;

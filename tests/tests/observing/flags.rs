@@ -1,4 +1,4 @@
-//! Flags against real etcd's.
+//! Compares Quorate's flags with etcd's.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -6,7 +6,7 @@ use std::process::Command;
 use quorate_tests::{Server, Suite};
 
 pub fn add(suite: &mut Suite) {
-    let name = "every_flag_of_its_help_is_in_ours";
+    let name = "every_flag_in_etcds_help_is_in_ours";
     suite.on_references(name, |_| None, |etcd| async move { every_flag_is_in_ours(&etcd) });
 }
 

@@ -9,13 +9,13 @@ use serde_json::Value;
 use crate::put;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("every_line_is_an_object_with_zaps_keys", every_line_is_an_object);
-    suite.on_ours("a_slow_request_says_where_its_time_went", None, a_slow_request_says_so);
-    suite.on_ours("a_slow_batch_is_told_in_etcds_words", None, a_slow_batch_is_told);
-    suite.on_ours("a_full_log_file_is_put_aside", None, a_full_log_file_is_put_aside);
+    suite.on_each("every_log_line_is_json_with_zaps_keys", every_line_is_an_object);
+    suite.on_ours("slow_request_is_logged_with_a_time_breakdown", None, a_slow_request_says_so);
+    suite.on_ours("slow_apply_is_logged_with_etcds_message", None, a_slow_batch_is_told);
+    suite.on_ours("full_log_file_is_rotated", None, full_log_file_is_rotated);
 }
 
-/// Lines that are objects; etcd's own dependencies write some that are not.
+/// The lines that are JSON objects; etcd's dependencies also write other lines.
 fn objects(log: &str) -> Vec<Value> {
     log.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
 }
@@ -89,14 +89,14 @@ async fn a_slow_batch_is_told(server: Server) {
     assert!(lines[0]["took"].is_string() && lines[0]["expected-duration"] == "1ns", "{lines:?}");
 }
 
-/// Files of a directory that were put aside and compressed.
+/// Counts the rotated, compressed log files in a directory.
 fn compressed(directory: &Path) -> usize {
     let entries = fs::read_dir(directory).unwrap();
     let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
     names.filter(|name| name.starts_with("q-") && name.ends_with(".log.gz")).count()
 }
 
-async fn a_full_log_file_is_put_aside(server: Server) {
+async fn full_log_file_is_rotated(server: Server) {
     let directory = tempfile::Builder::new().prefix("quorate-test-").tempdir().unwrap();
     let file = directory.path().join("q.log");
     // As if an earlier process had filled it.

@@ -1,4 +1,4 @@
-//! The page against real etcd's.
+//! Compares `/metrics` with etcd's.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,16 +6,16 @@ use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch
 
 use crate::put;
 
-/// Go's own, and those of its library.
+/// Prefixes of the Go runtime's and the Go Prometheus client's metrics.
 const GOS: [&str; 2] = ["go_", "promhttp_"];
 
 const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/metrics.md");
 
 pub fn add(suite: &mut Suite) {
-    let name = "kinds_labels_and_buckets_are_the_same";
-    suite.on_references(name, |_| None, kinds_labels_and_buckets_are_the_same);
-    suite.on_references("every_name_is_documented", |_| None, every_name_is_documented);
-    suite.on_ours("three_members_show_each_other", None, three_members_show_each_other);
+    let name = "metric_types_labels_and_buckets_match_etcd";
+    suite.on_references(name, |_| None, metric_types_labels_and_buckets_match_etcd);
+    suite.on_references("every_metric_is_documented", |_| None, every_metric_is_documented);
+    suite.on_ours("three_members_export_peer_metrics", None, three_members_export_peer_metrics);
 }
 
 /// A metric of a page.
@@ -64,7 +64,7 @@ fn parse(page: &str) -> BTreeMap<String, Metric> {
     metrics
 }
 
-async fn kinds_labels_and_buckets_are_the_same(etcd: Server) {
+async fn metric_types_labels_and_buckets_match_etcd(etcd: Server) {
     let theirs = metrics_of(&etcd).await;
     let ours = metrics_of(&Server::ours().unwrap()).await;
     let mut compared = 0;
@@ -72,7 +72,7 @@ async fn kinds_labels_and_buckets_are_the_same(etcd: Server) {
         let Some(our) = ours.get(name) else { continue };
         compared += 1;
         assert_eq!(our.kind, their.kind, "{name}");
-        // One that has no series yet shows no labels.
+        // A metric without any series shows no labels.
         if !our.labels.is_empty() && !their.labels.is_empty() {
             assert_eq!(our.labels, their.labels, "{name}");
         }
@@ -83,7 +83,7 @@ async fn kinds_labels_and_buckets_are_the_same(etcd: Server) {
     assert!(compared >= 50, "only {compared} names in common");
 }
 
-async fn every_name_is_documented(etcd: Server) {
+async fn every_metric_is_documented(etcd: Server) {
     let document = std::fs::read_to_string(DOCUMENT).unwrap();
     for name in metrics_of(&etcd).await.into_keys() {
         if GOS.iter().any(|prefix| name.starts_with(prefix)) {
@@ -93,7 +93,7 @@ async fn every_name_is_documented(etcd: Server) {
     }
 }
 
-async fn three_members_show_each_other(server: Server) {
+async fn three_members_export_peer_metrics(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(3)).await;
     put(&cluster, "a", "1").await;
     let leader = cluster.leader().await;

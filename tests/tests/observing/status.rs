@@ -1,4 +1,4 @@
-//! The status page: three members, one of them gone, no majority; and as a browser shows it.
+//! The status page with all members up, with one down and without a quorum, and as a browser renders it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,14 +7,14 @@ use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch
 
 use crate::put;
 
-/// Names of the browser; without one its case is skipped by name.
+/// Browser binaries to look for. Without one, the browser test is skipped.
 const BROWSERS: [&str; 3] = ["chromium", "chromium-browser", "google-chrome"];
 
-/// How long it may take, seconds.
+/// Timeout for the browser, in seconds.
 const BROWSER_S_MAX: &str = "60";
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("the_status_page_says_who_is_missed", None, the_status_page_says_who_is_missed);
+    suite.on_ours("status_page_names_unreachable_members", None, status_page_names_unreachable_members);
     let skipped = browser().is_none().then(|| "no chromium on the PATH".to_owned());
     suite.on_ours("a_browser_shows_the_status_page", skipped, a_browser_shows_the_status_page);
 }
@@ -24,7 +24,7 @@ async fn page(cluster: &Cluster, member: usize) -> String {
     fetch(WebRequest::get(&address, "/status/")).await.unwrap().body
 }
 
-async fn the_status_page_says_who_is_missed(server: Server) {
+async fn status_page_names_unreachable_members(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(3)).await;
     put(&cluster, "a", "1").await;
     let shows = async |cluster: &Cluster, member, texts: &[&str]| {
@@ -46,7 +46,7 @@ async fn the_status_page_says_who_is_missed(server: Server) {
     shows(&cluster, 0, &["<h2>Down</h2>", "no quorum", "none is known"]).await;
 }
 
-/// A browser finds the document that was meant: it drops what it cannot place.
+/// Checks the parsed DOM, because a browser drops malformed markup.
 async fn a_browser_shows_the_status_page(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(1)).await;
     put(&cluster, "a", "1").await;
@@ -57,7 +57,7 @@ async fn a_browser_shows_the_status_page(server: Server) {
     assert!(shown.contains("All is well") && shown.contains("aria-label=\"Writes"), "{shown}");
 }
 
-/// The document as the browser has it after reading.
+/// The DOM after the browser has loaded the page.
 fn dump(browser: &Path, profile: &Path, url: &str) -> String {
     let output = Command::new("timeout")
         .arg(BROWSER_S_MAX)

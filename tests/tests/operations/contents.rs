@@ -1,4 +1,4 @@
-//! Everything that a store holds, to be compared with that of another one.
+//! Captures a store's whole contents for comparison with another store.
 
 use std::path::Path;
 
@@ -10,13 +10,13 @@ use super::snapshot::{BIG_BYTES, all, delete, put, revision, said};
 
 /// Revisions of one key.
 const REWRITES: usize = 1000;
-/// Clients that make them.
+/// Concurrent clients that write those revisions.
 const WRITERS: usize = 50;
 
-/// What clients can find out.
+/// Everything that clients can observe in a store.
 #[derive(PartialEq)]
 pub struct Contents {
-    /// The newest.
+    /// The current revision.
     pub revision: i64,
     /// All keys at some revisions.
     keys: Vec<(i64, Vec<pb::KeyValue>)>,
@@ -27,7 +27,7 @@ pub struct Contents {
 }
 
 impl Contents {
-    /// Reads them, at `oldest` and every few revisions after.
+    /// Reads the contents at revision `oldest` and at every few revisions after it.
     pub async fn of(client: &Client, url: &str, oldest: i64) -> Self {
         Self::up_to(client, url, oldest, revision(client).await).await
     }
@@ -53,7 +53,7 @@ impl Contents {
         Self { revision, keys, leases, users }
     }
 
-    /// Names the first thing that differs.
+    /// Panics with the first difference.
     pub fn assert_same(&self, other: &Self) {
         assert_eq!(self.revision, other.revision);
         assert_eq!(self.users, other.users);
@@ -70,7 +70,7 @@ async fn ctl(url: &str, line: &str) -> String {
     said(&etcdctl().expect("skipped without it"), &args).await
 }
 
-/// Writes some of everything; the last is a deletion. Returns the compacted revision.
+/// Writes every kind of data, ending with a deletion. Returns the compacted revision.
 pub async fn fill(client: &Client, url: &str) -> i64 {
     let mut writers = JoinSet::new();
     for number in 0..WRITERS {
@@ -130,7 +130,7 @@ async fn put_many(client: &Client) {
     }
 }
 
-/// What is in a directory; nothing where there is none.
+/// The entries of a directory; empty if the directory does not exist.
 pub fn names(directory: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(directory).into_iter().flatten();
     let mut names: Vec<String> =

@@ -1,4 +1,4 @@
-//! A database that was changed behind the member's back.
+//! Detection of silent database corruption, and the CORRUPT alarm.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -17,7 +17,7 @@ async fn put(client: &Client, key: &str, value: &str) -> i64 {
         value: value.to_owned().into(),
         ..Default::default()
     };
-    eventually(&format!("a put of {key}"), async || client.put(request.clone()).await.ok())
+    eventually(&format!("a put of {key} succeeds"), async || client.put(request.clone()).await.ok())
         .await
         .header
         .unwrap()
@@ -43,8 +43,8 @@ fn database(member: &Member) -> PathBuf {
         .expect("a database")
 }
 
-/// Stops the member, changes the last byte of the value written at a revision, as a bit that
-/// flipped in a row that has no checksum yet, and starts it again.
+/// Stops the member, changes the last byte of the value written at `revision`, and restarts the member. This simulates
+/// a bit flip in a row that has no checksum yet.
 async fn damage(member: &mut Member, revision: i64) {
     stop(member).await;
     let connection = Connection::open(database(member)).unwrap();
@@ -81,7 +81,7 @@ async fn corrupt_members(client: &Client) -> Vec<u64> {
 }
 
 async fn named(client: &Client, ids: &[u64]) {
-    eventually("the alarm", async || (corrupt_members(client).await == ids).then_some(())).await;
+    eventually("the CORRUPT alarm is raised", async || (corrupt_members(client).await == ids).then_some(())).await;
 }
 
 async fn refuses(client: &Client) {
@@ -125,7 +125,7 @@ pub async fn follower(server: Server) {
     assert_eq!(status, 503);
     assert!(body.contains("[-]data_corruption failed: alarm activated: CORRUPT"), "{body}");
 
-    // The others go on, and a load balancer leaves them in.
+    // The other members keep serving and stay healthy for a load balancer.
     for (index, member) in
         cluster.members.iter().enumerate().filter(|(index, _)| *index != follower)
     {
@@ -138,10 +138,10 @@ pub async fn follower(server: Server) {
         assert_eq!(status, 200, "{body}");
     }
 
-    // The alarm outlives a restart, and goes when an operator takes it back.
+    // The alarm survives a restart, until an operator clears it.
     stop(&mut cluster.members[follower]).await;
     cluster.members[follower].start();
-    eventually("the fence after a restart", async || {
+    eventually("the member is still fenced after a restart", async || {
         let status =
             client.range(pb::RangeRequest { serializable: true, ..get("k1") }).await.err()?;
         (status.code() == Code::DataLoss).then_some(())
@@ -149,7 +149,7 @@ pub async fn follower(server: Server) {
     .await;
 }
 
-/// It has what was acknowledged last and the only other member left has not.
+/// The corrupt member has the last acknowledged write, and the only other live member does not.
 pub async fn needed(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;
     fill(&cluster.client(), 20).await;
@@ -202,7 +202,7 @@ pub async fn no_snapshot(server: Server) {
     assert_eq!(found.kvs[0].value, "value");
 }
 
-/// Two differ, and the one that could say who is right is on its way.
+/// Two members disagree while the third, which could break the tie, is restarting.
 pub async fn third_restarts(server: Server) {
     let mut cluster = Cluster::start(&server, checked_often()).await;
     fill(&cluster.client(), 20).await;
@@ -226,11 +226,11 @@ pub async fn leader(server: Server) {
     let victim = cluster.follower().await;
     let client = cluster.members[victim].client();
     let corrupt = id(&client).await;
-    // Before anybody compares: it is stopped, damaged, and made the leader as soon as it is back.
+    // Before the next hash check, the member is stopped, damaged, restarted and made leader.
     damage(&mut cluster.members[victim], 7).await;
     let leader = cluster.leader().await;
     let target = pb::MoveLeaderRequest { target_id: corrupt };
-    // It may have been found out and fenced already; then it does not stand, or gives it back.
+    // The member may already be fenced; then it does not campaign, or transfers leadership back.
     let _ = cluster.members[leader].client().move_leader(target).await;
     named(&client, &[corrupt]).await;
     eventually("another leader", async || {
@@ -270,7 +270,7 @@ pub async fn nobody_knows(server: Server) {
         named(&client, &[0]).await;
         refuses(&client).await;
     }
-    // As in etcd an operator who knows better takes it back; the next comparison raises it again.
+    // As in etcd, an operator can clear the alarm. The next hash check raises it again.
     let take_back = pb::AlarmRequest { action: 2, member_id: 0, alarm: CORRUPT };
     cluster.client().alarm(take_back).await.unwrap();
     named(&cluster.client(), &[0]).await;
@@ -281,7 +281,7 @@ pub async fn initial_check(server: Server) {
     let mut cluster = Cluster::start(&server, shape).await;
     fill(&cluster.client(), 20).await;
     let follower = cluster.follower().await;
-    // One that holds what the others hold starts with the check.
+    // An uncorrupted member passes the initial corruption check.
     stop(&mut cluster.members[follower]).await;
     cluster.members[follower].start();
     cluster.members[follower].ready().await;

@@ -1,4 +1,4 @@
-//! The database that a member of etcd leaves behind is read as etcd showed it.
+//! Reading a stopped etcd's database file yields the same data that etcd served.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -14,11 +14,11 @@ type Versions = BTreeMap<Bytes, pb::KeyValue>;
 
 /// etcd's limit of operations in one transaction is 128.
 const PUTS_AT_ONCE: usize = 100;
-/// Bytes of the key of a deletion: revision and mark.
+/// Length of a tombstone's key: the revision plus a marker byte.
 const TOMBSTONE_BYTES: usize = 18;
 
 pub fn cases(suite: &mut Suite) {
-    suite.on_references("its_database_is_read_pair_by_pair", |_| None, read);
+    suite.on_references("etcd_database_file_is_read_key_by_key", |_| None, read);
 }
 
 async fn put(client: &Client, keys: Range<usize>, value_bytes: usize, lease: i64) {
@@ -64,7 +64,7 @@ async fn shown(client: &Client) -> Versions {
     found.into_iter().map(|version| (version.key.clone(), version)).collect()
 }
 
-/// What is left when all of history has been played.
+/// The live keys after replaying the file's whole history.
 fn stored(reader: &Reader) -> Versions {
     let mut versions = Versions::new();
     for pair in reader.bucket(b"key").unwrap().expect("etcd makes it") {

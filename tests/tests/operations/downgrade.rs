@@ -1,4 +1,4 @@
-//! Downgrade: what may be asked, and what follows.
+//! The Downgrade RPC: its responses, and its effect on the cluster version.
 
 use quorate_tests::{Client, Cluster, Server, Shape, WebRequest, eventually, fetch, pb};
 use tonic::Code;
@@ -32,7 +32,7 @@ pub async fn answers(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(1)).await;
     let client = cluster.client();
     let (own, below) = versions(&server);
-    // The answer had a patch level until 3.6.
+    // Before 3.6 the response included a patch version.
     let own_told = if server.at_least(3, 6) { own.clone() } else { format!("{own}.0") };
     // etcd decides its cluster version some seconds after it has a leader.
     eventually("the cluster version", async || ask(&client, VALIDATE, &below).await.ok()).await;
@@ -55,7 +55,7 @@ pub async fn answers(server: Server) {
     assert_eq!(ask(&client, VALIDATE, &format!("{below}.9")).await, Ok(own_told.clone()));
 
     if !server.at_least(3, 6) {
-        // There enabling is applied and never answered: the call was not finished in 3.5.
+        // etcd 3.5 applies ENABLE but never responds: its implementation was incomplete.
         return;
     }
     assert_eq!(ask(&client, ENABLE, &below).await, Ok(own_told.clone()));
@@ -93,7 +93,7 @@ pub async fn versions_follow(server: Server) {
     ask(&cluster.client(), ENABLE, &below).await.unwrap();
     agreed(&cluster, &below).await;
     let in_process = refused(Code::FailedPrecondition, "cluster has a downgrade job in progress");
-    // One below the version that the cluster has now is the only one that gets so far.
+    // Only a target one minor version below the current cluster version passes validation.
     let next = format!("{}.{}", server.version.major, server.version.minor - 2);
     assert_eq!(ask(&cluster.client(), VALIDATE, &next).await, in_process);
     for client in cluster.clients() {
@@ -103,7 +103,7 @@ pub async fn versions_follow(server: Server) {
         assert_eq!(status.storage_version, below);
     }
 
-    // It is part of the replicated state: a restart keeps it, a new leader goes on with it.
+    // The downgrade is replicated state: it survives a restart, and a new leader continues it.
     let leader = cluster.leader().await;
     cluster.members[leader].kill();
     cluster.members[leader].start();

@@ -9,7 +9,7 @@ use super::contents::{Contents, fill, names};
 use super::restore::writes_in;
 use super::snapshot::{BIG_BYTES, all, put, said, save, serves, tool_of, write};
 
-/// A start that is refused ends by then.
+/// Deadline for a member to exit when it refuses to start.
 const LIMIT: Duration = Duration::from_secs(20);
 
 pub async fn killed(ours: Server, reference: Server) {
@@ -20,7 +20,7 @@ pub async fn stopped(ours: Server, reference: Server) {
     goes_on(ours, reference, false).await;
 }
 
-/// Etcd ends right after its last writes, and ours goes on with the flags it had.
+/// etcd stops right after its last writes, and Quorate starts with the same flags and directory.
 async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
     let logs = tempfile::tempdir().unwrap();
     let mut shape = Shape::of(1);
@@ -32,7 +32,7 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
     let oldest = fill(&client, &url).await;
     let before = Contents::of(&client, &url, oldest).await;
     let identity = member(&cluster).await;
-    // The database of a killed one does not have these.
+    // If etcd is killed, these writes are only in its WAL.
     let mut last = before.revision;
     for number in 0..30 {
         last = put(&client, "last", format!("{number}"), 0).await;
@@ -64,10 +64,10 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
         cluster.members[0].kill();
     }
     let left = names(&cluster.members[0].data_dir());
-    let kept = left.iter().find(|name| name.starts_with("member.etcd-")).expect("it is kept");
+    let kept = left.iter().find(|name| name.starts_with("member.etcd-")).expect("etcd's data is archived");
     assert!(left.len() == 2 && left.contains(&"member".to_owned()), "{left:?}");
 
-    // The way back.
+    // Roll back to etcd.
     let data_dir = cluster.members[0].data_dir();
     let back = cluster.directory().join("back");
     std::fs::create_dir(&back).unwrap();

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use quorate_tests::{Client, Cluster, Server, Shape, eventually, pb};
 use tokio::task::JoinSet;
 
-/// The longest a write may take beside a defragmentation: an election is not in it.
+/// The longest that a write may take during defragmentation: too short to hide an election.
 const WRITE_MAX: Duration = Duration::from_secs(6);
 
 async fn write(client: &Client, number: usize) -> Duration {

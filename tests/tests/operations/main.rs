@@ -1,5 +1,5 @@
-//! What operators rely on: corruption is found and kept apart, a way down to the release before,
-//! room that runs out, maintenance under load, backups. Real processes, every wait with a deadline.
+//! Operations with real processes: corruption detection and fencing, downgrade, quota and full disks, maintenance under
+//! load, backup and restore.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -24,30 +24,30 @@ use quorate_tests::{Server, Suite, cannot_mount, etcdctl};
 fn main() -> ExitCode {
     let mut suite = Suite::new();
     suite.on_ours(
-        "a_corrupt_follower_is_named_and_refuses_while_the_others_serve",
+        "corrupt_follower_is_fenced_while_the_others_serve",
         None,
         corruption::follower,
     );
-    suite.on_ours("a_corrupt_leader_gives_leadership_away", None, corruption::leader);
-    suite.on_ours("a_corrupt_member_stands_when_nobody_else_can_win", None, corruption::needed);
+    suite.on_ours("corrupt_leader_transfers_leadership", None, corruption::leader);
+    suite.on_ours("corrupt_member_campaigns_when_no_other_can_win", None, corruption::needed);
     suite.on_ours("a_corrupt_leader_sends_no_snapshot", None, corruption::no_snapshot);
     suite.on_ours(
         "a_member_that_restarts_is_waited_for_when_two_differ",
         None,
         corruption::third_restarts,
     );
-    suite.on_ours("what_a_compaction_left_is_compared_too", None, corruption::after_a_compaction);
-    suite.on_ours("without_a_majority_the_whole_cluster_refuses", None, corruption::nobody_knows);
+    suite.on_ours("hashes_are_compared_after_a_compaction", None, corruption::after_a_compaction);
+    suite.on_ours("without_a_majority_hash_the_whole_cluster_is_fenced", None, corruption::nobody_knows);
     suite.on_ours(
         "a_corrupt_member_does_not_start_with_the_initial_check",
         None,
         corruption::initial_check,
     );
-    suite.on_ours("members_that_hold_the_same_raise_no_alarm", None, corruption::no_false_alarm);
+    suite.on_ours("identical_members_raise_no_alarm", None, corruption::no_false_alarm);
     stored::cases(&mut suite);
-    suite.on_ours("downgrade_answers_as_etcd_does", None, downgrade::answers);
+    suite.on_ours("downgrade_responses_match_etcd", None, downgrade::answers);
     suite.on_references(
-        "downgrade_answers_as_etcd_does",
+        "downgrade_responses_match_etcd",
         |etcd| (!etcd.at_least(3, 5)).then(|| "the Downgrade call came with etcd 3.5".to_owned()),
         downgrade::answers,
     );
@@ -58,14 +58,14 @@ fn main() -> ExitCode {
     );
     suite.on_ours("defragmenting_under_load_blocks_nobody", None, load::defragment);
     suite.on_ours("hashes_agree_while_members_compact_and_write", None, load::hashes);
-    suite.on_ours("without_room_deleting_and_compacting_always_fit", None, room::reserve);
+    suite.on_ours("delete_and_compact_succeed_over_quota", None, room::reserve);
     suite.on_ours(
         "a_small_disk_that_the_member_filled_takes_writes_again_after_a_compaction",
         cannot_mount(),
         small_disk::filled_by_the_member,
     );
     suite.on_ours(
-        "on_a_full_disk_a_member_stops_and_starts_and_goes_on_when_there_is_room",
+        "member_restarts_on_a_full_disk_and_resumes_when_space_is_freed",
         cannot_mount(),
         small_disk::filled_by_others,
     );
@@ -82,8 +82,8 @@ fn main() -> ExitCode {
 }
 
 fn backups(suite: &mut Suite) {
-    suite.on_ours("a_learner_gives_out_backups", None, snapshot::learner);
-    suite.on_ours("a_backup_nobody_waits_for_leaves_nothing", None, snapshot::clients_leave);
+    suite.on_ours("learner_serves_backups", None, snapshot::learner);
+    suite.on_ours("abandoned_backup_leaves_no_files", None, snapshot::clients_leave);
     suite.on_each("a_backup_through_the_gateway_has_the_same_bytes", snapshot::gateway);
     with_etcd(suite, "a_backup_under_load_restores_into", snapshot::under_load);
     with_etcd(suite, "a_backup_of_an_empty_store_restores_into", snapshot::empty);
@@ -93,7 +93,7 @@ fn backups(suite: &mut Suite) {
 }
 
 fn restores(suite: &mut Suite) {
-    // The same as above, the other way round.
+    // The backup cases in the other direction: Quorate restores etcd's backups.
     with_etcd(suite, "restores_a_backup_under_load_of", |ours, etcd| {
         snapshot::under_load(etcd, ours)
     });
@@ -101,16 +101,16 @@ fn restores(suite: &mut Suite) {
     with_etcd(suite, "restores_a_backup_after_compaction_of", |ours, etcd| {
         snapshot::compacted(etcd, ours)
     });
-    with_etcd(suite, "users_log_in_to_it_that_had_been_made_in", restore::users);
+    with_etcd(suite, "users_log_in_after_restoring_a_backup_of", restore::users);
     with_etcd(suite, "restores_all_that_was_in", restore::everything);
-    with_etcd(suite, "tells_of_a_backup_what_the_tool_tells_of", restore::status);
+    with_etcd(suite, "snapshot_status_matches_the_tool_of", restore::status);
     suite.on_ours("members_restored_one_by_one_form_a_cluster", None, restore::three);
     suite.on_ours("a_restore_that_is_killed_leaves_nothing_to_start", None, restore::killed);
     suite.on_ours("a_copied_database_is_restored", None, restore::copied_database);
     suite.on_ours("a_restored_revision_can_be_raised", None, restore::bumped);
-    with_etcd(suite, "others_join_what_was_one_of_three_of", restore::one_of_three);
-    with_etcd(suite, "goes_on_where_was_killed", import::killed);
-    with_etcd(suite, "goes_on_where_was_stopped", import::stopped);
+    with_etcd(suite, "others_join_a_member_restored_from_one_of_three_of", restore::one_of_three);
+    with_etcd(suite, "imports_the_data_dir_of_a_killed", import::killed);
+    with_etcd(suite, "imports_the_data_dir_of_a_stopped", import::stopped);
     with_etcd(suite, "takes_over_at_the_second_start_from", import::interrupted);
     with_etcd(suite, "opens_what_the_tool_restored_for", import::restored);
     with_etcd(suite, "leaves_alone_a_running_or_larger", import::refused);
@@ -130,10 +130,10 @@ fn stopped_members(suite: &mut Suite) {
     });
     with_etcd(suite, "the_tool_finds_v2_keys_of", offline::v2_keys);
     suite.on_ours("the_tool_restores_and_recovers_as_etcdctl", None, offline::as_etcdctl);
-    suite.on_ours("the_tool_begins_nothing_on_a_full_disk", cannot_mount(), offline::full_disk);
+    suite.on_ours("the_tool_refuses_to_start_on_a_full_disk", cannot_mount(), offline::full_disk);
 }
 
-/// A case for every real etcd there is, which takes part in it.
+/// Adds a case that uses both Quorate and etcd, once for every etcd found.
 fn with_etcd<F, R>(suite: &mut Suite, name: &str, body: F)
 where
     F: FnOnce(Server, Server) -> R + Send + Clone + 'static,

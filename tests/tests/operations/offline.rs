@@ -1,4 +1,4 @@
-//! The commands of etcdutl in `quoratectl`, compared with what the member said of itself before it stopped.
+//! etcdutl's commands in `quoratectl`, compared with what the member reported before it stopped.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt, chown, symlink};
@@ -12,10 +12,10 @@ use tokio::process::Command;
 use super::contents::{Contents, fill, names};
 use super::snapshot::{BIG_BYTES, all, delete, put, refusal, said, save, serves, tool_of, write};
 
-/// A member that is told to end has by then.
+/// Deadline for a member to exit after SIGTERM.
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// Our tool under a name.
+/// `quoratectl`, called through a symlink with a given name.
 struct Tool(PathBuf);
 
 impl Tool {
@@ -64,7 +64,7 @@ pub async fn defragmented(ours: Server, server: Server) {
     let (tool, data) = (Tool::named("etcdutl", &ours, &cluster), data_dir(&cluster));
     let (client, url) = (cluster.client(), cluster.members[0].client_url());
     put(&client, "stays", "1", 0).await;
-    // Less than the quarter of a database that our member gives back by itself.
+    // Less than a quarter of the database, so the member does not reclaim the space by itself.
     put(&client, "goes", vec![7; BIG_BYTES / 8], 0).await;
     delete(&client, "goes").await;
     let oldest = fill(&client, &url).await + 1;
@@ -119,7 +119,7 @@ pub async fn buckets(ours: Server, reference: Server) {
     for line in ["role add r", "role grant-permission r write a c", "user add u --no-password"] {
         tool.says(&format!("--endpoints={url} {line}")).await;
     }
-    // Its answer begins as that to HashKV does.
+    // The Hash response starts with the same fields as the HashKV response.
     let hash: pb::HashKvResponse =
         etcd.client().unary("/etcdserverpb.Maintenance/Hash", pb::Empty {}).await.unwrap();
     stop(&mut etcd).await;
@@ -145,7 +145,7 @@ rev={Revision:{Main:3 Sub:0} tombstone:false}, value=[key "b" | val "2\n" | crea
     }
     tool.refuses(&format!("iterate-bucket {data} keys"), "no bucket").await;
 
-    // The same bytes stay in the buckets, under the same owner, also after a run that was killed.
+    // Defragmenting keeps the buckets' contents and the file's owner, even after a killed run.
     let _only_root_may = chown(&database, Some(4711), Some(4712));
     let owner = || fs::metadata(&database).map(|it| (it.uid(), it.gid(), it.mode())).unwrap();
     let before = owner();
@@ -204,7 +204,7 @@ pub async fn v2_keys(ours: Server, reference: Server) {
     }
 }
 
-/// With etcd's default for the directory; `recover` finds the member's program from behind the link too.
+/// Uses etcd's default data directory. `recover` must find the server binary through the symlink too.
 pub async fn as_etcdctl(ours: Server) {
     let mut cluster = Cluster::start_steady(&ours, Shape::of(3)).await;
     let (tool, data) = (Tool::named("etcdctl", &ours, &cluster), data_dir(&cluster));

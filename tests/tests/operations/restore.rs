@@ -1,4 +1,4 @@
-//! `quorate snapshot`: data directories out of backups, and what is told of a backup.
+//! `quorate snapshot`: restoring data directories from backups, and snapshot status.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -14,7 +14,7 @@ use super::snapshot::{
 
 const ROOT: &str = "--user=root:rootpw";
 const TOKEN: &str = "restored";
-/// Members that have to end do by then.
+/// Deadline for a member to exit.
 const LIMIT: Duration = Duration::from_secs(20);
 
 pub async fn everything(ours: Server, reference: Server) {
@@ -30,7 +30,7 @@ pub async fn everything(ours: Server, reference: Server) {
     assert!(client.range(at("a", oldest - 1)).await.is_err(), "it is compacted there");
     assert_eq!(put(&client, "next", "1", 0).await, before.revision + 1);
 
-    // And back.
+    // Restore in the other direction.
     let file = write(&quorate, "back.db", &save(&client).await);
     let again = restored(&reference, &file).await;
     let here = Contents::of(&client, &url, oldest).await;
@@ -68,7 +68,7 @@ pub async fn status(ours: Server, reference: Server) {
         let args = ["snapshot", "status", &file, "-w", format];
         let (here, there) =
             (said(&ours.path, &args).await, said(&tool_of(&reference), &args).await);
-        // Since 3.6 the version is told behind the rest.
+        // Since 3.6 the storage version follows the other fields.
         for (here, there) in here.lines().zip(there.lines()) {
             assert!(here.starts_with(there.trim_end_matches('}')), "{here}\n{there}");
         }
@@ -76,7 +76,7 @@ pub async fn status(ours: Server, reference: Server) {
     }
 }
 
-/// The words for one member of a cluster that is not started yet.
+/// The restore arguments for one member of a cluster that is not started yet.
 fn words(cluster: &Cluster, member: usize, file: &str) -> Vec<String> {
     let listed: Vec<String> = cluster
         .members
@@ -131,7 +131,7 @@ pub async fn three(ours: Server) {
     for number in 0..2 {
         serves(&mut cluster.members[number]).await;
     }
-    // An empty directory is no member of theirs: it could take the place of what was restored.
+    // A member with an empty directory must be rejected: its state could replace the restored data.
     cluster.members[2].start();
     let status = cluster.members[2].ends_within(LIMIT).await;
     let log = cluster.members[2].log();
@@ -169,7 +169,7 @@ pub async fn bumped(ours: Server) {
     joins(&mut cluster).await;
 }
 
-/// The database of one stopped member begins the new cluster, and others join it.
+/// Restores a new cluster from one stopped member's database; other members then join.
 pub async fn one_of_three(ours: Server, reference: Server) {
     let mut etcd = Cluster::start(&reference, Shape::of(3)).await;
     let follower = etcd.follower().await;
@@ -215,7 +215,7 @@ pub async fn copied_database(ours: Server) {
     assert!(all(&cluster.client(), 0).await.kvs == before);
 }
 
-/// What was restored is in no log: whoever joins gets it as a snapshot.
+/// Restored data is in no raft log, so a joining member must receive it as a snapshot.
 async fn joins(cluster: &mut Cluster) {
     let client = cluster.client();
     let joiner = cluster.joiner("m2");
@@ -243,7 +243,7 @@ async fn kill_while_it_writes(ours: &Server, words: &[String], data_dir: &Path) 
     child.kill().await.unwrap();
 }
 
-/// Waits until some of a new database is in a directory that is being made.
+/// Waits until the restore has written part of the new database.
 pub async fn writes_in(data_dir: &Path) {
     let database = data_dir.join("unfinished/member/snap/incoming-00000001.db");
     eventually("something is written", async || {
@@ -263,7 +263,7 @@ pub async fn killed(ours: Server) {
     let data_dir = cluster.members[0].data_dir();
     let words = words(&cluster, 0, &file);
 
-    // What is wrong with the file is found before anything is written.
+    // A damaged file is detected before anything is written.
     let mut damaged = std::fs::read(&file).unwrap();
     damaged[BIG_BYTES] ^= 1;
     let mut with_damage = words.clone();
@@ -281,7 +281,7 @@ pub async fn killed(ours: Server) {
     restore(&ours, &words).await;
     assert_eq!(names(&data_dir), ["member"]);
     cluster.members[0].start();
-    eventually_within(LIMIT, "it serves", async || cluster.client().range(at("k1", 0)).await.ok())
+    eventually_within(LIMIT, "the restored member serves", async || cluster.client().range(at("k1", 0)).await.ok())
         .await;
     assert!(all(&cluster.client(), 0).await.kvs == all(&old.client(), 0).await.kvs);
 }

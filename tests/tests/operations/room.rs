@@ -1,4 +1,4 @@
-//! Room that runs out.
+//! Exceeding the backend quota.
 
 use bytes::Bytes;
 use quorate_tests::{Client, Cluster, Server, Shape, WebRequest, eventually, fetch, pb};
@@ -11,8 +11,8 @@ async fn put(client: &Client, number: usize) -> Result<i64, tonic::Status> {
     client.put(request).await.map(|answer| answer.header.unwrap().revision)
 }
 
-/// etcd cannot get out of it without defragmenting and disarming by hand. Here what frees room is
-/// taken, however full it is, and that is all there is to do.
+/// etcd needs a manual defragmentation and alarm disarm to recover. Quorate always accepts deletes and compactions, and
+/// they are enough.
 pub async fn reserve(server: Server) {
     let shape = Shape::of(3).flag("--quota-backend-bytes=100000");
     let cluster = Cluster::start(&server, shape).await;
@@ -29,9 +29,9 @@ pub async fn reserve(server: Server) {
     let page =
         fetch(WebRequest::get(&cluster.members[0].client_address(), "/metrics")).await.unwrap();
     let low = page.body.lines().find_map(|line| line.strip_prefix("quorate_quota_low "));
-    assert_eq!(low.and_then(|value| value.parse().ok()), Some(1.0), "the warning came before");
+    assert_eq!(low.and_then(|value| value.parse().ok()), Some(1.0), "the low-quota warning is raised first");
 
-    // Deleting writes too, and is taken on every member, all the way down.
+    // Deletes also write to the database, but every member accepts them until no key is left.
     let mut revision = 0;
     for number in 0..written {
         let client = cluster.members[number % 3].client();
@@ -41,7 +41,7 @@ pub async fn reserve(server: Server) {
         assert_eq!(answer.deleted, 1);
         revision = answer.header.unwrap().revision;
     }
-    // History is what takes the room now.
+    // Now the history uses up the quota.
     assert_eq!(put(&client, 0).await.unwrap_err().code(), Code::ResourceExhausted);
     let compact = pb::CompactionRequest { revision, physical: true };
     client.compact(compact).await.expect("a compaction fits");

@@ -1,12 +1,12 @@
-//! What members say of their size.
+//! The database sizes that members report.
 
 use bytes::Bytes;
 use quorate_tests::{Client, Cluster, Server, Shape, eventually, pb};
 
 const ROUNDS: usize = 100;
-/// Where a row took an overflow page of its own.
+/// A value size at which each row once took its own overflow page.
 const VALUE_BYTES: usize = 1_100;
-/// etcd's alert on fragmentation is given above that.
+/// etcd's fragmentation alert fires above this ratio of size to size in use.
 const SHARE_MAX: i64 = 2;
 
 async fn write(client: &Client, round: usize) -> i64 {
@@ -20,16 +20,16 @@ async fn write(client: &Client, round: usize) -> i64 {
     client.txn(request).await.unwrap().header.unwrap().revision
 }
 
-/// Size and use, once everything is with the database.
+/// The size and the size in use, once all writes have reached the database.
 async fn sizes(client: &Client, in_use: i64) -> i64 {
-    eventually("it is stored", async || {
+    eventually("the writes have reached the database", async || {
         let status = client.status(pb::Empty {}).await.ok()?;
         (status.db_size_in_use == in_use && status.db_size > in_use).then_some(status.db_size)
     })
     .await
 }
 
-/// The write-ahead file counted, which is as long as the last minutes made it.
+/// Regression: the size included SQLite's write-ahead file, whose length depends on recent load.
 pub async fn reported(server: Server) {
     let cluster = Cluster::start_steady(&server, Shape::of(3)).await;
     let client = cluster.client();
@@ -49,7 +49,7 @@ pub async fn reported(server: Server) {
 
     client.compact(pb::CompactionRequest { revision, physical: true }).await.unwrap();
     for client in cluster.clients() {
-        eventually("it is as small as what it holds", async || {
+        eventually("the database has shrunk to the size of its data", async || {
             client.defragment(pb::Empty {}).await.ok()?;
             let status = client.status(pb::Empty {}).await.ok()?;
             let is_small = status.db_size <= SHARE_MAX * status.db_size_in_use;

@@ -1,4 +1,4 @@
-//! Disks that are small, or full: what the member can do without is given back.
+//! Small and full disks: the member must release the space that it does not need.
 
 use std::time::Duration;
 
@@ -6,11 +6,11 @@ use bytes::Bytes;
 use quorate_tests::{Client, Cluster, Server, Shape, Tmpfs, eventually, eventually_within, pb};
 use tonic::Code;
 
-/// How long a member may take to stop, start or make room; a machine that is busy needs some of it.
+/// Deadline for a member to stop, start or free space, with a margin for busy machines.
 const WITHIN: Duration = Duration::from_secs(60);
-/// Times 50 kB: twice what the member once had room for.
+/// Writes of 50 kB that must fit: twice as many as an earlier version could store.
 const ENOUGH: usize = 200;
-/// Refused for longer than this, a write finds the disk full.
+/// If writes are rejected for longer than this, the disk counts as full.
 const MOMENT: Duration = Duration::from_secs(4);
 /// Far less than fits.
 const SMALL_BYTES: i64 = 5 << 20;
@@ -34,16 +34,16 @@ async fn count(client: &Client) -> Option<i64> {
     client.range(request).await.ok().map(|answer| answer.count)
 }
 
-/// What came of filling a disk.
+/// The result of filling a disk.
 struct Filled {
     /// Writes that were acknowledged.
     written: usize,
-    /// Whether nobody knows what became of one more: the client gave it up.
+    /// Whether one more write timed out, so that its outcome is unknown.
     has_doubt: bool,
 }
 
-/// Writes until the disk is full. A burst is refused for moments before, while the
-/// member makes room: that is waited for until enough is written, as the last bytes take their time.
+/// Writes until the disk is full. Before that, writes are briefly rejected while the member frees space. Those are
+/// retried only until enough is written, because filling the last bytes is slow.
 async fn fill(client: &Client) -> Filled {
     for number in 0..2_000 {
         if number >= ENOUGH
@@ -54,7 +54,7 @@ async fn fill(client: &Client) -> Filled {
         }
         let taken = eventually_within(WITHIN, "a write", async || put(client, number).await.ok());
         if tokio::time::timeout(MOMENT, taken).await.is_err() {
-            let refusal = put(client, number).await.expect_err("it was refused all the time");
+            let refusal = put(client, number).await.expect_err("writes were rejected throughout");
             assert_eq!(refusal.code(), Code::ResourceExhausted, "{refusal}");
             return Filled { written: number, has_doubt: true };
         }
@@ -62,8 +62,8 @@ async fn fill(client: &Client) -> Filled {
     panic!("100 MB fit on the disk");
 }
 
-/// It stayed full for ever: the log kept what nobody needed, the write-ahead file its length, and what
-/// would have emptied them found no room.
+/// Regression: the disk stayed full forever. The raft log kept obsolete entries, SQLite's write-ahead file kept its
+/// length, and truncating either needed free space.
 pub async fn filled_by_the_member(server: Server) {
     let mut cluster = Cluster::prepare(&server, Shape::of(1));
     let _disk = Tmpfs::mount(&cluster.members[0].data_dir(), "size=45m").unwrap();
@@ -90,12 +90,12 @@ pub async fn filled_by_the_member(server: Server) {
             (size < SMALL_BYTES).then_some(())
         })
         .await;
-        eventually_within(WITHIN, "it takes writes", async || put(&client, 0).await.ok()).await;
+        eventually_within(WITHIN, "the member accepts writes", async || put(&client, 0).await.ok()).await;
     }
     cluster.members[0].kill();
 }
 
-/// Stopping waited for room for ever, and a start found none for a file that connections share.
+/// Regression: shutdown waited forever for free space, and startup could not create SQLite's shared-memory file.
 pub async fn filled_by_others(server: Server) {
     let mut cluster = Cluster::prepare(&server, Shape::of(1));
     let disk = Tmpfs::mount(&cluster.members[0].data_dir(), "size=45m").unwrap();
@@ -114,7 +114,7 @@ pub async fn filled_by_others(server: Server) {
     let status = cluster.members[0].ends_within(WITHIN).await;
     assert!(status.success(), "{status}");
 
-    // Stopping has given some room back.
+    // Shutdown has freed some space.
     disk.fill();
     cluster.members[0].start();
     let client = cluster.client().with_timeout(CALL);
@@ -125,6 +125,6 @@ pub async fn filled_by_others(server: Server) {
     let refusal = put(&client, acknowledged).await.unwrap_err();
     assert_eq!(refusal.code(), Code::ResourceExhausted, "{refusal}");
     std::fs::remove_file(ballast).unwrap();
-    eventually_within(WITHIN, "it takes writes", async || put(&client, 0).await.ok()).await;
+    eventually_within(WITHIN, "the member accepts writes", async || put(&client, 0).await.ok()).await;
     cluster.members[0].kill();
 }

@@ -1,4 +1,4 @@
-//! Backups: what a member gives out as a file of etcd's, etcd starts from.
+//! Backups: a member's snapshot is in etcd's format, and etcd can restore it.
 
 use std::path::{Path, PathBuf};
 use std::process::Output;
@@ -19,14 +19,14 @@ use tokio::process::Command;
 use tokio::task::JoinSet;
 use tonic::{Code, Streaming};
 
-/// No tool of etcd's takes longer.
+/// Timeout for etcd's tools.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(30);
-/// SHA-256 behind the file.
+/// Length of the SHA-256 checksum at the end of a snapshot.
 const DIGEST_BYTES: usize = 32;
 /// Larger than a page of any size, near the largest request.
 pub(super) const BIG_BYTES: usize = 1_400_000;
 
-/// The tool that restores for a server: ours itself, etcd's beside it, else on the PATH.
+/// The restore tool for a server: Quorate's own binary, or etcd's tool beside the server or on the PATH.
 pub(super) fn tool_of(reference: &Server) -> PathBuf {
     if reference.kind == Kind::Ours {
         return reference.path.clone();
@@ -41,7 +41,7 @@ async fn run(tool: &Path, args: &[&str]) -> Output {
     tokio::time::timeout(TOOL_TIMEOUT, child).await.expect("the tool ends").expect("it starts")
 }
 
-/// What a tool prints when it succeeds.
+/// Runs a tool that must succeed, and returns its output.
 pub(super) async fn said(tool: &Path, args: &[&str]) -> String {
     let output = run(tool, args).await;
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -49,7 +49,7 @@ pub(super) async fn said(tool: &Path, args: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// What a tool says when it is refused.
+/// Runs a tool that must fail, and returns its error output.
 pub(super) async fn refusal(tool: &Path, args: &[&str]) -> String {
     let output = run(tool, args).await;
     assert!(!output.status.success(), "{args:?} is refused");
@@ -60,7 +60,7 @@ async fn message(stream: &mut Streaming<pb::SnapshotResponse>) -> Option<pb::Sna
     tokio::time::timeout(MESSAGE_TIMEOUT, stream.message()).await.expect("in time").expect("good")
 }
 
-/// All that comes: the file and the digest, as etcdctl saves them.
+/// Downloads a snapshot with its checksum, as etcdctl saves it.
 pub(super) async fn save(client: &Client) -> Vec<u8> {
     let mut stream = client.snapshot().await.expect("the stream opens");
     let mut saved = Vec::new();
@@ -76,14 +76,14 @@ pub(super) async fn save(client: &Client) -> Vec<u8> {
     saved
 }
 
-/// A file below the directory of a cluster.
+/// Writes a file into the cluster's directory.
 pub(super) fn write(cluster: &Cluster, name: &str, saved: &[u8]) -> String {
     let path = cluster.directory().join(name);
     std::fs::write(&path, saved).unwrap();
     path.to_str().unwrap().to_owned()
 }
 
-/// A server on the data directory that its own tool makes of a file.
+/// Restores a snapshot with the server's own tool and starts the server on the result.
 pub(super) async fn restored(reference: &Server, file: &str) -> Cluster {
     let mut cluster = Cluster::prepare(reference, Shape::of(1));
     let member = &mut cluster.members[0];
@@ -103,7 +103,7 @@ pub(super) async fn restored(reference: &Server, file: &str) -> Cluster {
     cluster
 }
 
-/// Waits until it answers, be it that it asks who is there.
+/// Waits until the member responds, even if only with an authentication error.
 pub(super) async fn serves(member: &mut Member) {
     let client = member.client();
     let name = member.name().to_owned();
@@ -229,7 +229,7 @@ pub async fn under_load(ours: Server, reference: Server) {
     assert_eq!(put(&theirs, "load/next", "v", 0).await, frozen + 1);
 }
 
-/// What both servers are told to do, in the end compacted at a revision that wrote something.
+/// The workload for both servers. It ends with a compaction at a revision that wrote a key.
 async fn play(client: &Client, stage: usize) {
     match stage {
         0 => {}
@@ -251,7 +251,7 @@ pub async fn compared_with_etcd(ours: Server, reference: Server) {
     let tool = tool_of(&reference);
     let ours = Cluster::start(&ours, Shape::of(1)).await;
     let theirs = Cluster::start(&reference, Shape::of(1)).await;
-    // 3.5 began to note the term and who votes, 3.6 the version of the storage.
+    // 3.5 also stores the term and the voters, and 3.6 the storage version.
     let newer_pairs = if reference.at_least(3, 5) { 1 } else { 3 };
     for stage in 0..3 {
         let (mut files, clients) = (Vec::new(), [ours.client(), theirs.client()]);
@@ -261,7 +261,7 @@ pub async fn compared_with_etcd(ours: Server, reference: Server) {
         }
         let (here, there) = (status(&tool, &files[0]).await, status(&tool, &files[1]).await);
         assert_eq!(here.0, there.0, "stage {stage}");
-        // In a new store, 3.4 has not noted the index of the log either; 3.6 notes more.
+        // In a new store, 3.4 has not stored the consistent index either; 3.6 stores more.
         if (stage > 0 || newer_pairs == 1) && !reference.at_least(3, 6) {
             assert_eq!(here.1, there.1 + newer_pairs, "stage {stage}");
         }
@@ -285,7 +285,7 @@ pub async fn compacted(ours: Server, reference: Server) {
     for number in 0..20 {
         delete(&client, &format!("k{number:02}")).await;
     }
-    // Not waited for: rows that compaction gave up may still be there.
+    // The compaction is not physical, so compacted rows may still be present.
     client.compact(pb::CompactionRequest { revision: 210, physical: false }).await.unwrap();
     let file = write(&cluster, "compacted.db", &save(&client).await);
     let etcd = restored(&reference, &file).await;
@@ -298,7 +298,7 @@ pub async fn compacted(ours: Server, reference: Server) {
     assert_eq!(refused.message(), "etcdserver: mvcc: required revision has been compacted");
     assert_eq!(revision(&theirs).await, 221);
 
-    // Nothing is left but what the compaction knows.
+    // Only the compaction metadata remains.
     let everything = pb::DeleteRangeRequest {
         key: Bytes::from_static(b"\0"),
         range_end: Bytes::from_static(b"\0"),
@@ -365,7 +365,7 @@ pub async fn users(ours: Server, reference: Server) {
     said(&tool, &["auth", "disable", &endpoint, ROOT]).await;
 }
 
-/// Files without a name that a process has open.
+/// Counts the unlinked files that a process has open.
 fn scratch_files(pid: u32) -> usize {
     let open = std::fs::read_dir(format!("/proc/{pid}/fd")).unwrap();
     let targets = open.filter_map(|entry| std::fs::read_link(entry.ok()?.path()).ok());
@@ -376,7 +376,7 @@ pub async fn clients_leave(ours: Server) {
     let cluster = Cluster::start(&ours, Shape::of(1)).await;
     let member = &cluster.members[0];
     let pid = member.pid().unwrap();
-    // More than the windows of a connection take.
+    // More data than the connection's flow-control windows hold.
     for number in 0..8 {
         put(&member.client(), &format!("k{number}"), vec![7; BIG_BYTES], 0).await;
     }
@@ -389,7 +389,7 @@ pub async fn clients_leave(ours: Server) {
         slow.push(stream);
     }
     assert_eq!(scratch_files(pid), 2);
-    // Two at once; the third begins when one of them ends, and then comes to its end.
+    // Two snapshots can run at once. The third starts when one of them ends, and completes.
     let mut third = JoinSet::new();
     let client = member.client();
     third.spawn(async move { save(&client).await });

@@ -29,7 +29,7 @@ pub fn cases(suite: &mut Suite) {
     for release in [FIRST_RELEASE, SECOND_RELEASE] {
         for name in ["one", "killed"] {
             let sample = Sample { release, name };
-            let name = format!("data_of_release_{release}_open_whole_{name}");
+            let name = format!("data_of_release_{release}_opens_intact_{name}");
             suite.on_ours(&name, sample.missing(), move |ours| open_whole(ours, sample));
         }
     }

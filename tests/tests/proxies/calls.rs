@@ -1,12 +1,12 @@
-//! `grpc-proxy start`: calls of all kinds arrive, and go around members that are away.
+//! `grpc-proxy start` forwards all kinds of calls and avoids unreachable members.
 
 use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch, pb};
 
 use crate::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("calls_pass_a_grpc_proxy", pass);
-    suite.on_ours("a_grpc_proxy_goes_around_members_that_are_away", None, goes_around);
+    suite.on_each("grpc_proxy_forwards_calls", pass);
+    suite.on_ours("grpc_proxy_avoids_unreachable_members", None, goes_around);
 }
 
 fn put(key: &str, value: &str) -> pb::PutRequest {
@@ -30,7 +30,7 @@ async fn pass(server: Server) {
         let answer = client.range(range("a", serializable)).await.unwrap();
         assert_eq!(&answer.kvs[0].value[..], b"1");
     }
-    // What was written through the proxy is read there, though reads are shared.
+    // A read through the proxy sees earlier writes through it, although the proxy shares reads.
     for number in 0..50 {
         let value = number.to_string();
         client.put(put("a", &value)).await.unwrap();
@@ -41,7 +41,7 @@ async fn pass(server: Server) {
     let mut renewing = client.keep_alive().await.unwrap();
     renewing.send(pb::LeaseIdRequest { id: lease.id }).await;
     assert_eq!(renewing.expect().await.id, lease.id);
-    // An error is the member's own.
+    // The member's error is passed through unchanged.
     let refused = client.range(range("", false)).await.unwrap_err();
     assert_eq!(refused.message(), "etcdserver: key is not provided");
 }
@@ -52,7 +52,7 @@ async fn goes_around(server: Server) {
     let client = proxy.client();
     for away in 1..3 {
         cluster.members[away].kill();
-        // One that was under way with a member when it went may have ended with it.
+        // A request that was in flight when its member was killed may fail.
         let mut failed = 0;
         for number in 0..30 {
             failed += usize::from(client.put(put("a", &number.to_string())).await.is_err());
@@ -64,7 +64,7 @@ async fn goes_around(server: Server) {
     for member in &mut cluster.members {
         member.kill();
     }
-    eventually("it says who is away", async || {
+    eventually("the proxy logs the unreachable member", async || {
         let page = fetch(WebRequest::get(&proxy.port.address(), "/version")).await.ok()?;
         let address = cluster.members[0].client_address();
         let is_said = page.status.as_u16() == 503 && page.body.contains(&address);

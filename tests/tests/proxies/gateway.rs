@@ -1,4 +1,4 @@
-//! `gateway start`: connections go to members in turn, and around those that are away.
+//! `gateway start` distributes connections round-robin and skips unreachable members.
 
 use quorate_tests::{Cluster, Server, Shape, Suite, eventually, pb};
 use tokio::io::AsyncReadExt;
@@ -7,17 +7,17 @@ use tokio::net::TcpStream;
 use crate::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("a_gateway_goes_around_a_member_that_is_away", goes_around);
+    suite.on_each("gateway_avoids_an_unreachable_member", goes_around);
     suite.on_each("a_gateway_without_members_closes_connections", without_members);
 }
 
-/// Who answers a new connection.
+/// The ID of the member that serves a new connection.
 async fn answered_by(proxy: &Proxy) -> Option<u64> {
     let status = proxy.client().status(pb::Empty {}).await.ok()?;
     status.header.map(|header| header.member_id)
 }
 
-/// As many members as answer in a few turns.
+/// Waits until new connections reach this many different members.
 async fn answering(proxy: &Proxy, members: usize) {
     eventually(&format!("{members} members answer"), async || {
         let mut ids = Vec::new();
@@ -40,9 +40,9 @@ async fn goes_around(server: Server) {
     proxy.client().put(put).await.unwrap();
 
     cluster.members[2].kill();
-    // Each of them would have had its turn.
+    // Enough connections for round-robin to reach every member.
     for _ in 0..6 {
-        // Members answer this also while a busy machine has them elect anew.
+        // Status also succeeds during an election, which a busy machine may cause.
         proxy.client().status(pb::Empty {}).await.unwrap();
     }
     proxy.has_logged("deactivated endpoint", 1).await;
@@ -58,7 +58,7 @@ async fn without_members(server: Server) {
     let proxy = Proxy::start(&server, &["gateway", "start", &endpoints(&cluster)]).await;
     for _ in 0..3 {
         let mut client = TcpStream::connect(proxy.port.address()).await.unwrap();
-        assert_eq!(client.read(&mut [0]).await.unwrap(), 0, "it closes");
+        assert_eq!(client.read(&mut [0]).await.unwrap(), 0, "the gateway closes the connection");
     }
     proxy.has_logged("deactivated endpoint", 2).await;
 }

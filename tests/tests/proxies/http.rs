@@ -9,12 +9,12 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("a_proxy_with_the_flags_of_a_member_passes_everything_on", None, passes);
+    suite.on_ours("http_proxy_forwards_every_api", None, passes);
     suite.on_ours("a_readonly_proxy_refuses_writes", None, reads);
     suite.on_ours("more_long_polls_than_kept_connections_are_all_answered", None, long_polls);
 }
 
-/// A proxy as one more member of the same cluster, which it is not.
+/// A cluster, and a proxy that is started with a member's flags.
 async fn proxied(server: &Server, mode: &str) -> (Cluster, usize) {
     let mut cluster = Cluster::start_steady(server, Shape::of(3)).await;
     let proxy = cluster.joiner("proxy");
@@ -43,7 +43,7 @@ async fn passes(server: Server) {
     cluster.members[proxy].client().put(put).await.unwrap();
     let created = ask(&cluster, proxy, Method::PUT, "/v2/keys/a?value=1").await;
     assert_eq!(created.status, StatusCode::CREATED, "{}", created.body);
-    // A wait lasts longer than a request, and ends with what is written elsewhere.
+    // A v2 watch outlasts the request timeout, and returns a write made through another member.
     let address = cluster.members[proxy].client_address();
     let waits = WebRequest::get(&address, "/v2/keys/a?wait=true&waitIndex=2");
     let (waited, _) =
@@ -62,7 +62,7 @@ async fn passes(server: Server) {
     let addresses: Vec<String> =
         (0..3).map(|member| cluster.members[member].client_address()).collect();
     cluster.members[..3].iter_mut().for_each(quorate_tests::Member::kill);
-    eventually("it names those that are away", async || {
+    eventually("the proxy names the unreachable members", async || {
         let page = ask(&cluster, proxy, Method::GET, "/v2/keys/a").await;
         let is_said = page.status == StatusCode::SERVICE_UNAVAILABLE
             && addresses.iter().all(|address| page.body.contains(address));
@@ -97,7 +97,7 @@ async fn long_polls(server: Server) {
     for _ in 0..POLLS {
         let mut poll = TcpStream::connect(&address).await.unwrap();
         poll.write_all(request.as_bytes()).await.unwrap();
-        // The head comes when the member has the waiter.
+        // The response headers arrive once the member has registered the watch.
         let mut status = [0; 12];
         timeout(LIMIT, poll.read_exact(&mut status)).await.unwrap().unwrap();
         assert_eq!(&status, b"HTTP/1.1 200");

@@ -1,4 +1,4 @@
-//! The proxies before real members, and what they do while members come and go.
+//! The proxies in front of real members, including members that stop and restart.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 

@@ -1,4 +1,4 @@
-//! Proxies whose clients see a part of the keys, and proxies that know one another; beside etcd's own.
+//! Proxies with a key namespace, and proxies that list one another, compared with etcd's proxy.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("clients_of_a_namespace_see_nothing_else", see_nothing_else);
-    suite.on_each("proxies_tell_of_one_another", tell_of_one_another);
+    suite.on_each("proxies_list_one_another", tell_of_one_another);
 }
 
 /// Stands for the first key and, as an end, for the last one.

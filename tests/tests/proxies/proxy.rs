@@ -16,7 +16,7 @@ pub struct Proxy {
 }
 
 impl Proxy {
-    /// Starts one with these words and the flag for its address, and waits until it listens.
+    /// Starts a proxy with these arguments and a listen address, and waits until it listens.
     pub async fn start(server: &Server, words: &[&str]) -> Self {
         let port = Port::claim();
         let directory = tempfile::Builder::new().prefix("quorate-test-").tempdir().unwrap();
@@ -34,7 +34,7 @@ impl Proxy {
         let mut proxy = Self { port, directory, child };
         eventually("the proxy listens", async || {
             let ended = proxy.child.try_wait().unwrap();
-            assert!(ended.is_none(), "it ended with {ended:?}:\n{}", proxy.log());
+            assert!(ended.is_none(), "the proxy exited with {ended:?}:\n{}", proxy.log());
             TcpStream::connect(proxy.port.address()).await.ok()
         })
         .await;
@@ -49,8 +49,8 @@ impl Proxy {
         std::fs::read_to_string(self.directory.path().join("log")).unwrap()
     }
 
-    /// Waits until lines with this text name as many addresses; more fail the test. Connections
-    /// that come together may each find the same member gone, and say so.
+    /// Waits until log lines with this text name exactly this many addresses; more fail the test. Concurrent
+    /// connections may each log the same unreachable member.
     pub async fn has_logged(&self, text: &str, addresses: usize) {
         eventually(&format!("{text} of {addresses} addresses"), async || {
             let log = self.log();

@@ -11,7 +11,7 @@ use crate::proxy::{Proxy, endpoints};
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("users_behind_a_grpc_proxy_share_nothing", share_nothing);
-    suite.on_ours("a_watch_whose_token_a_restart_voided_ends", None, voided);
+    suite.on_ours("watch_ends_when_a_restart_invalidates_its_token", None, voided);
 }
 
 /// A member with the users `root` and `bob`, who has no role; our proxy before it.

@@ -1,4 +1,4 @@
-//! Watches behind `grpc-proxy start`: one for the members, all of them for the clients.
+//! `grpc-proxy start` coalesces its clients' watches into one upstream watch.
 
 use quorate_tests::{
     Client, Cluster, Duplex, Server, Shape, Suite, WebRequest, eventually, fetch, pb,
@@ -11,10 +11,10 @@ use crate::proxy::{Proxy, endpoints};
 const CLIENTS: usize = 50;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("watchers_of_one_key_are_one_for_the_members", None, are_one);
-    suite.on_ours("watchers_behind_a_proxy_miss_nothing_when_a_member_goes", None, miss_nothing);
-    suite.on_ours("a_watch_through_a_proxy_is_as_one_of_a_member", None, as_one_of_a_member);
-    suite.on_ours("slow_watchers_hold_up_nobody_and_miss_nothing", None, slow);
+    suite.on_ours("watchers_of_one_key_share_one_upstream_watch", None, are_one);
+    suite.on_ours("watchers_behind_a_proxy_miss_nothing_when_a_member_dies", None, miss_nothing);
+    suite.on_ours("proxied_watch_behaves_like_a_direct_watch", None, as_one_of_a_member);
+    suite.on_ours("slow_watchers_block_no_client_and_miss_no_event", None, slow);
     suite.on_ours("pipelined_watches_are_created_in_order", None, in_order);
     suite.on_ours("a_proxy_fragments_large_watch_responses", None, fragments);
 }
@@ -72,7 +72,7 @@ async fn are_one(server: Server) {
         assert_eq!(values(watch, 1).await, ["7"]);
     }
     drop(watches);
-    eventually("the last one has ended it", async || {
+    eventually("the upstream watch is cancelled with its last client", async || {
         (watchers(&cluster).await == "0").then_some(())
     })
     .await;
@@ -105,7 +105,7 @@ async fn as_one_of_a_member(server: Server) {
     for number in 0..5 {
         client.put(put("a", number)).await.unwrap();
     }
-    // Somebody watches the key already: a new watch hears only what is new to it.
+    // The key is already watched: a new watch must receive only later events.
     let (_first, _) = open(&client, create("a", 0)).await;
     client.put(put("a", 5)).await.unwrap();
     let (mut watch, created) = open(&client, create("a", 0)).await;
@@ -113,13 +113,13 @@ async fn as_one_of_a_member(server: Server) {
     assert_eq!(revision, 7);
     client.put(put("a", 6)).await.unwrap();
     assert_eq!(values(&mut watch, 1).await, ["6"]);
-    // On the same stream one from the past, and one that is to begin with what comes next.
+    // On the same stream, add one watch from a past revision and one from the next revision.
     watch.send(create("a", 3)).await;
     assert_eq!(watch.expect().await.watch_id, 1);
     assert_eq!(values(&mut watch, 6).await, ["1", "2", "3", "4", "5", "6"]);
     watch.send(create("a", 9)).await;
     assert_eq!(watch.expect().await.watch_id, 2);
-    // How far everything was told.
+    // Request a progress notification.
     watch.send(pb::WatchRequest { ask: Some(pb::WatchAsk::Progress(pb::Empty {})) }).await;
     let told = watch.expect().await;
     assert_eq!((told.watch_id, told.header.unwrap().revision), (-1, 8));
@@ -129,10 +129,10 @@ async fn as_one_of_a_member(server: Server) {
     assert!(canceled.canceled && canceled.watch_id == 1, "{canceled:?}");
 }
 
-/// Eight watchers that read nothing used up the window of the proxy's connection to the member, and no other
-/// call on it was answered any more.
+/// Regression: eight watchers that did not read used up the flow-control window of the proxy's upstream connection,
+/// which blocked all other calls on it.
 async fn slow(server: Server) {
-    /// More than wait for the slowest of a shared watch, and than the windows on the way take.
+    /// More events than the proxy buffers for a shared watch's slowest client, plus the flow-control windows.
     const PUTS: usize = 500;
     const VALUE_BYTES: usize = 8 << 10;
     const FROM_THE_PAST: usize = 12;

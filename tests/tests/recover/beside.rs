@@ -1,4 +1,4 @@
-//! What lies one step beside a lost majority.
+//! Edge cases of recovery: a cluster that still has a quorum, and a learner as survivor.
 
 use std::fs;
 
@@ -49,7 +49,7 @@ pub async fn learner(server: Server) {
     cluster.members[learner].start();
     cluster.members[learner].ready().await;
     assert_eq!(values(&own).await, ["1"]);
-    // The founder of a cluster of one has nobody to ask: it is told.
+    // The only initial member has no peer to contact, so list the learner explicitly.
     cluster.list_for(0, &[0, learner]);
     cluster.members[0].flags_mut().state = "existing";
     cluster.members[0].start();

@@ -1,4 +1,4 @@
-//! `--force-new-cluster`, beside real etcd.
+//! `--force-new-cluster`, compared with real etcd.
 
 use quorate_tests::{Cluster, Kind, Server, Shape, eventually, pb};
 
@@ -27,7 +27,7 @@ pub async fn alone(server: Server) {
     for member in (0..3).filter(|member| *member != survivor) {
         lose(&mut cluster, member, true);
     }
-    // Killed, etcd does not know the last write to be committed, and drops it.
+    // If killed, etcd would not know that the last write is committed, and would drop it.
     cluster.members[survivor].terminate();
     cluster.members[survivor].ends_within(PATIENCE).await;
     cluster.members[survivor].flags_mut().extra.push(FLAG.to_owned());
@@ -44,12 +44,12 @@ pub async fn alone(server: Server) {
     assert_eq!((&member.peer_urls, member.is_learner), (&vec![own.peer_url()], false));
     assert_eq!(values(&client).await.len(), 20);
     writes(own, "on").await;
-    // Its history is what it was.
+    // The survivor's history is unchanged.
     let old =
         pb::RangeRequest { key: "k/03".into(), revision: before.revision, ..Default::default() };
     assert_eq!(client.range(old).await.unwrap().kvs.len(), 1);
     if server.kind == Kind::Ours {
-        // Without the flag it is the same member, and with it nothing happens a second time.
+        // Later restarts keep the member's identity, with or without the flag.
         for is_forced in [true, false] {
             cluster.members[survivor].kill();
             if !is_forced {
@@ -77,7 +77,7 @@ pub async fn others(server: Server) {
     }
     cluster.members[survivor].start();
     cluster.members[survivor].ready().await;
-    // They are a majority of what they know, and have been removed.
+    // The other two form a quorum of the old membership, but have been removed.
     for member in others {
         cluster.members[member].start();
     }

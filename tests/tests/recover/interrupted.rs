@@ -8,7 +8,7 @@ use quorate_tests::{Cluster, Server, Shape, eventually_within};
 
 use crate::program::{command, lose, put, recover, said, values};
 
-/// Makes the copying of the database long enough to be hit.
+/// Makes the database copy slow enough to be interrupted.
 const VALUES: usize = 40;
 const VALUE_BYTES: usize = 500_000;
 
@@ -25,7 +25,7 @@ pub async fn killed(server: Server) {
     let data_dir = cluster.members[0].data_dir();
     let identity = fs::read(data_dir.join("member/identity")).unwrap();
     let made = |name: &str| data_dir.join("member.recovering").join(name);
-    // Each is there when a step of its own has begun.
+    // Each path appears when a different step of the recovery has begun.
     let steps: [PathBuf; 3] = [made("lock"), made("snap"), made("wal")];
     for step in steps {
         let mut recovery = command(&server, &cluster.members[0], &["--yes"]).spawn().unwrap();
@@ -35,9 +35,9 @@ pub async fn killed(server: Server) {
         .await;
         recovery.kill().unwrap();
         let output = recovery.wait_with_output().unwrap();
-        // On a machine that is busy the test may look too late.
+        // On a busy machine the recovery may finish before the kill.
         if output.status.success() {
-            eprintln!("it was quicker: {}", said(&output));
+            eprintln!("the recovery finished before the kill: {}", said(&output));
             break;
         }
         assert_eq!(fs::read(data_dir.join("member/identity")).unwrap(), identity);

@@ -1,4 +1,4 @@
-//! Most disks are gone.
+//! Recovery after most members have lost their disks.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -53,7 +53,7 @@ pub async fn destroyed(server: Server) {
     all_are_there(&client, acknowledged).await;
     is_new(&client, &seen).await;
 
-    // With the lines they always had, and empty disks.
+    // Restart the lost members with their original flags and empty disks.
     for member in lost {
         cluster.members[member].start();
     }
@@ -64,7 +64,7 @@ pub async fn destroyed(server: Server) {
     }
     vote(&client, 3).await;
 
-    // The same once more, and one that came back is the survivor.
+    // Lose the quorum again, with a rejoined member as the survivor.
     for member in [survivor, lost[0]] {
         lose(&mut cluster, member, true);
     }
@@ -82,11 +82,11 @@ async fn all_are_there(client: &Client, acknowledged: usize) {
     let found = values(client).await;
     let expected: Vec<String> = (0..acknowledged).map(|number| number.to_string()).collect();
     assert!(found.len() >= acknowledged, "{} of {acknowledged} are there", found.len());
-    // The one that was not acknowledged may have been made.
+    // The one unacknowledged write may have been applied.
     assert!(found.len() <= acknowledged + 1 && found[..acknowledged] == expected);
 }
 
-/// Nothing that a client has seen comes a second time, and who watches is told to read anew.
+/// Checks that no revision a client has seen is reused, and that watchers are told to list again.
 async fn is_new(client: &Client, seen: &pb::Header) {
     let now = client.status(pb::Empty {}).await.unwrap().header.unwrap();
     assert!(now.revision > seen.revision + 1_000_000, "{now:?} after {seen:?}");

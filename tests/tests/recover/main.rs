@@ -1,4 +1,4 @@
-//! A majority that is lost for good: `quorate recover`, and etcd's `--force-new-cluster` on real etcd too.
+//! Permanent quorum loss: `quorate recover`, and `--force-new-cluster` on both Quorate and etcd.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -23,10 +23,10 @@ fn main() -> ExitCode {
         old_data::come_back,
     );
     suite.on_ours("a_recovery_that_is_killed_is_repeated", None, interrupted::killed);
-    suite.on_each("the_survivor_goes_on_alone_by_etcds_flag", forced::alone);
-    suite.on_ours("etcds_flag_leaves_nobody_behind_that_lives", None, forced::others);
-    suite.on_ours("what_is_not_lost_is_not_recovered", None, beside::not_lost);
+    suite.on_each("force_new_cluster_restarts_the_survivor_alone", forced::alone);
+    suite.on_ours("force_new_cluster_is_refused_while_other_members_run", None, forced::others);
+    suite.on_ours("healthy_cluster_is_not_recovered", None, beside::not_lost);
     suite.on_ours("a_learner_may_be_the_survivor", None, beside::learner);
-    suite.on_ours("peers_are_asked_over_tls", None, secured::over_tls);
+    suite.on_ours("peers_are_queried_over_tls", None, secured::over_tls);
     suite.main()
 }

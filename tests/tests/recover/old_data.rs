@@ -1,5 +1,4 @@
-//! Members that were given up come back with the data they had: two of them are a majority of the old
-//! cluster.
+//! Members presumed lost return with their old data. Two of them form a quorum of the old cluster.
 
 use std::fs;
 
@@ -16,7 +15,7 @@ pub async fn come_back(server: Server) {
     cluster.members[survivor].client().put(put("k/a", "old")).await.unwrap();
     lose(&mut cluster, survivor, false);
 
-    // They are there still, and then one of them, which is enough with this one.
+    // Recovery is refused while both others run, and also while one runs, since it forms a quorum with this member.
     let (went_well, text) = recover(&server, &cluster.members[survivor], &["--yes"]);
     assert!(!went_well && text.contains("the others are a majority"), "{text}");
     lose(&mut cluster, others[0], false);
@@ -26,7 +25,7 @@ pub async fn come_back(server: Server) {
     let (went_well, text) = recover(&server, &cluster.members[survivor], &["--yes"]);
     assert!(went_well, "{text}");
 
-    // Back before it has begun anew, they are a cluster that takes writes.
+    // If the others return before the recovered member starts, they form a cluster that accepts writes.
     for member in others {
         cluster.members[member].start();
     }
@@ -59,7 +58,7 @@ pub async fn come_back(server: Server) {
         let (went_well, text) = recover(&server, &cluster.members[member], &["--yes"]);
         assert!(!went_well && text.contains("another member has recovered this cluster"), "{text}");
     }
-    // As a service manager does it.
+    // Restart them, as a service manager would.
     for member in others {
         cluster.members[member].start();
     }
@@ -73,7 +72,7 @@ pub async fn come_back(server: Server) {
     }
     vote(&client, 3).await;
 
-    // Taken out by a person, one of them does not come back by itself.
+    // A member that an operator removes does not rejoin by itself.
     let status = cluster.members[others[0]].client().status(pb::Empty {}).await.unwrap();
     let id = status.header.unwrap().member_id;
     client.member_remove(pb::MemberIdRequest { id }).await.unwrap();

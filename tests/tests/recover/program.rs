@@ -1,4 +1,4 @@
-//! `quorate recover` as a person or a script calls it, and what all cases ask of members.
+//! Runs `quorate recover`, and helpers shared by all cases.
 
 use std::fs;
 use std::process::{Command, Output, Stdio};
@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use quorate_tests::{Client, Cluster, Member, Server, eventually_within, pb};
 
-/// An election, a snapshot, and a machine that does other things as well.
+/// Long enough for an election and a snapshot on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The command for a member's directory; nobody can be asked.
+/// The command for a member's data directory, without a terminal to prompt on.
 pub fn command(server: &Server, member: &Member, flags: &[&str]) -> Command {
     let mut command = Command::new(&server.path);
     for (name, _) in std::env::vars_os() {
@@ -22,7 +22,7 @@ pub fn command(server: &Server, member: &Member, flags: &[&str]) -> Command {
     command
 }
 
-/// Runs it: whether it went well, and all it said.
+/// Runs the command. Returns whether it succeeded, and its output.
 pub fn recover(server: &Server, member: &Member, flags: &[&str]) -> (bool, String) {
     let output = command(server, member, flags).output().unwrap();
     (output.status.success(), said(&output))
@@ -49,13 +49,13 @@ pub async fn values(client: &Client) -> Vec<String> {
 /// Waits until a write through this member succeeds.
 pub async fn writes(member: &Member, key: &str) {
     let client = member.client().with_timeout(Duration::from_secs(5));
-    let what = format!("{} takes a write", member.name());
+    let what = format!("{} accepts a write", member.name());
     eventually_within(PATIENCE, &what, async || client.put(put(key, "1")).await.ok()).await;
 }
 
-/// Waits until that many members vote, and nobody else is listed.
+/// Waits until the member list consists of exactly `count` voters.
 pub async fn vote(client: &Client, count: usize) {
-    eventually_within(PATIENCE, "all have their votes", async || {
+    eventually_within(PATIENCE, "all members are voters", async || {
         let listed = client.member_list(pb::MemberListRequest { linearizable: true }).await.ok()?;
         let voters = listed.members.iter().filter(|it| !it.is_learner && !it.name.is_empty());
         (voters.count() == count && listed.members.len() == count).then_some(())
@@ -63,7 +63,7 @@ pub async fn vote(client: &Client, count: usize) {
     .await;
 }
 
-/// Ends a member; `is_destroyed` takes its disk as well.
+/// Kills a member. `is_destroyed` also deletes its data directory.
 pub fn lose(cluster: &mut Cluster, member: usize, is_destroyed: bool) {
     let member = &mut cluster.members[member];
     member.kill();

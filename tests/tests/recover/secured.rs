@@ -1,10 +1,10 @@
-//! Members that speak TLS to one another.
+//! Recovery of a cluster with peer TLS.
 
 use quorate_tests::{Certificates, Cluster, Member, Server, Shape};
 
 use crate::program::{PATIENCE, lose, put, recover, values};
 
-/// The flags of a member's certificates, for its peers.
+/// A member's peer TLS flags.
 fn peer_flags(certificates: &Certificates) -> Vec<String> {
     certificates.flags().iter().map(|flag| flag.replacen("--", "--peer-", 1)).collect()
 }
@@ -33,7 +33,7 @@ pub async fn over_tls(server: Server) {
     let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
     let (went_well, text) = recover(&server, &cluster.members[0], &flags);
     assert!(!went_well && text.contains("the others are a majority"), "{text}");
-    // Without certificates nobody can be asked; clients can.
+    // Without certificates the peer ports cannot be queried, but the client ports can.
     let endpoint = format!("--endpoints={}", cluster.members[1].client_address());
     let (went_well, text) = recover(&server, &cluster.members[0], &["--yes", &endpoint]);
     assert!(!went_well && text.contains("answers for a majority"), "{text}");

@@ -1,12 +1,10 @@
-//! The same etcdctl script against real etcd and against ours: what a user sees must be equal.
+//! Runs the same etcdctl script against etcd and Quorate: the transcripts must be equal.
 //!
-//! Each file of `tests/scripts` is one case. Where several real etcds are named, the first one is
-//! the reference and the others are compared with it too, so that what differs between etcd's own
-//! releases is known.
+//! Each file in `tests/scripts` is one case. If several etcd binaries are configured, the first is the reference and
+//! the others are compared with it too, which shows the differences between etcd's own releases.
 //!
-//! The scripts about users and about what operators ask are played once more over TLS, with
-//! certificates that the members demand: names begin with `over_tls::`. So are those that are about
-//! certificates themselves.
+//! Scripts about users and maintenance also run with mTLS, as do scripts about certificates. Those cases' names begin
+//! with `over_tls::`.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -15,7 +13,7 @@ use std::process::ExitCode;
 
 use quorate_tests::{Script, Server, Suite, Way, etcdctl, extended, readable_diff, run_script};
 
-/// Played both ways: what is said and refused here may depend on who asks, and how.
+/// Scripts that run both with and without TLS, because their results may depend on the caller's identity.
 const ALSO_OVER_TLS: &[&str] = &[
     "auth",
     "auth_leases",
@@ -68,17 +66,17 @@ fn main() -> ExitCode {
     suite.main()
 }
 
-/// `check perf` runs for a minute and prints rates, so its verdict is looked at, not compared.
+/// `check perf` runs for a minute and prints rates, so only its verdict is checked.
 async fn check_perf(server: &Server, etcdctl: &Path, way: Way) {
     let script = Script::parse("$ etcdctl check perf --load=s").expect("a script");
     let said = run_script(server, etcdctl, &script, way).await;
     assert!(said.trim_end().ends_with("\nPASS"), "{said}");
 }
 
-/// A script, and how it is played.
+/// A script and its transport.
 #[derive(Clone, Debug)]
 struct Case {
-    /// After the file.
+    /// Derived from the file name.
     name: String,
     path: PathBuf,
     script: Script,

@@ -1,4 +1,4 @@
-//! etcd's own client against members with certificates, at sockets, and what it is refused.
+//! etcdctl against members with TLS and unix sockets, including rejected certificates.
 
 use std::path::Path;
 use std::process::Output;
@@ -13,9 +13,9 @@ use crate::site::{Site, authority};
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "there is no etcdctl".to_owned());
     suite.on_ours("etcdctl_uses_members_with_tls", skip.clone(), etcdctl_uses_members_with_tls);
-    suite.on_ours("clients_with_keys_on_p521_are_let_in", skip.clone(), clients_with_keys_on_p521);
+    suite.on_ours("clients_with_p521_keys_are_accepted", skip.clone(), clients_with_keys_on_p521);
     suite.on_ours("a_revoked_client_is_refused_at_every_port", skip.clone(), revoked_everywhere);
-    suite.on_ours("etcdctl_comes_in_by_a_socket", skip.clone(), etcdctl_comes_in_by_a_socket);
+    suite.on_ours("etcdctl_connects_over_a_unix_socket", skip.clone(), etcdctl_connects_over_a_unix_socket);
     suite.on_ours("auto_tls_encrypts_both_ports", skip, auto_tls_encrypts_both_ports);
 }
 
@@ -24,7 +24,7 @@ async fn run(words: &[&str]) -> Output {
     run_in(Path::new("."), words).await
 }
 
-/// Runs it in a directory; the last time limit among the words counts.
+/// Runs etcdctl in a directory. The last timeout among the arguments applies.
 pub async fn run_in(directory: &Path, words: &[&str]) -> Output {
     let mut command = Command::new(etcdctl().unwrap());
     command.env("ETCDCTL_API", "3").arg("--command-timeout=5s").args(words).kill_on_drop(true);
@@ -38,7 +38,7 @@ async fn succeeds(words: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// The flags of a client that shows `<name>.pem`.
+/// The flags of a client that presents `<name>.pem`.
 pub fn identity(site: &Site, name: &str, trust: &str) -> Vec<String> {
     vec![
         site.flag("cacert", trust),
@@ -72,7 +72,7 @@ async fn etcdctl_uses_members_with_tls(server: Server) {
     let stranger = identity(&site, "stranger", "trust.pem");
     let stranger: Vec<&str> = stranger.iter().map(String::as_str).chain([&endpoints[..]]).collect();
     assert!(!run(&[&stranger[..], &["get", "k"]].concat()).await.status.success());
-    eventually("it is said who was turned away", async || {
+    eventually("the rejected connection is logged", async || {
         let log: String = cluster.members.iter().map(quorate_tests::Member::log).collect();
         let line = log.lines().find(|line| line.contains("CN=stranger"))?;
         assert!(line.contains("turned a connection away"), "{line}");
@@ -85,8 +85,8 @@ async fn etcdctl_uses_members_with_tls(server: Server) {
     assert!(!run(&[&misled[..], &["get", "k"]].concat()).await.status.success());
 }
 
-/// The keys that etcd makes with `--auto-tls`. Which signature a client makes with one differs between the
-/// versions of TLS.
+/// etcd's `--auto-tls` generates P-521 keys. The signature that a client makes with such a key depends on the TLS
+/// version.
 async fn clients_with_keys_on_p521(server: Server) {
     let site = Site::new();
     let own = authority("only");
@@ -126,13 +126,13 @@ async fn revoked_everywhere(server: Server) {
         (site.client(Some("thief"), "trust.pem"), site.client(Some("client"), "trust.pem"));
     let (http, metrics) = (ports[0].address(), ports[1].address());
     assert!(is_let_in(&http, &thief).await);
-    // gRPC alone is served there now.
+    // That port now serves only gRPC.
     assert!(!is_let_in(&member.client_address(), &thief).await);
 
     site.revoke(&authority, "thief", "revoked.pem");
-    eventually("the thief is refused", async || (!is_let_in(&http, &thief).await).then_some(()))
+    eventually("the revoked certificate is rejected", async || (!is_let_in(&http, &thief).await).then_some(()))
         .await;
-    assert!(is_let_in(&http, &client).await, "nobody else is");
+    assert!(is_let_in(&http, &client).await, "other certificates are still accepted");
     let handshake = async |address: &str, tls: &tls::Client| {
         let page = crate::secure::page(address, tls, "/health").await;
         page.map_err(|error| error.to_string())
@@ -147,7 +147,7 @@ async fn revoked_everywhere(server: Server) {
     assert!(!run(&[&words[..], &["get", "k"]].concat()).await.status.success());
 }
 
-async fn etcdctl_comes_in_by_a_socket(server: Server) {
+async fn etcdctl_connects_over_a_unix_socket(server: Server) {
     let site = Site::new();
     let mut cluster = Cluster::prepare(&server, Shape::of(1));
     let member = &mut cluster.members[0];
@@ -160,7 +160,7 @@ async fn etcdctl_comes_in_by_a_socket(server: Server) {
     let endpoint = format!("--endpoints={url}");
     assert_eq!(succeeds(&[&endpoint, "put", "k", "v"]).await, "OK\n");
     assert_eq!(succeeds(&[&endpoint, "get", "k"]).await, "k\nv\n");
-    // A process that was killed leaves the file; the next one takes its place.
+    // A killed process leaves its socket file; the next process replaces it.
     member.kill();
     assert!(path.exists());
     member.start();
@@ -177,7 +177,7 @@ async fn etcdctl_comes_in_by_a_socket(server: Server) {
 
     member.terminate();
     assert!(member.ends_within(Duration::from_secs(15)).await.success());
-    assert!(!path.exists(), "it goes with its process");
+    assert!(!path.exists(), "the socket file is removed on exit");
 }
 
 async fn auto_tls_encrypts_both_ports(server: Server) {
@@ -213,5 +213,5 @@ async fn auto_tls_encrypts_both_ports(server: Server) {
     let words = [&endpoint, "--insecure-transport=false", "--insecure-skip-tls-verify", "get", "k"];
     eventually("a read after a restart", async || run(&words).await.status.success().then_some(()))
         .await;
-    assert_eq!(std::fs::read(made(&cluster.members[0])).unwrap(), first, "it is kept");
+    assert_eq!(std::fs::read(made(&cluster.members[0])).unwrap(), first, "the generated certificate is reused");
 }

@@ -1,4 +1,4 @@
-//! HTTP/2 frame by frame: what a client library would never send, or never show.
+//! A raw HTTP/2 client, for frames that a client library would never send or expose.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ pub const ACK: u8 = 1;
 pub const END_STREAM: u8 = 1;
 pub const END_HEADERS: u8 = 4;
 
-/// What a side may send before the other makes room (RFC 9113, section 6.9.2).
+/// The initial flow-control window (RFC 9113, section 6.9.2).
 pub const WINDOW_BYTES: usize = 65_535;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -35,17 +35,17 @@ pub struct Frame {
 }
 
 impl Frame {
-    /// Whether its sender sends no more on its stream.
+    /// Whether the frame has END_STREAM set.
     pub fn ends_stream(&self) -> bool {
         matches!(self.kind, DATA | HEADERS) && self.flags & END_STREAM != 0
     }
 }
 
-/// A connection.
+/// A raw HTTP/2 connection.
 pub struct Wire(TcpStream);
 
 impl Wire {
-    /// Connects to the first member; both sides have said their settings.
+    /// Connects to the first member and exchanges SETTINGS.
     pub async fn open(cluster: &Cluster) -> Self {
         let mut stream = TcpStream::connect(cluster.members[0].client_address()).await.unwrap();
         stream.set_nodelay(true).unwrap();
@@ -64,7 +64,7 @@ impl Wire {
         self.0.write_all(&frame).await.is_ok()
     }
 
-    /// The next frame; none at the end. Pings of the member's, which measure the way, are answered.
+    /// The next frame, or `None` at the end of the connection. Acknowledges the member's own pings.
     pub async fn read(&mut self) -> Option<Frame> {
         loop {
             let reading = tokio::time::timeout(PATIENCE, self.frame());

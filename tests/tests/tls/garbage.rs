@@ -1,4 +1,4 @@
-//! Connections that say nothing, or the wrong thing.
+//! Connections that stay silent or send something other than TLS.
 
 use std::time::{Duration, Instant};
 
@@ -9,18 +9,18 @@ use tokio::net::TcpStream;
 use crate::secure::{client, cluster, is_let_in, issue_all, page, serves};
 use crate::site::{Site, authority};
 
-/// More than a member lets wait at its door.
+/// More than a member's limit of pending handshakes.
 const CROWD: usize = 1_500;
 
-/// Who speaks gets in sooner than those go who are silent: they have 10 s.
+/// A real client must connect before the silent connections' 10 s timeout.
 const ENTRY_MAX: Duration = Duration::from_secs(9);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("what_is_not_tls_is_told_and_counted", None, what_is_not_tls_is_told_and_counted);
-    suite.on_ours("silent_clients_keep_nobody_out", None, silent_clients_keep_nobody_out);
+    suite.on_ours("non_tls_connections_are_logged_and_counted", None, non_tls_connections_are_logged_and_counted);
+    suite.on_ours("silent_connections_do_not_block_new_clients", None, silent_connections_do_not_block_new_clients);
 }
 
-async fn what_is_not_tls_is_told_and_counted(server: Server) {
+async fn non_tls_connections_are_logged_and_counted(server: Server) {
     let site = Site::new();
     issue_all(&site, &authority("only"));
     let cluster = cluster(&server, &site, 1, &[]).await;
@@ -37,7 +37,7 @@ async fn what_is_not_tls_is_told_and_counted(server: Server) {
         .lines()
         .find_map(|line| line.strip_prefix("quorate_connections_refused_total{port=\"clients\"} "));
     assert_eq!(count, Some("4"), "{page}");
-    // Two reasons for four of them: a second one from the same address is only counted.
+    // Four connections fail for two reasons. A repeated reason from the same address is counted but not logged.
     eventually("each reason is in the log", async || {
         let log = cluster.members[0].log();
         let lines: Vec<_> =
@@ -48,18 +48,18 @@ async fn what_is_not_tls_is_told_and_counted(server: Server) {
     .await;
 }
 
-/// What a member says to these bytes until it hangs up.
+/// Sends these bytes and returns the member's response, up to the end of the connection.
 async fn said(address: &str, bytes: &[u8]) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(bytes).await.unwrap();
     let mut told = Vec::new();
     let reading = tokio::time::timeout(Duration::from_secs(15), stream.read_to_end(&mut told));
-    // A reset is an end too.
-    let _ = reading.await.expect("it hangs up");
+    // A reset also counts as closing.
+    let _ = reading.await.expect("the member closes the connection");
     String::from_utf8_lossy(&told).into_owned()
 }
 
-async fn silent_clients_keep_nobody_out(server: Server) {
+async fn silent_connections_do_not_block_new_clients(server: Server) {
     let site = Site::new();
     issue_all(&site, &authority("only"));
     let cluster = cluster(&server, &site, 1, &[]).await;
@@ -72,10 +72,10 @@ async fn silent_clients_keep_nobody_out(server: Server) {
         crowd.push(TcpStream::connect(&address).await.unwrap());
     }
     let started = Instant::now();
-    assert!(is_let_in(&address, &tls).await, "a newcomer gets in");
+    assert!(is_let_in(&address, &tls).await, "a new client can connect");
     serves(&steady).await;
     assert!(started.elapsed() < ENTRY_MAX, "{:?}", started.elapsed());
-    // The first ones were pushed out; the last ones run out of time.
+    // The oldest connections were evicted; the newest ones time out.
     eventually_within(Duration::from_secs(40), "every silent client is cut off", async || {
         crowd.iter().all(|stream| !would_block(stream)).then_some(())
     })

@@ -1,4 +1,4 @@
-//! Answers that could come before the end of their requests.
+//! Responses that could be sent before the request body has arrived.
 
 use quorate_tests::{Cluster, Server, Shape, Suite};
 
@@ -6,18 +6,18 @@ use crate::frames::{
     ACK, DATA, END_HEADERS, END_STREAM, HEADERS, RST_STREAM, SETTINGS, Wire, post,
 };
 
-/// What is refused whatever the body says.
+/// Paths that are rejected regardless of the body.
 const REFUSED: [&str; 3] = ["/v3/nothing", "/nothing", "/health"];
 
-/// Requests for each of them.
+/// Requests per path.
 const ROUNDS: usize = 7;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("an_answer_does_not_overtake_its_request", None, no_answer_overtakes);
+    suite.on_ours("response_waits_for_the_request_body", None, no_answer_overtakes);
 }
 
-/// `curl -d '{...}' https://member/v3/nothing` now and then printed a framing error instead of the
-/// 404: the answer was there before the body, and the stream was reset behind it.
+/// Regression: `curl -d '{...}' https://member/v3/nothing` sometimes printed a framing error instead of the 404,
+/// because the response was sent before the body arrived and the stream was then reset.
 async fn no_answer_overtakes(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(1)).await;
     let mut wire = Wire::open(&cluster).await;
@@ -25,7 +25,7 @@ async fn no_answer_overtakes(server: Server) {
         let stream = 1 + 2 * round as u8;
         let head = post(REFUSED[round % REFUSED.len()], "application/json");
         assert!(wire.send(HEADERS, END_HEADERS, stream, &head).await);
-        // The member has seen the head, and whatever it says to that alone it may say now.
+        // After this, the member has seen the headers and could have responded to them.
         settle(&mut wire).await;
         assert!(wire.send(DATA, END_STREAM, stream, b"{}").await);
         loop {

@@ -1,4 +1,4 @@
-//! Clients that ping, too often or not, frame by frame, against ours and real etcd.
+//! Keepalive ping enforcement, tested frame by frame against Quorate and etcd.
 
 use std::time::Duration;
 
@@ -10,28 +10,28 @@ use crate::frames::{
     Wire, post,
 };
 
-/// A client may ping as often as this beside a call.
+/// The minimum ping interval allowed during a call.
 const FAIR: &str = "--grpc-keepalive-min-time=200ms";
 
-/// The pace of a client that keeps to it.
+/// A ping interval that respects the minimum.
 const PACE: Duration = Duration::from_millis(300);
 
-/// Pings before a client that gets away with it gives up.
+/// Pings to send before concluding that the member tolerates them.
 const PINGS_MAX: usize = 10;
 
-/// Pings while nothing of an answer can be sent: more than a member forgives.
+/// Pings sent while flow control blocks a response: more than a member normally tolerates.
 const PINGS_WHILE_STALLED: usize = 6;
 
 /// Keys of 1 MiB that make a large answer.
 const LARGE_KEYS: usize = 4;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_each("idle_pings_are_too_many_at_the_fourth", idle_pings);
-    suite.on_each("pings_beside_a_watch_are_fair_at_their_pace", pings_beside_a_watch);
-    suite.on_each("pings_beside_a_large_slow_answer_are_fair", pings_beside_a_large_answer);
+    suite.on_each("fourth_idle_ping_gets_goaway", idle_pings);
+    suite.on_each("paced_pings_during_a_watch_are_allowed", pings_beside_a_watch);
+    suite.on_each("pings_during_a_large_slow_response_are_allowed", pings_beside_a_large_answer);
 }
 
-/// Pings one after the other: how many were answered, and the last frame if there was one more.
+/// Sends pings one at a time. Returns how many were acknowledged, and the final frame if there was one.
 async fn ping(wire: &mut Wire, pause: Duration, count: usize) -> (usize, Option<Vec<u8>>) {
     for answered in 0..count {
         if !wire.send(PING, 0, 0, &[7; 8]).await {
@@ -54,7 +54,7 @@ async fn idle_pings(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(1)).await;
     let mut wire = Wire::open(&cluster).await;
     let (answered, last) = ping(&mut wire, Duration::ZERO, PINGS_MAX).await;
-    // The fourth may be answered before the end, or not.
+    // The fourth ping may or may not be acknowledged before the GOAWAY.
     assert!((3..=4).contains(&answered), "{answered}");
     if let Some(last) = last {
         assert_eq!(last[4..8], [0, 0, 0, 11], "ENHANCE_YOUR_CALM");
@@ -69,13 +69,12 @@ async fn pings_beside_a_watch(server: Server) {
     let mut wire = Wire::open(&cluster).await;
     call(&mut wire, "/etcdserverpb.Watch/Watch").await;
     assert_eq!(ping(&mut wire, PACE, PINGS_MAX).await, (PINGS_MAX, None));
-    // Faster than that is not fair, watch or not.
+    // Faster pings are rejected even during a watch.
     is_cut_off(&mut wire).await;
 }
 
-/// The client takes its time to read; meanwhile it keeps the connection alive, and while it reads it
-/// measures the way with a ping for every piece, as Go's library does. Only when the answer is there
-/// is it idle, and the same pings are too many.
+/// A slow reader sends keepalive pings, and a bandwidth-estimation ping for each piece it reads, as grpc-go does. These
+/// pings count as too many only once the response is complete and the connection is idle.
 async fn pings_beside_a_large_answer(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(1).flag(FAIR)).await;
     for key in 0..LARGE_KEYS {
@@ -125,10 +124,10 @@ async fn take_window(wire: &mut Wire) -> (usize, bool) {
     (taken, false)
 }
 
-/// Pings as fast as it can, which is too fast.
+/// Pings as fast as possible and expects a GOAWAY.
 async fn is_cut_off(wire: &mut Wire) {
     let (answered, last) = ping(wire, Duration::ZERO, PINGS_MAX).await;
-    // Two to four, and one more for every hiccup of the machine that made a ping a fair one.
+    // Two to four, plus one for each stall of the machine that spaced two pings far enough apart.
     assert!((2..PINGS_MAX).contains(&answered), "{answered}");
     assert!(last.is_some_and(|last| last.ends_with(b"too_many_pings")));
 }

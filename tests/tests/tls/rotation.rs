@@ -1,4 +1,4 @@
-//! New certificates and a new authority for a running cluster: nothing restarts, nothing fails.
+//! Rotates certificates and the CA of a running cluster, without restarts or failed writes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,22 +11,22 @@ use crate::writers::Writers;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours(
-        "leaf_and_authority_rotate_under_load",
+        "leaf_and_ca_certificates_rotate_under_load",
         None,
-        leaf_and_authority_rotate_under_load,
+        leaf_and_ca_certificates_rotate_under_load,
     );
-    suite.on_ours("a_bad_file_changes_nothing", None, a_bad_file_changes_nothing);
+    suite.on_ours("invalid_certificate_file_is_not_loaded", None, invalid_certificate_file_is_not_loaded);
 }
 
 const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 
-async fn leaf_and_authority_rotate_under_load(server: Server) {
+async fn leaf_and_ca_certificates_rotate_under_load(server: Server) {
     let site = Arc::new(Site::new());
     let (old, new) = (authority("old"), authority("new"));
     issue_all(&site, &old);
     let mut cluster = cluster(&server, &site, 3, &[]).await;
     let addresses: Vec<String> = cluster.members.iter().map(|m| m.client_address()).collect();
-    // Three who never hang up, and three who come anew for every write.
+    // Three writers keep their connections, and three reconnect for every write.
     let mut writers = Writers::new();
     for address in &addresses {
         let steady = client(address, &site.client(Some("client"), "trust.pem"));
@@ -34,7 +34,7 @@ async fn leaf_and_authority_rotate_under_load(server: Server) {
         let (site, address) = (site.clone(), address.clone());
         let tls = site.client(Some("client"), "trust.pem");
         writers.add(move || {
-            // A file that is being replaced is read the next time.
+            // If a file is being replaced right now, the next reload reads it.
             let _ = tls.reload();
             client(&address, &tls)
         });
@@ -70,7 +70,7 @@ async fn leaf_and_authority_rotate_under_load(server: Server) {
     site.write("new.pem", new.cert_pem());
     let strict = site.client(Some("client"), "new.pem");
     for address in &addresses {
-        eventually("the new authority's leaf is shown", async || {
+        eventually("the certificate from the new CA is served", async || {
             is_let_in(address, &strict).await.then_some(())
         })
         .await;
@@ -85,7 +85,7 @@ async fn leaf_and_authority_rotate_under_load(server: Server) {
     let count = writers.none_failed().await;
     assert!(count >= 250, "{count}");
 
-    // Nothing but new hand-shakes between the members now.
+    // Restart the members, so that all peer connections need a new handshake.
     for (member, address) in cluster.members.iter_mut().zip(&addresses) {
         member.terminate();
         assert!(member.ends_within(Duration::from_secs(20)).await.success());
@@ -94,7 +94,7 @@ async fn leaf_and_authority_rotate_under_load(server: Server) {
     }
 }
 
-/// Waits until every member lets a client in, or does not.
+/// Waits until every member accepts this client, or until every member rejects it.
 async fn all(cluster: &Cluster, addresses: &[String], site: &Site, name: &str, is_in: bool) {
     let tls = site.client(Some(name), "trust.pem");
     for (address, member) in addresses.iter().zip(&cluster.members) {
@@ -103,7 +103,7 @@ async fn all(cluster: &Cluster, addresses: &[String], site: &Site, name: &str, i
     }
 }
 
-async fn a_bad_file_changes_nothing(server: Server) {
+async fn invalid_certificate_file_is_not_loaded(server: Server) {
     let site = Site::new();
     issue_all(&site, &authority("only"));
     let cluster = cluster(&server, &site, 1, &[]).await;

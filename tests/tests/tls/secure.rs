@@ -13,23 +13,23 @@ use tonic::transport::Endpoint;
 
 use crate::site::Site;
 
-/// How long a page may take: less than a member waits for a client that is silent.
+/// Timeout for an HTTP request: shorter than the member's timeout for silent clients.
 const PAGE_MAX: Duration = Duration::from_secs(9);
 
-/// How a member is listened to and told of.
+/// Which URL schemes a member listens on and advertises.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ways {
-    /// Plain alone.
+    /// Plaintext only.
     Plain,
-    /// Both ways, told as plain.
+    /// Listens on both, advertises plaintext.
     Both,
-    /// Both ways, told as TLS.
+    /// Listens on both, advertises TLS.
     BothToldTls,
-    /// TLS alone.
+    /// TLS only.
     Tls,
 }
 
-/// The flags that make a member listen in these ways, beyond its certificates.
+/// The listen and advertise flags for this mode, without the certificate flags.
 pub fn ways(member: &Member, ways: Ways) -> Vec<String> {
     let (client, peer) = (member.client_address(), member.peer_address());
     let urls = |address: &str| match ways {
@@ -46,7 +46,7 @@ pub fn ways(member: &Member, ways: Ways) -> Vec<String> {
     ]
 }
 
-/// The flags of a member's certificates: `<name>.pem`, trusting `ca.pem`, demanding certificates.
+/// A member's mTLS flags: `<name>.pem` as certificate and `ca.pem` as CA.
 pub fn certificates(site: &Site, name: &str) -> Vec<String> {
     let (cert, key) = (format!("{name}.pem"), format!("{name}.key"));
     vec![
@@ -70,7 +70,7 @@ pub fn issue_all(site: &Site, authority: &Authority) {
     }
 }
 
-/// Founders that speak nothing but TLS, running; the first leads, and goes on leading.
+/// Starts a TLS-only cluster whose first member becomes and stays leader.
 pub async fn cluster(server: &Server, site: &Site, members: usize, extra: &[String]) -> Cluster {
     let mut cluster = Cluster::prepare(server, Shape::of(members));
     let told = cluster.members[0].flags_mut().initial_cluster.replace("http://", "https://");
@@ -113,7 +113,7 @@ pub async fn serves(client: &Client) {
     eventually("the member serves over TLS", async || client.range(read()).await.ok()).await;
 }
 
-/// Whether this client gets as far as an answer.
+/// Whether a client with these TLS settings gets a response.
 pub async fn is_let_in(address: &str, tls: &tls::Client) -> bool {
     page(address, tls, "/version").await.is_ok_and(|page| page.contains("etcdserver"))
 }

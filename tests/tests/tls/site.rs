@@ -1,4 +1,4 @@
-//! An authority, and the files it issues.
+//! Certificate files issued by a test CA.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ impl Site {
         format!("--{flag}={}", self.path(name).display())
     }
 
-    /// Puts a file in its place in one step, as whoever rotates certificates should.
+    /// Replaces a file atomically, as certificate rotation should.
     pub fn write(&self, name: &str, text: &str) {
         replace(&self.path(name), text);
     }
@@ -36,7 +36,7 @@ impl Site {
         fs::read_to_string(self.path(name)).unwrap()
     }
 
-    /// `<name>.pem` and `<name>.key`, for both directions, from loopback.
+    /// Issues `<name>.pem` and `<name>.key` for server and client authentication on loopback.
     pub fn issue(&self, authority: &Authority, name: &str, days: u32) {
         let request = Request {
             common_name: name.to_owned(),
@@ -49,7 +49,7 @@ impl Site {
         self.write(&format!("{name}.key"), &pair.key_pem);
     }
 
-    /// Connects as `name`, trusting the authorities in `trust`.
+    /// TLS settings that present the certificate `name` and trust the CAs in `trust`.
     pub fn client(&self, name: Option<&str>, trust: &str) -> Client {
         let pair =
             name.map(|name| (self.path(&format!("{name}.pem")), self.path(&format!("{name}.key"))));
@@ -62,7 +62,7 @@ impl Site {
             .unwrap()
     }
 
-    /// A list that revokes `<name>.pem`.
+    /// Creates a CRL that revokes `<name>.pem`.
     pub fn revoke(&self, authority: &Authority, name: &str, list: &str) {
         let serial = tls::make::inspect(&self.read(&format!("{name}.pem"))).unwrap().serial;
         let digits: Vec<char> = serial.chars().collect();

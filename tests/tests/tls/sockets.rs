@@ -14,16 +14,16 @@ use crate::site::{Site, authority};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "there is no etcdctl".to_owned());
-    suite.on_ours("a_socket_with_tls_takes_known_clients_only", None, known_clients_only);
+    suite.on_ours("unix_socket_with_tls_requires_a_client_certificate", None, known_clients_only);
     if skip.is_none() {
-        suite.on_each("etcdctl_comes_in_by_a_socket_with_tls", etcdctl_comes_in);
+        suite.on_each("etcdctl_connects_over_a_unix_socket_with_tls", etcdctl_comes_in);
     } else {
-        let name = "etcdctl_comes_in_by_a_socket_with_tls";
+        let name = "etcdctl_connects_over_a_unix_socket_with_tls";
         suite.on_ours(name, skip, etcdctl_comes_in);
     }
 }
 
-/// A member that listens at `url` too, with the certificates of a new site.
+/// Prepares a member that also listens on `url`, with new certificates.
 fn prepare(server: &Server, url: &str) -> (Site, Cluster) {
     let site = Site::new();
     issue_all(&site, &authority("only"));
@@ -31,7 +31,7 @@ fn prepare(server: &Server, url: &str) -> (Site, Cluster) {
     let member = &mut cluster.members[0];
     let urls = format!("--listen-client-urls={},{url}", member.client_url());
     let flags = certificates(&site, member.name());
-    // The peers go on without: they are at a port.
+    // The peer port stays plaintext.
     let flags = flags.into_iter().filter(|flag| !flag.starts_with("--peer-"));
     member.flags_mut().extra.extend(flags.chain([urls]));
     (site, cluster)
@@ -66,7 +66,7 @@ async fn known_clients_only(server: Server) {
 
     let nobody = site.client(None, "trust.pem");
     let stream = UnixStream::connect(&path).await.unwrap();
-    // In TLS 1.3 a client learns only when it reads that its certificate is missed.
+    // In TLS 1.3 a client learns only on its first read that a certificate was required.
     let refused = match nobody.connect("localhost", stream).await {
         Ok(mut stream) => ask(&mut stream).await.is_err(),
         Err(_) => true,
@@ -76,7 +76,7 @@ async fn known_clients_only(server: Server) {
     let told = ask(&mut plain).await.unwrap_or_default();
     assert!(!told.contains("etcdserver"), "{told}");
     ends(member).await;
-    assert!(!path.exists(), "it goes with its process");
+    assert!(!path.exists(), "the socket file is removed on exit");
 }
 
 /// The page of `/version`.
@@ -94,7 +94,7 @@ where
     tokio::time::timeout(Duration::from_secs(10), asking).await.expect("an answer or the end")
 }
 
-/// etcd knows sockets by host and port, in the directory of the process; so does etcdctl, with TLS.
+/// etcd names a socket `host:port`, relative to the working directory. With TLS, so does etcdctl.
 async fn etcdctl_comes_in(server: Server) {
     // Its number makes the name unique; nobody listens on it.
     let port = Port::claim();

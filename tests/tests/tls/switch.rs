@@ -1,5 +1,4 @@
-//! A living cluster goes from plain to TLS and back, member by member, and no write fails
-//! (docs/tls.md).
+//! Switches a running cluster from plaintext to TLS and back, one member at a time, without a failed write.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,10 +11,10 @@ use crate::site::{Site, authority};
 use crate::writers::Writers;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("plain_becomes_tls_and_plain_again", None, plain_becomes_tls_and_plain_again);
+    suite.on_ours("cluster_switches_to_tls_and_back_without_failed_writes", None, cluster_switches_to_tls_and_back_without_failed_writes);
 }
 
-async fn plain_becomes_tls_and_plain_again(server: Server) {
+async fn cluster_switches_to_tls_and_back_without_failed_writes(server: Server) {
     let site = Site::new();
     issue_all(&site, &authority("only"));
     let mut cluster = Cluster::start(&server, Shape::of(3)).await;
@@ -59,7 +58,7 @@ async fn plain_becomes_tls_and_plain_again(server: Server) {
     assert!(count >= 200, "{count}");
 }
 
-/// Restarts one member after the other with other ways to listen.
+/// Restarts the members one at a time with new listen and advertise URLs.
 async fn roll(cluster: &mut Cluster, site: &Site, to: Ways, by: &[Client]) {
     for (index, client) in by.iter().enumerate() {
         let member = &mut cluster.members[index];
@@ -78,7 +77,7 @@ async fn roll(cluster: &mut Cluster, site: &Site, to: Ways, by: &[Client]) {
 
 /// Waits until every member knows the leader and has applied what the others have.
 async fn caught_up(clients: &[Client]) {
-    eventually("all members are level", async || {
+    eventually("all members have caught up", async || {
         let mut applied = Vec::new();
         for client in clients {
             let client = client.with_timeout(Duration::from_secs(1));

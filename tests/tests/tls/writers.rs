@@ -1,4 +1,4 @@
-//! Clients that write all the time, and for whom no write may fail.
+//! Clients that write continuously, and whose writes must all succeed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -7,15 +7,14 @@ use std::time::{Duration, Instant};
 use quorate_tests::{Answer, Client, eventually_within, pb};
 use tokio::task::JoinHandle;
 
-/// How long an attempt may take when it is the only one: nothing is lost by then but what a busy
-/// machine costs.
+/// Timeout of a write that is not retried, sized for a busy machine.
 const ATTEMPT: Duration = Duration::from_secs(10);
 
 /// How long one attempt may take when there are other members to try.
 const PATIENT_ATTEMPT: Duration = Duration::from_secs(3);
 
-/// How long a write may be tried, at one member after the other, before it has failed: a leader
-/// that stops in order hands over in a fraction of that.
+/// Total time for a write across all members. A leader that shuts down cleanly transfers leadership in a fraction of
+/// this.
 const WRITE: Duration = Duration::from_secs(20);
 
 /// Pause after a member that does not answer.
@@ -24,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// Gives the clients to try, in order, for each write.
 pub type Endpoints = Arc<dyn Fn() -> Vec<Client> + Send + Sync>;
 
-/// Writers at work.
+/// A set of running writers.
 pub struct Writers {
     stop: Arc<AtomicBool>,
     done: Arc<AtomicUsize>,
@@ -36,13 +35,13 @@ impl Writers {
         Self { stop: Arc::default(), done: Arc::default(), tasks: Vec::new() }
     }
 
-    /// One more, whose every write must succeed at the first attempt.
+    /// Adds a writer whose every write must succeed on the first attempt.
     pub fn add(&mut self, client: impl Fn() -> Client + Send + Sync + 'static) {
         let endpoints: Endpoints = Arc::new(move || vec![client()]);
         self.spawn(endpoints, ATTEMPT, Duration::ZERO);
     }
 
-    /// One more, which tries other members as every client library does.
+    /// Adds a writer that fails over to other members, as client libraries do.
     pub fn add_patient(&mut self, endpoints: Endpoints) {
         self.spawn(endpoints, PATIENT_ATTEMPT, WRITE);
     }
@@ -56,7 +55,7 @@ impl Writers {
         .await;
     }
 
-    /// Ends the load and says how many writes there were; panics with the first that failed.
+    /// Stops the load and returns the number of writes. Panics with the first failed write.
     pub async fn none_failed(self) -> usize {
         self.stop.store(true, Ordering::Relaxed);
         for task in self.tasks {

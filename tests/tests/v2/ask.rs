@@ -1,4 +1,4 @@
-//! Requests as lines, `PUT /a?prevExist=true value=1`, and answers without what is never the same.
+//! Sends requests written as lines, such as `PUT /a?prevExist=true value=1`, and normalises the responses.
 
 use http::Method;
 use quorate_tests::{Page, WebRequest, fetch};
@@ -10,8 +10,8 @@ const FORM: &str = "application/x-www-form-urlencoded";
 const SAME: [&str; 4] = ["content-type", "allow", "location", "x-etcd-index"];
 const THERE: [&str; 3] = ["x-etcd-cluster-id", "x-raft-index", "x-raft-term"];
 
-/// Sends method, path below `/v2/keys` and, if there is one, a form. A type after the method, `PUT:text/plain`,
-/// takes the place of that of forms.
+/// Sends a line: method, path below `/v2/keys`, and optional form data. A content type after the method, as in
+/// `PUT:text/plain`, replaces the form content type.
 pub async fn ask(address: &str, line: &str) -> Result<Page, String> {
     let mut words = line.splitn(3, ' ');
     let method = words.next().unwrap_or_default();
@@ -36,7 +36,7 @@ pub fn index(page: &Page) -> u64 {
     page.headers["x-etcd-index"].to_str().unwrap().parse().unwrap()
 }
 
-/// Status, headers and body, with stars for times and for places in the log.
+/// Status, headers and body, with times and raft log positions replaced by asterisks.
 pub fn shown(page: &Page) -> String {
     let value = |name: &str| page.headers.get(name).map(|value| value.to_str().unwrap());
     let same = SAME.iter().filter_map(|name| Some(format!("{name}: {}", value(name)?)));

@@ -1,20 +1,20 @@
-//! What three members make of v2 keys, and what a restart leaves of them.
+//! v2 keys in a cluster of three, and across restarts.
 
 use http::StatusCode;
 use quorate_tests::{Cluster, Server, Shape, Suite, eventually};
 
 use crate::ask::{answer, ask, index};
 
-/// Writes while a member goes.
+/// Writes sent around the time that a member is killed.
 const WRITES: usize = 60;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("every_member_takes_writes", None, every_member_takes_writes);
-    suite.on_ours("no_write_is_lost_with_the_leader", None, no_write_is_lost_with_the_leader);
-    suite.on_ours("a_restart_keeps_keys_times_and_index", None, a_restart_keeps_everything);
+    suite.on_ours("every_member_accepts_writes", None, every_member_accepts_writes);
+    suite.on_ours("no_write_is_lost_when_the_leader_dies", None, no_write_is_lost_when_the_leader_dies);
+    suite.on_ours("restart_keeps_keys_ttls_and_index", None, a_restart_keeps_everything);
 }
 
-async fn every_member_takes_writes(server: Server) {
+async fn every_member_accepts_writes(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(3)).await;
     let addresses: Vec<String> = cluster.members.iter().map(|m| m.client_address()).collect();
     for (number, address) in addresses.iter().enumerate() {
@@ -25,10 +25,10 @@ async fn every_member_takes_writes(server: Server) {
             assert!(read.body.contains(&format!(r#""value":"{number}""#)), "{}", read.body);
         }
     }
-    // The leader removes what has come to its end, whoever was asked to write it.
+    // The leader deletes expired keys, whichever member received the write.
     for address in &addresses {
         answer(address, "PUT /short value=1&ttl=1").await;
-        eventually("it is gone everywhere", async || {
+        eventually("the key has expired on all members", async || {
             let mut found = Vec::new();
             for other in &addresses {
                 found.push(answer(other, "GET /short").await.status);
@@ -39,7 +39,7 @@ async fn every_member_takes_writes(server: Server) {
     }
 }
 
-async fn no_write_is_lost_with_the_leader(server: Server) {
+async fn no_write_is_lost_when_the_leader_dies(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(3)).await;
     let leader = cluster.leader().await;
     let follower = cluster.follower().await;
@@ -49,13 +49,13 @@ async fn no_write_is_lost_with_the_leader(server: Server) {
         if number == WRITES / 3 {
             cluster.members[leader].kill();
         }
-        // One that fails may have been made or not: only what was acknowledged counts.
+        // A failed write may or may not have been applied: only acknowledged writes are checked.
         let outcome = ask(&address, &format!("PUT /k/{number} value=v{number}")).await;
         if outcome.is_ok_and(|page| page.status.is_success()) {
             acknowledged.push(number);
         }
     }
-    assert!(acknowledged.len() > WRITES / 3, "nothing is taken without the first leader");
+    assert!(acknowledged.len() > WRITES / 3, "too few writes succeeded after the leader was killed");
     cluster.members[leader].start();
     cluster.all_ready().await;
     for member in &cluster.members {
@@ -84,7 +84,7 @@ async fn a_restart_keeps_everything(server: Server) {
     assert_eq!(lasting(&after.body), lasting(&before.body));
     assert!(before.body.contains("expiration"), "{}", before.body);
     assert_eq!(index(&after), index(&last));
-    // What has happened before can still be waited for.
+    // A watch can still return events from before the restart.
     let event = answer(&address, "GET /d?wait=true&recursive=true&waitIndex=2").await;
     assert!(event.body.contains(r#""key":"/d/t""#), "{}", event.body);
 }

@@ -1,4 +1,4 @@
-//! Every row of the tables, asked of real etcd and of us.
+//! Sends every request in the table to etcd and to Quorate.
 
 use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch, readable_diff};
 
@@ -13,10 +13,10 @@ pub fn reference() -> Option<Server> {
 
 pub fn add(suite: &mut Suite) {
     let skip = reference().is_none().then(|| "no etcd 3.4 or 3.5 installed".to_owned());
-    suite.on_ours("answers_are_those_of_etcd", skip, answers_are_those_of_etcd);
+    suite.on_ours("responses_match_etcd", skip, responses_match_etcd);
 }
 
-/// One member that serves v2 keys, at the index at which etcd begins.
+/// Starts one member with the v2 API, at the same initial index as etcd.
 pub async fn one(server: &Server, begin: Option<u64>) -> (Cluster, String, u64) {
     let cluster = Cluster::start(server, Shape::of(1).flag("--enable-v2=true")).await;
     let address = cluster.members[0].client_address();
@@ -39,7 +39,7 @@ pub async fn one(server: &Server, begin: Option<u64>) -> (Cluster, String, u64) 
     (cluster, address, begin)
 }
 
-async fn answers_are_those_of_etcd(ours: Server) {
+async fn responses_match_etcd(ours: Server) {
     let reference = reference().unwrap();
     let (expected, begin) = transcript(&reference, None).await;
     let (actual, _) = transcript(&ours, Some(begin)).await;

@@ -1,4 +1,4 @@
-//! etcd's v2 API: the same requests to real etcd and to us, and what a cluster makes of them.
+//! The v2 API: responses compared with real etcd, and behaviour in a cluster.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 

@@ -1,4 +1,4 @@
-//! What is asked. Lines that begin with `#` say what follows.
+//! The requests to compare. Lines that begin with `#` are headings.
 
 pub const ROWS: &str = "\
 # The root.

@@ -1,4 +1,4 @@
-//! etcd's own client, as it was in its second version.
+//! etcdctl with `ETCDCTL_API=2`.
 
 use std::process::Output;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tokio::process::Command;
 
 use crate::compare::{one, reference};
 
-/// What is typed. The index in an error is that of the tree, so it is the same everywhere.
+/// The etcdctl commands to compare. The index in an error is the v2 store's, so it is equal on both servers.
 const COMMANDS: &[&str] = &[
     "set /a 1",
     "get /a",
@@ -41,7 +41,7 @@ pub fn add(suite: &mut Suite) {
         (_, None) => Some("there is no etcdctl".to_owned()),
         _ => None,
     };
-    suite.on_ours("etcdctl_2_says_the_same", skip.clone(), etcdctl_2_says_the_same);
+    suite.on_ours("etcdctl_v2_output_matches_etcd", skip.clone(), etcdctl_v2_output_matches_etcd);
     suite.on_ours("etcdctl_2_finds_the_members", skip, etcdctl_2_finds_the_members);
 }
 
@@ -59,7 +59,7 @@ async fn transcript(server: &Server, begin: Option<u64>) -> (String, u64) {
         let output = run(&address, words).await;
         let said = [output.stdout, output.stderr].concat();
         let said = String::from_utf8_lossy(&said).into_owned();
-        // The log has other entries.
+        // Raft log positions differ between the servers.
         let said = said.lines().filter(|line| !line.starts_with("Raft-"));
         let said: Vec<&str> = said.collect();
         text.push_str(&format!("$ {words}\n{}\n= {:?}\n", said.join("\n"), output.status.code()));
@@ -67,7 +67,7 @@ async fn transcript(server: &Server, begin: Option<u64>) -> (String, u64) {
     (text, begin)
 }
 
-async fn etcdctl_2_says_the_same(ours: Server) {
+async fn etcdctl_v2_output_matches_etcd(ours: Server) {
     let reference = reference().unwrap();
     let (expected, begin) = transcript(&reference, None).await;
     let (actual, _) = transcript(&ours, Some(begin)).await;

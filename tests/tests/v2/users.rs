@@ -8,7 +8,7 @@ use quorate_tests::{Server, Suite, WebRequest, fetch, readable_diff};
 use crate::ask::shown;
 use crate::compare::{one, reference};
 
-/// Who asks (`-` is nobody), method, path below `/v2`, and what is sent.
+/// Each row has the user (`-` for none), the method, the path below `/v2`, and the body.
 const ROWS: &str = r#"
 - GET /auth/enable
 - GET /auth/users
@@ -79,7 +79,7 @@ root:r DELETE /auth/enable
 pub fn add(suite: &mut Suite) {
     let skip = reference().is_none().then(|| "no etcd 3.4 or 3.5 installed".to_owned());
     suite.on_ours("users_and_roles_are_as_in_etcd", skip, as_in_etcd);
-    suite.on_ours("no_key_leads_to_users", None, no_key_leads_to_users);
+    suite.on_ours("users_are_not_readable_through_the_keys_api", None, users_are_not_readable_through_the_keys_api);
 }
 
 async fn as_in_etcd(ours: Server) {
@@ -92,7 +92,7 @@ async fn as_in_etcd(ours: Server) {
 
 async fn transcript(server: &Server) -> String {
     let (_cluster, address, _) = one(server, None).await;
-    // Where the tree stands differs: etcd writes some keys of its own.
+    // The v2 index differs, because etcd writes some keys of its own.
     let indexes = regex::Regex::new(r#"x-etcd-index: \d+|"(modified|created)Index":\d+"#).unwrap();
     let mut text = String::new();
     for line in ROWS.lines().filter(|line| !line.is_empty()) {
@@ -113,7 +113,7 @@ async fn transcript(server: &Server) -> String {
     text
 }
 
-async fn no_key_leads_to_users(server: Server) {
+async fn users_are_not_readable_through_the_keys_api(server: Server) {
     let (_cluster, address, _) = one(&server, None).await;
     let user = WebRequest::get(&address, "/v2/auth/users/a").method(Method::PUT);
     let user = WebRequest { body: r#"{"user":"a","password":"secret"}"#.into(), ..user };

@@ -1,4 +1,4 @@
-//! Clients that wait: many of them, and one that hears of everything.
+//! v2 watches: many waiting clients, and one streaming client.
 
 use std::fs;
 
@@ -10,8 +10,7 @@ use crate::ask::answer;
 
 const WAITERS: usize = 1000;
 
-/// What all of them may take in the member, connections included, in a build for development. Idle connections
-/// take as much.
+/// Memory limit for all waiters in a debug build, including their connections. Idle connections use as much.
 const WAITERS_KB_MAX: u64 = 40 * 1024;
 
 pub fn add(suite: &mut Suite) {
@@ -19,7 +18,7 @@ pub fn add(suite: &mut Suite) {
     suite.on_ours("a_stream_has_a_line_for_each_event", None, a_stream_has_every_event);
 }
 
-/// A watch whose headers have come.
+/// Opens a watch and waits for its response headers.
 async fn watch(address: &str, query: &str) -> (TcpStream, Vec<u8>) {
     let mut stream = TcpStream::connect(address).await.unwrap();
     let request = format!("GET /v2/keys/w?wait=true&{query} HTTP/1.1\r\nHost: {address}\r\n\r\n");
@@ -32,7 +31,7 @@ async fn watch(address: &str, query: &str) -> (TcpStream, Vec<u8>) {
 
 async fn read_until(stream: &mut TcpStream, received: &mut Vec<u8>, end: &str) {
     while !String::from_utf8_lossy(received).contains(end) {
-        assert_ne!(stream.read_buf(received).await.unwrap(), 0, "it ends before {end:?}");
+        assert_ne!(stream.read_buf(received).await.unwrap(), 0, "the connection closed before {end:?}");
     }
 }
 
@@ -40,7 +39,7 @@ async fn a_thousand_waiters(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(1)).await;
     let address = cluster.members[0].client_address();
     answer(&address, "PUT /other value=1").await;
-    // What a first connection leaves behind is there anyway.
+    // Exclude the one-time allocations of the first connection from the measurement.
     drop(watch(&address, "").await);
     let status = format!("/proc/{}/status", cluster.members[0].pid().unwrap());
     let resident_kb = || {
@@ -72,11 +71,11 @@ async fn a_stream_has_every_event(server: Server) {
     for number in 1..=20 {
         read_until(&mut stream, &mut received, &format!(r#""key":"/w/{number}""#)).await;
     }
-    // The member lets go of it when it stops.
+    // The member closes the stream when it shuts down.
     cluster.members[0].terminate();
     eventually("the stream ends", async || {
         (stream.read_buf(&mut received).await.unwrap_or_default() == 0).then_some(())
     })
     .await;
-    assert!(received.ends_with(b"\r\n0\r\n\r\n"), "it is ended in order");
+    assert!(received.ends_with(b"\r\n0\r\n\r\n"), "the stream ends with a final chunk");
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 fn main() -> ExitCode {
     let mut suite = Suite::new();
     suite.on_each("health_is_true_and_get_only", health_is_true_and_get_only);
-    suite.on_each("health_tells_of_an_alarm", health_tells_of_an_alarm);
+    suite.on_each("health_reports_an_alarm", health_reports_an_alarm);
     suite.on_each("health_without_quorum_is_false", health_without_quorum_is_false);
     suite.on_each("version_names_server_and_cluster", version_names_server_and_cluster);
     suite.on_each(
@@ -57,7 +57,7 @@ async fn health_is_true_and_get_only(server: Server) {
     assert_eq!(post.headers["allow"], "GET");
 }
 
-async fn health_tells_of_an_alarm(server: Server) {
+async fn health_reports_an_alarm(server: Server) {
     let (cluster, address) = one(&server).await;
     let client = cluster.client();
     let id = client.status(pb::Empty {}).await.unwrap().leader;

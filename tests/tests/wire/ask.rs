@@ -1,4 +1,4 @@
-//! Short ways to say what the cases send and expect.
+//! Shorthands for building requests and checking responses.
 
 use bytes::Bytes;
 use quorate_tests::{Answer, Client, Cluster, Duplex, Server, Shape, pb};
@@ -91,7 +91,7 @@ pub fn keys(answer: &pb::RangeResponse) -> Vec<String> {
     answer.kvs.iter().map(|kv| String::from_utf8_lossy(&kv.key).into_owned()).collect()
 }
 
-/// The answer is this error, code and text.
+/// Asserts that the result is an error with this code and message.
 #[track_caller]
 pub fn refused<T: std::fmt::Debug>(answer: Answer<T>, code: Code, text: &str) {
     let status = answer.expect_err(text);

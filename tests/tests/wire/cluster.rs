@@ -61,7 +61,7 @@ pub async fn bad_member_urls_and_ids_are_refused(server: Server) {
     let taken = vec![cluster.members[0].peer_url()];
     let add = pb::MemberAddRequest { peer_urls: taken, is_learner: true };
     let text = "etcdserver: Peer URLs already exists";
-    // A fresh cluster refuses learners until its version is decided; that answer is not meant here.
+    // A fresh cluster rejects learners until its version is decided; wait that error out.
     let answer = eventually("the cluster version is decided", async || {
         let answer = settled(async || hasty.member_add(add.clone()).await).await;
         let undecided =
@@ -150,7 +150,7 @@ pub async fn learners_are_limited_and_promoted_when_ready(server: Server) {
 }
 
 /// etcdctl prints the cluster after `member add` from a list it asks the same member for.
-pub async fn an_added_member_is_listed_by_whoever_answered_on_three(server: Server) {
+pub async fn added_member_is_listed_by_the_responding_member_of_three(server: Server) {
     let cluster = Cluster::start(&server, Shape::of(3)).await;
     for client in cluster.clients() {
         let port = Port::claim();

@@ -38,7 +38,7 @@ pub async fn a_leader_campaigns_proclaims_and_resigns(server: Server) {
     refused(leader(&client, "e").await, Code::Unknown, NO_LEADER);
 }
 
-/// The header is that of the answer that found the candidate, also when its value is written anew.
+/// The header comes from the request that found the candidate's key, even if the value is then rewritten.
 pub async fn campaigning_again_changes_the_value_only(server: Server) {
     let (_cluster, client) = one(&server).await;
     grant(&client, 77, 100).await;
@@ -51,7 +51,7 @@ pub async fn campaigning_again_changes_the_value_only(server: Server) {
     }
 }
 
-pub async fn what_is_stale_or_missing_is_refused(server: Server) {
+pub async fn stale_or_missing_leader_key_is_rejected(server: Server) {
     let (_cluster, client) = one(&server).await;
     grant(&client, 77, 100).await;
     let missing = "\"leader\" field must be provided";
@@ -111,7 +111,7 @@ pub async fn a_candidate_that_gives_up_leaves_no_key(server: Server) {
     campaign(&client, "e", 7, "v").await.unwrap();
     let waiting = waiting_campaign(&client, "e", 8, "w").await;
     waiting.abort();
-    eventually("the key to go", async || (line(&client, "e").await == ["e/7"]).then_some(())).await;
+    eventually("the key is deleted", async || (line(&client, "e").await == ["e/7"]).then_some(())).await;
 }
 
 pub async fn observers_see_each_value_and_each_leader(server: Server) {

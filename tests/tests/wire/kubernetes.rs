@@ -10,7 +10,7 @@ use crate::ask::{
 use pb::CompareResult::Equal;
 use pb::CompareWith::{ModRevision, Version};
 
-/// Shapes 2 to 4: `success` if the key is at `revision`, else read it.
+/// The guarded transaction: runs `success` if the key is at `revision`, else reads the key.
 async fn guarded(
     client: &Client,
     key: &str,

@@ -200,7 +200,7 @@ pub async fn deletions_share_one_revision(server: Server) {
     let previous: Vec<_> = deleted.prev_kvs.iter().map(|kv| kv.key.clone()).collect();
     assert_eq!((deleted.deleted, deleted.header.unwrap().revision), (2, 5));
     assert_eq!(previous, ["a", "b"]);
-    // A key that comes back starts anew.
+    // A recreated key starts again at version 1.
     put_at(&client, "a", "again").await;
     let back = client.range(get("a")).await.unwrap().kvs.remove(0);
     assert_eq!((back.create_revision, back.mod_revision, back.version), (6, 6, 1));

@@ -127,7 +127,7 @@ pub async fn an_expired_lease_deletes_its_keys(server: Server) {
     let (_cluster, client) = one(&server).await;
     grant(&client, 4, 1000).await;
     put_leased(&client, "safe", 4).await;
-    // Nothing but the write has to come in time: the watch begins in the past.
+    // Only the write must beat the TTL, because the watch starts at a past revision.
     grant(&client, 3, 3).await;
     put_leased(&client, "mortal", 3).await;
     let mut stream = client.watch().await.unwrap();

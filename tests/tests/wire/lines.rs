@@ -1,5 +1,4 @@
-//! What Lock and Election cases send: the messages of `v3lockpb` and `v3electionpb`, written down
-//! anew, and waiting calls.
+//! An independent copy of the `v3lockpb` and `v3electionpb` messages, and helpers for calls that block.
 
 use std::time::Duration;
 
@@ -10,7 +9,7 @@ use tokio::task::JoinHandle;
 
 use crate::ask::{between, keys};
 
-/// A call that waits for its turn may take this long.
+/// Timeout for a call that waits for a lock or for leadership.
 const TURN: Duration = Duration::from_secs(60);
 
 #[derive(Clone, PartialEq, Message)]
@@ -142,13 +141,13 @@ pub async fn grant(client: &Client, id: i64, ttl: i64) {
     client.lease_grant(pb::LeaseGrantRequest { ttl, id }).await.unwrap();
 }
 
-/// The keys of a line.
+/// The keys queued for a lock or election.
 pub async fn line(client: &Client, name: &str) -> Vec<String> {
     let range = between(&format!("{name}/"), &format!("{name}0"));
     keys(&client.range(range).await.unwrap())
 }
 
-/// A lock asked for in a task of its own, returned once its key stands in the line.
+/// Requests a lock in a separate task, and returns once its key is queued.
 pub async fn waiting_lock(
     client: &Client,
     name: &'static str,
@@ -160,7 +159,7 @@ pub async fn waiting_lock(
     task
 }
 
-/// As [`waiting_lock`], a campaign.
+/// As [`waiting_lock`], for an election campaign.
 pub async fn waiting_campaign(
     client: &Client,
     name: &'static str,
@@ -175,7 +174,7 @@ pub async fn waiting_campaign(
 
 async fn standing(client: &Client, name: &str, lease: i64) {
     let key = format!("{name}/{lease:x}");
-    eventually("the place in the line", async || {
+    eventually("the key is queued", async || {
         line(client, name).await.contains(&key).then_some(())
     })
     .await;

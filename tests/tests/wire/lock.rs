@@ -17,7 +17,7 @@ pub async fn a_lock_is_a_key_named_after_its_lease(server: Server) {
     assert_eq!((&held.key[..], held.header.unwrap().revision), (&b"l/4d"[..], 2));
     let kv = client.range(get("l/4d")).await.unwrap().kvs.remove(0);
     assert_eq!((kv.lease, &kv.value[..], kv.create_revision), (77, &b""[..], 2));
-    // Asked for again by its holder it is held still, and the header is that of now.
+    // Locking again as the holder succeeds, with a current header.
     client.put(put("other", "")).await.unwrap();
     let again = lock(&client, "l", 77).await.unwrap();
     assert_eq!((&again.key, again.header.unwrap().revision), (&held.key, 3));
@@ -35,7 +35,7 @@ pub async fn a_lock_without_a_lease_gets_one_of_a_minute(server: Server) {
     assert_eq!((left.granted_ttl, &left.keys[..]), (60, &[held.key][..]));
 }
 
-pub async fn what_goes_wrong_arrives_as_a_text_without_a_code(server: Server) {
+pub async fn lock_errors_have_a_message_and_code_unknown(server: Server) {
     let (_cluster, client) = one(&server).await;
     for lease in [12345, -5] {
         let text = "etcdserver: requested lease not found";
@@ -73,7 +73,7 @@ pub async fn one_client_at_a_time_holds_a_lock(server: Server) {
     assert_eq!(kv.version, 24);
 }
 
-pub async fn a_lock_goes_to_who_came_first(server: Server) {
+pub async fn lock_is_granted_in_request_order(server: Server) {
     let (_cluster, client) = one(&server).await;
     // The order of the keys is not the order in which they came.
     for lease in [9, 7, 8] {
@@ -90,7 +90,7 @@ pub async fn a_lock_goes_to_who_came_first(server: Server) {
     assert_eq!(third.await.unwrap().unwrap().key, "l/8");
 }
 
-pub async fn one_in_the_middle_that_gives_up_lets_nobody_pass(server: Server) {
+pub async fn cancelled_waiter_does_not_let_later_waiters_pass(server: Server) {
     let (_cluster, client) = one(&server).await;
     for lease in [7, 8, 9] {
         grant(&client, lease, 100).await;
@@ -99,7 +99,7 @@ pub async fn one_in_the_middle_that_gives_up_lets_nobody_pass(server: Server) {
     let second = waiting_lock(&client, "l", 8).await;
     let third = waiting_lock(&client, "l", 9).await;
     second.abort();
-    eventually("its key to go", async || {
+    eventually("the lock's key is deleted", async || {
         (line(&client, "l").await == ["l/7", "l/9"]).then_some(())
     })
     .await;
@@ -108,10 +108,10 @@ pub async fn one_in_the_middle_that_gives_up_lets_nobody_pass(server: Server) {
     assert_eq!(third.await.unwrap().unwrap().key, "l/9");
 }
 
-pub async fn a_holder_whose_lease_ends_makes_room(server: Server) {
+pub async fn lock_is_released_when_its_lease_ends(server: Server) {
     let (_cluster, client) = one(&server).await;
     grant(&client, 8, 100).await;
-    // Nothing but the lock itself has to come in time.
+    // Only the lock request must beat the TTL.
     grant(&client, 7, 3).await;
     lock(&client, "l", 7).await.unwrap();
     let waiting = waiting_lock(&client, "l", 8).await;
@@ -119,14 +119,14 @@ pub async fn a_holder_whose_lease_ends_makes_room(server: Server) {
     assert_eq!(line(&client, "l").await, ["l/8"]);
 }
 
-pub async fn who_gives_up_while_waiting_leaves_no_key(server: Server) {
+pub async fn cancelled_waiter_leaves_no_key(server: Server) {
     let (_cluster, client) = one(&server).await;
     grant(&client, 7, 100).await;
     grant(&client, 8, 100).await;
     lock(&client, "l", 7).await.unwrap();
     let waiting = waiting_lock(&client, "l", 8).await;
     waiting.abort();
-    eventually("the key to go", async || (line(&client, "l").await == ["l/7"]).then_some(())).await;
+    eventually("the key is deleted", async || (line(&client, "l").await == ["l/7"]).then_some(())).await;
 }
 
 /// The Go client's recipe makes the same keys without this service.
@@ -140,7 +140,7 @@ pub async fn a_lock_taken_with_plain_requests_excludes_one_taken_here(server: Se
     assert_eq!(waiting.await.unwrap().unwrap().key, "l/7");
 }
 
-pub async fn who_lost_its_key_while_waiting_is_told_and_has_no_lock(server: Server) {
+pub async fn waiter_whose_key_is_deleted_gets_no_lock(server: Server) {
     let (_cluster, client) = one(&server).await;
     grant(&client, 7, 100).await;
     grant(&client, 8, 100).await;

@@ -84,30 +84,30 @@ fn main() -> ExitCode {
             bad_member_urls_and_ids_are_refused
             an_added_member_is_nameless_until_it_starts
             learners_are_limited_and_promoted_when_ready
-            an_added_member_is_listed_by_whoever_answered_on_three;
+            added_member_is_listed_by_the_responding_member_of_three;
         maintenance: status_describes_the_member
             hash_kv_follows_the_content
-            hash_kv_is_etcds
+            hash_kv_matches_etcd
             compaction_is_refused_with_etcds_texts
             alarms_are_listed_raised_and_cleared
             defragmentation_keeps_everything_and_has_no_header
-            defragmentation_gives_back_what_compaction_has_freed
+            defragmentation_releases_compacted_space
             move_leader_checks_its_target
             the_health_service_answers_for_the_empty_name
             a_full_quota_refuses_writes_and_says_so;
         lock: a_lock_is_a_key_named_after_its_lease
             a_lock_without_a_lease_gets_one_of_a_minute
-            what_goes_wrong_arrives_as_a_text_without_a_code
+            lock_errors_have_a_message_and_code_unknown
             one_client_at_a_time_holds_a_lock
-            a_lock_goes_to_who_came_first
-            one_in_the_middle_that_gives_up_lets_nobody_pass
-            a_holder_whose_lease_ends_makes_room
-            who_gives_up_while_waiting_leaves_no_key
+            lock_is_granted_in_request_order
+            cancelled_waiter_does_not_let_later_waiters_pass
+            lock_is_released_when_its_lease_ends
+            cancelled_waiter_leaves_no_key
             a_lock_taken_with_plain_requests_excludes_one_taken_here
-            who_lost_its_key_while_waiting_is_told_and_has_no_lock;
+            waiter_whose_key_is_deleted_gets_no_lock;
         election: a_leader_campaigns_proclaims_and_resigns
             campaigning_again_changes_the_value_only
-            what_is_stale_or_missing_is_refused
+            stale_or_missing_leader_key_is_rejected
             a_proclamation_without_a_lease_moves_the_key_to_a_new_one
             candidates_lead_in_the_order_in_which_they_came
             a_candidate_that_gives_up_leaves_no_key

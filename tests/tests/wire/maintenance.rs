@@ -49,9 +49,9 @@ pub async fn hash_kv_follows_the_content(server: Server) {
     }
 }
 
-/// The same writes have the same hash whoever holds them, so that a member can be compared with a backup
-/// that etcd has taken in. The numbers are those of etcd 3.4.
-pub async fn hash_kv_is_etcds(server: Server) {
+/// The same writes must give the same hash on etcd and Quorate, so that a member can be compared with a backup restored
+/// into etcd. The numbers are those of etcd 3.4.
+pub async fn hash_kv_matches_etcd(server: Server) {
     let (_cluster, client) = one(&server).await;
     let hash = async || client.hash_kv(pb::HashKvRequest { revision: 0 }).await.unwrap().hash;
     put_at(&client, "a", "1").await;
@@ -92,7 +92,8 @@ pub async fn alarms_are_listed_raised_and_cleared(server: Server) {
     let ask = |action, member_id, alarm| pb::AlarmRequest { action, member_id, alarm };
     assert_eq!(client.alarm(ask(0, 0, 0)).await.unwrap().alarms, []);
     let id = client.status(pb::Empty {}).await.unwrap().leader;
-    // Of no type: nothing is raised that "all" would mean, and no client could take back. etcd 3.4 ends.
+    // Activating an alarm of type NONE raises nothing: NONE means "all", and no client could clear it. etcd 3.4
+    // crashes.
     if server.at_least(3, 5) {
         assert_eq!(client.alarm(ask(1, 0, 0)).await.unwrap().alarms, []);
         assert_eq!(client.alarm(ask(0, 0, 0)).await.unwrap().alarms, []);
@@ -126,7 +127,7 @@ pub async fn defragmentation_keeps_everything_and_has_no_header(server: Server) 
     assert_eq!(client.range(everything()).await.unwrap(), before);
 }
 
-pub async fn defragmentation_gives_back_what_compaction_has_freed(server: Server) {
+pub async fn defragmentation_releases_compacted_space(server: Server) {
     let (_cluster, client) = one(&server).await;
     let value = Bytes::from(vec![b'v'; 256 << 10]);
     for number in 0..40 {
@@ -202,7 +203,7 @@ pub async fn a_full_quota_refuses_writes_and_says_so(server: Server) {
         alarms.iter().map(|alarm| alarm.alarm).eq([1]).then_some(())
     })
     .await;
-    // Making room is always possible.
+    // Requests that free space are always accepted.
     client.delete_range(crate::ask::delete_between("k", "l")).await.unwrap();
     client
         .compact(compact(client.range(get("k")).await.unwrap().header.unwrap().revision))

@@ -142,7 +142,7 @@ pub async fn nested_headers_carry_only_the_revision(server: Server) {
             header.revision
         })
         .collect();
-    // Each says the revision so far; a nested transaction's own header is left empty or at it.
+    // Each response has the revision so far. A nested transaction's own header is empty or has that revision.
     assert_eq!((revisions[0], revisions[1], revisions[2], revisions[4]), (1, 2, 2, 2));
 }
 
@@ -229,7 +229,7 @@ pub async fn the_operations_budget_is_shared_with_nested_transactions(server: Se
         failure: reads(128),
     };
     client.txn(full).await.unwrap();
-    // A nested transaction has what its parent's longest list leaves.
+    // A nested transaction gets the operation budget that its parent's longest list leaves over.
     let with_nested = |outer: usize, inner: usize| {
         let mut operations = reads(outer - 1);
         operations.push(op(always(reads(inner))));

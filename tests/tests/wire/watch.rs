@@ -1,4 +1,4 @@
-//! Watches, with what clients stumble over.
+//! Watches, including the edge cases that clients commonly hit.
 
 use std::time::Duration;
 
@@ -143,7 +143,7 @@ pub async fn a_negative_start_is_handled_as_etcd_does(server: Server) {
         let text = "mvcc: required revision has been compacted";
         assert!(created.cancel_reason.ends_with(text), "{created:?}");
     } else {
-        // Before, it was a start below the compacted revision like any other.
+        // Earlier releases treat it like any other start below the compacted revision.
         let cancelled = stream.expect().await;
         assert_eq!((cancelled.canceled, cancelled.compact_revision), (true, 2), "{cancelled:?}");
     }
@@ -283,8 +283,8 @@ pub async fn periodic_progress_carries_the_current_revision(server: Server) {
     }
 }
 
-/// One revision of which the events, with their predecessors, do not fit into one message of
-/// 2 MiB: how a catch-up over several revisions is cut is nobody's business, this one is.
+/// Uses one revision whose events, with their previous values, exceed one 2 MiB message. How a catch-up over several
+/// revisions is split is unspecified, but this split is not.
 pub async fn large_responses_are_fragmented_only_when_asked(server: Server) {
     let (_cluster, client) = one(&server).await;
     let sized = |key: &str| {
@@ -359,7 +359,7 @@ pub async fn a_compaction_cancels_only_watchers_behind_it(server: Server) {
     assert_eq!(cancelled, [(2, 4)]);
     let expected = [(current, "put a@5"), (at, "put a@4"), (at, "put a@5")];
     assert_eq!(delivered, expected.map(|(id, event)| (id, event.to_owned())));
-    // Silence afterwards is not proven by waiting: a progress answer closes the book instead.
+    // Waiting cannot prove that no more events come; a progress response can.
     stream.send(watch_progress()).await;
     if server.at_least(3, 6) {
         let last = progress(&mut stream).await;

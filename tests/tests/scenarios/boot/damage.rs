@@ -1,4 +1,4 @@
-//! Logs and databases that are not what was written.
+//! Corrupt raft logs and databases.
 
 use std::fs;
 use std::process::Command;
@@ -11,7 +11,7 @@ use crate::kubelet::{Kept, Kubelet, Pod, until};
 
 const MARK: &str = "a value to find on the disk";
 
-/// Bytes of a record's head in the log, and of a page of the database at least.
+/// Size of a log record's header, and minimum size of a database page.
 const HEAD_BYTES: usize = 40;
 const PAGE_BYTES: usize = 4096;
 
@@ -21,7 +21,7 @@ async fn put(pod: &Pod, value: &str) -> i64 {
     until("a put", async || pod.client().put(request.clone()).await.ok()?.header).await.revision
 }
 
-/// Starts them, writes [`MARK`] with more behind it, and stops the first. Returns their ids.
+/// Starts the pods, writes [`MARK`] followed by more keys, and stops the first pod. Returns the member IDs.
 async fn marked(kubelet: &Kubelet, pods: &[Pod]) -> Vec<u64> {
     let ids = kubelet.start(pods).await;
     put(&pods[0], MARK).await;
@@ -46,7 +46,7 @@ async fn hashes_agree(pods: &[Pod]) {
     assert_eq!(hash(&pods[0]).await, hash(&pods[1]).await);
 }
 
-/// Half a record stands behind the last whole one.
+/// The log ends with half a record.
 pub async fn torn_tail(kubelet: Kubelet) {
     let pods = kubelet.founders(3);
     let ids = kubelet.start(&pods).await;
@@ -65,7 +65,7 @@ pub async fn torn_tail(kubelet: Kubelet) {
     assert_eq!(files::archives(&pods[0]), 0);
 }
 
-/// The data stay in place for as long as there is no quorum to replace them.
+/// The corrupt data is kept as long as there is no quorum to rebuild it from.
 pub async fn flipped_bit(kubelet: Kubelet) {
     let pods = kubelet.founders(3);
     let ids = marked(&kubelet, &pods).await;
@@ -118,7 +118,7 @@ pub async fn changed_value(kubelet: Kubelet) {
     is_rebuilt(&kubelet, &pods, ids[0]).await;
 }
 
-/// A client's read of history, or the next write, comes upon them.
+/// A historical read, or the next write, hits the damaged pages.
 pub async fn broken_pages(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let revision = put(&pods[0], &MARK.repeat(PAGE_BYTES)).await;

@@ -1,4 +1,4 @@
-//! What is on the volume of a pod.
+//! Inspects and damages the files on a pod's volume.
 
 use std::collections::BTreeMap;
 use std::fs;

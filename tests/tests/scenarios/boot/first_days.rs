@@ -1,9 +1,9 @@
-//! Founders that do not all come.
+//! Bootstrap when an initial member is missing.
 
 use super::{files, set_env, waits, with_witness};
 use crate::kubelet::{Kubelet, Pod, until};
 
-/// It dies with its place in the first membership.
+/// The member dies after it has been included in the initial membership.
 pub async fn renamed_founder(kubelet: Kubelet) {
     let mut pods = kubelet.founders(3);
     with_witness(&pods);
@@ -35,6 +35,6 @@ pub async fn late_founder(kubelet: Kubelet) {
     with_witness(&pods);
     kubelet.start_clock();
     kubelet.start(early).await;
-    kubelet.record("founded by two");
+    kubelet.record("bootstrapped by two");
     kubelet.start(&pods).await;
 }

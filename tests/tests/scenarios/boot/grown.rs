@@ -1,11 +1,11 @@
-//! A cluster that has grown from one founder, whose settings name nobody else.
+//! A cluster that has grown from one initial member, whose settings list no other member.
 
 use quorate_tests::pb;
 
 use super::{files, is_replaced, waits};
 use crate::kubelet::{Kubelet, Pod, holds};
 
-/// Returns the founder's id too.
+/// Also returns the initial member's ID.
 async fn grown(kubelet: &Kubelet) -> (Vec<Pod>, u64) {
     let mut pods = kubelet.founders(1);
     pods[0].unset_env("ETCD_OTHER_PEERS_CLIENT_URLS");
@@ -20,7 +20,7 @@ pub async fn lost_disk(kubelet: Kubelet) {
     pods[0].lose_volume();
     pods[0].start();
     waits(&pods[0], "calls for a member").await;
-    holds(4, "it founds nothing", async || !files::has_identity(&pods[0])).await;
+    holds(4, "the member bootstraps no cluster", async || !files::has_identity(&pods[0])).await;
     pods[0].kill();
     pods[0].set_env("ETCD_JOIN_SEEDS", "http://m1:2380");
     pods[0].start();

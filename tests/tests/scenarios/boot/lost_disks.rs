@@ -13,7 +13,7 @@ pub async fn at_the_same_address(kubelet: Kubelet) {
     is_replaced(&kubelet, &pods, &lost, old).await;
 }
 
-/// It has only the others' client URLs to go by.
+/// The member knows only the other members' client URLs.
 pub async fn at_a_new_address(kubelet: Kubelet) {
     let pods = kubelet.founders_by_address(3);
     let ids = kubelet.start(&pods).await;
@@ -24,7 +24,8 @@ pub async fn at_a_new_address(kubelet: Kubelet) {
     is_replaced(&kubelet, &pods, &pods[0], ids[0]).await;
 }
 
-/// Cut off it waits; when the real disk is back after the leader has replaced it, that is archived.
+/// While partitioned, the member waits. When the original disk returns after the member was replaced, its data is
+/// archived.
 pub async fn missing_mount(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (pod, old) = (&pods[0], pods[0].header().await.member_id);

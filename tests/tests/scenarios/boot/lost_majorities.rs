@@ -1,4 +1,4 @@
-//! Most disks, or all, are gone.
+//! Quorum loss: most or all disks are lost.
 
 use quorate_tests::pb;
 
@@ -7,7 +7,7 @@ use crate::kubelet::{Kept, Kubelet, Pod, SHARED, Volume, holds};
 
 const REVISIONS_SKIPPED: i64 = 1_000_000_000;
 
-/// Starts them again, all at once, with empty disks. Returns the lost ones.
+/// Restarts the pods together with empty disks. Returns the lost volumes.
 fn wipe(pods: &[Pod]) -> Vec<Volume> {
     pods.iter().for_each(Pod::kill);
     let lost = pods.iter().map(Pod::lose_volume).collect();
@@ -15,7 +15,7 @@ fn wipe(pods: &[Pod]) -> Vec<Volume> {
     lost
 }
 
-/// For longer than any of their timers.
+/// Checks that the pods bootstrap no cluster, for longer than any of their timers.
 async fn found_nothing(pods: &[Pod], reason: &str) {
     for pod in pods {
         waits(pod, reason).await;
@@ -78,7 +78,7 @@ pub async fn survivor_away_with_witness(kubelet: Kubelet) {
     wait_for_survivor(&kubelet, &pods).await;
 }
 
-/// Not even `auto` does anything, on either side; the disks turn up again.
+/// Even with `auto`, neither side recovers; then the disks return.
 async fn wait_for_survivor(kubelet: &Kubelet, pods: &[Pod]) {
     with_auto(pods);
     let ids = kubelet.start(pods).await;
@@ -104,7 +104,7 @@ pub async fn all_with_backups(kubelet: Kubelet) {
     go_on(&kubelet, &pods, &before).await;
 }
 
-/// The last of three has stopped, with the header that is returned, and the others have gone on.
+/// Stops the last of three members while the others keep writing. Also returns its last response header.
 async fn one_behind(kubelet: &Kubelet) -> (Vec<Pod>, pb::Header) {
     let pods = kubelet.founders(3);
     with_witness(&pods);
@@ -112,7 +112,7 @@ async fn one_behind(kubelet: &Kubelet) -> (Vec<Pod>, pb::Header) {
     kubelet.start(&pods).await;
     let before = pods[2].header().await;
     pods[2].stop().await;
-    // More than its log may hold beyond its database.
+    // More writes than the stopped member's log can hold beyond its database.
     for _ in 0..10 {
         kubelet.writes(&pods[..2]).await;
     }
@@ -191,7 +191,7 @@ pub async fn all_with_auto(kubelet: Kubelet) {
     pods[0].unset_env("QUORATE_FAILPOINT");
     go_on(&kubelet, &pods, &before).await;
 
-    // A majority of the old disks is back, and only the witness is there to tell them.
+    // A quorum of the old disks is back, and only the witness shows that their cluster was replaced.
     pods.iter().for_each(Pod::kill);
     let new: Vec<_> = pods.iter().zip(lost).map(|(pod, old)| pod.set_volume(old)).collect();
     pods[1..].iter().for_each(Pod::start);

@@ -1,4 +1,4 @@
-//! Starts that end with one line and an exit code, and change nothing.
+//! Starts that fail with a one-line error and an exit code, and change nothing.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -35,7 +35,7 @@ pub async fn wrong_disks(kubelet: Kubelet) {
     pods[1].stop().await;
     pod.set_volume(pods[1].volume());
     refuses(pod, 65, "belongs to member m1").await;
-    // Restarted into the same refusal, it stays up and reports it.
+    // When a restart hits the same error, the process stays up and reports it.
     pod.start();
     pod.logs("operator needed: cannot join").await;
     waits(pod, "belongs to member m1").await;
@@ -57,7 +57,7 @@ pub async fn read_only(kubelet: Kubelet) {
     mount_remount(pod.volume().path(), MountFlags::RDONLY, "").unwrap();
     refuses(pod, 74, "Read-only").await;
     let is_kept = async || pods[1].members().await.is_none_or(|all| all.len() == 3);
-    holds(7, "a dead member stays one", is_kept).await;
+    holds(7, "a dead member is not removed", is_kept).await;
     pod.lose_volume();
     pod.start();
     is_replaced(&kubelet, &pods, pod, old).await;

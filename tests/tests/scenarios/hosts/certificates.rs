@@ -26,7 +26,7 @@ pub async fn expired(kubelet: Kubelet) {
     let before = victim.metric(EXPIRY).await.unwrap();
     kubelet.start_clock();
     issuer.issue(victim.name(), victim.name(), -1);
-    until("it is loaded", async || victim.metric(EXPIRY).await.filter(|&end| end < before)).await;
+    until("the certificate is loaded", async || victim.metric(EXPIRY).await.filter(|&end| end < before)).await;
     serve_for(&kubelet, &pods, 1).await;
 
     victim.stop().await;

@@ -1,4 +1,4 @@
-//! Clocks that jump, and machines that stand still.
+//! Clock jumps and suspended machines.
 
 use std::fs;
 use std::path::Path;
@@ -36,13 +36,13 @@ pub async fn jumps(kubelet: Kubelet) {
         let has_jumped = async || fetch(stats.clone()).await.ok()?.body.find(uptime);
         until("the member sees the jump", has_jumped).await;
         let has_ended = async || (left_s(&leader, short).await == -1).then_some(());
-        until("the short lease ends", has_ended).await;
+        until("the short lease expires", has_ended).await;
         assert!((400..=605).contains(&left_s(&leader, long).await));
     }
     assert_eq!(kubelet.healthy(&pods).await, ids);
 }
 
-/// The first to start is alone for longer than the others take to count as dead.
+/// The first member to start runs alone for longer than the dead-member timeout.
 pub async fn weeks_later(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let ids = voters(&pods).await;
@@ -60,7 +60,7 @@ pub async fn weeks_later(kubelet: Kubelet) {
     kubelet.record("all back");
 }
 
-/// By the clock of the one that wakes, the lease has run out.
+/// By the resumed member's clock, the lease has expired.
 pub async fn suspended(kubelet: Kubelet) {
     const TTL_S: u64 = 8;
     let pods = kubelet.cluster(3).await;
@@ -79,7 +79,7 @@ pub async fn suspended(kubelet: Kubelet) {
     kubelet.heal();
     old.resume();
     tokio::select! {
-        () = holds(u64::MAX, "the lease outlives the waking", &mut is_renewed) => {}
+        () = holds(u64::MAX, "the lease survives the old leader's resume", &mut is_renewed) => {}
         () = serve_for(&kubelet, &pods, 3) => {}
     }
     assert!(left_s(&old, id).await > 0);

@@ -11,14 +11,14 @@ use std::time::Instant;
 use crate::kubelet::{Kubelet, Pod, TIME_SCALE};
 use crate::list::List;
 
-/// Longer than a silent member takes to count as dead.
+/// Longer than the dead-member timeout.
 const PAST_DEAD_AFTER_S: u64 = (300.0 * TIME_SCALE) as u64 + 1;
 
 pub fn register(list: &mut List) {
     let long = quorate_tests::extended;
     list.run(1, "a_killed_follower_resumes", processes::follower_killed);
     list.run(2, "a_killed_leader_resumes", processes::leader_killed);
-    list.run(3, "a_terminated_leader_hands_over", processes::leader_terminated);
+    list.run(3, "terminated_leader_transfers_leadership", processes::leader_terminated);
     list.run(4, "a_member_killed_ten_times_stays", processes::killed_in_a_loop);
     list.note(4, "The test sends the SIGKILL; it sets no memory limit.");
     list.run(5, "a_stopped_leader_answers_no_stale_read", processes::leader_stopped);
@@ -34,12 +34,12 @@ pub fn register(list: &mut List) {
         clocks::cannot_jump(),
         clocks::weeks_later,
     );
-    list.run(43, "who_is_heard_by_another_is_not_replaced", partitions::one_way_loss);
+    list.run(43, "member_reachable_by_another_peer_is_not_replaced", partitions::one_way_loss);
     list.run(44, "a_flapping_link_disturbs_nobody", partitions::flapping);
     list.run(45, "isolated_members_remove_nobody", partitions::all_isolated);
     list.run_unless(56, "leases_ignore_the_wall_clock", clocks::cannot_jump(), clocks::jumps);
     list.note(56, "No warning is logged. TTLs of v2 keys follow the wall clock.");
-    list.run(57, "a_leader_that_wakes_ends_no_lease", clocks::suspended);
+    list.run(57, "resumed_leader_expires_no_lease", clocks::suspended);
     list.run(60, "an_expired_certificate_removes_nobody", certificates::expired);
     list.note(60, "Only the charm renews certificates; `quorate boot` loads what it is given.");
     list.run(65, "a_restored_member_grows_to_five", restores::to_one_then_five);
@@ -52,7 +52,7 @@ pub fn register(list: &mut List) {
 fn register_other_suites(list: &mut List) {
     let (charm, backup) = ("quorate-model::charm_operator", "quorate-ctl::backup");
     for row in [58, 59] {
-        list.shown_by(row, "quorate-tests::tls", "ours::leaf_and_authority_rotate_under_load");
+        list.shown_by(row, "quorate-tests::tls", "ours::leaf_and_ca_certificates_rotate_under_load");
     }
     list.shown_by(61, charm, "upgrade_good_release_rolls_and_data_are_intact");
     list.note(61, "Both releases are this build.");

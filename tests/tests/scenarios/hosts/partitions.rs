@@ -1,4 +1,4 @@
-//! Networks that lose packets.
+//! Network partitions.
 
 use std::slice::from_ref;
 use std::time::Instant;
@@ -34,7 +34,7 @@ pub async fn all_isolated(kubelet: Kubelet) {
     heals(&kubelet, &pods, &ids).await;
 }
 
-/// A standby asks for the place of a dead member all the while.
+/// Meanwhile a standby keeps requesting to replace a dead member.
 pub async fn one_way_loss(kubelet: Kubelet) {
     let pods = kubelet.founders(3);
     let standby = kubelet.joiner("standby", &pods);

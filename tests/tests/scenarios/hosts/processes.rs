@@ -33,12 +33,12 @@ pub async fn leader_terminated(kubelet: Kubelet) {
     kubelet.start_clock();
     assert_eq!(old.stop().await, 0);
     let now = others[0].header().await.raft_term.max(others[1].header().await.raft_term);
-    assert!(now > term, "it exited as leader");
+    assert!(now > term, "the member exited without transferring leadership");
     kubelet.writes(&others).await;
     assert_eq!(kubelet.start(&pods).await, ids);
 }
 
-/// Each life is longer than the one before, so the kills meet a start at different steps.
+/// Each run lasts longer than the previous one, so the kills hit different steps of startup.
 pub async fn killed_in_a_loop(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (ids, victim) = (voters(&pods).await, followers(&pods).await.remove(0));
@@ -67,7 +67,7 @@ pub async fn leader_stopped(kubelet: Kubelet) {
     kubelet.record("new leader");
     serve_past_dead_after(&kubelet, &others).await;
 
-    // The read waits in its socket when it wakes.
+    // The read is already queued in the old leader's socket when the process resumes.
     let revision = others[0].header().await.revision;
     let read = tokio::spawn(async move { client.range(request).await });
     kubelet.writes(&others).await;

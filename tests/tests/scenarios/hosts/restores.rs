@@ -1,4 +1,4 @@
-//! A new cluster out of a snapshot of the old one.
+//! Restoring a new cluster from a snapshot of the old one.
 
 use std::slice::from_ref;
 
@@ -26,7 +26,7 @@ pub async fn to_one_then_five(kubelet: Kubelet) {
     kubelet.record("five voters");
 }
 
-/// The restored members have the names, addresses and token that the old one knows.
+/// The restored members reuse the old cluster's names, addresses and token.
 pub async fn beside_an_old_member(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let (old, restored) = pods.split_last().unwrap();
@@ -41,7 +41,7 @@ pub async fn beside_an_old_member(kubelet: Kubelet) {
     kubelet.start(&pods).await;
 }
 
-/// Destroys these members, and starts the first on a snapshot. Returns a header from before it.
+/// Destroys these members and restores the first from a snapshot. Returns a response header from before the snapshot.
 async fn restore(kubelet: &Kubelet, pods: &[Pod]) -> pb::Header {
     let (seed, file) = (&pods[0], format!("{SHARED}/snapshot.db"));
     let before = seed.header().await;

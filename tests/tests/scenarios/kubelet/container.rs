@@ -22,7 +22,7 @@ use super::spec::{Mount, Spec};
 /// The variable that holds a [`Plan`].
 const PLAN: &str = "QUORATE_SCENARIO_CONTAINER";
 const PROGRAMS: &str = "/usr/local/bin";
-/// The other names that the image has for its programs.
+/// The image's symlinks to its programs.
 const LINKS: [(&str, &str); 5] = [
     ("boot", "quorate"),
     ("discovery", "quorate"),
@@ -30,7 +30,7 @@ const LINKS: [(&str, &str); 5] = [
     ("etcdctl", "quoratectl"),
     ("etcdutl", "quoratectl"),
 ];
-/// What a container gets of the machine, read-only: libraries and a shell.
+/// Host directories that a container gets read-only, for libraries and a shell.
 const SYSTEM: [&str; 7] =
     ["/bin", "/lib", "/lib64", "/usr/bin", "/usr/lib", "/dev", "/etc/resolv.conf"];
 
@@ -84,7 +84,7 @@ impl Container {
     }
 
     pub fn signal(&self, signal: Signal) {
-        // Refused only when it has ended by itself.
+        // Fails only if the process has already exited.
         let _ = kill_process(self.pid, signal);
         // Some releases of `unshare` stop when their child does.
         if [Signal::CONT, Signal::KILL].contains(&signal) {
@@ -97,13 +97,13 @@ impl Container {
         self.unshare.wait().unwrap();
     }
 
-    /// Its exit code if it has ended; after a signal 128 and the signal's number.
+    /// The exit code, if the container has exited; 128 plus the signal number if it was killed.
     pub fn exit_code(&mut self) -> Option<i32> {
         let status = self.unshare.try_wait().unwrap()?;
         status.code().or(status.signal().map(|signal| 128 + signal))
     }
 
-    /// What runs its arguments in this container.
+    /// A command that runs its arguments inside this container.
     pub fn exec(&self) -> Command {
         let mut command = Command::new("nsenter");
         command.arg(format!("--target={}", self.pid.as_raw_nonzero()));
@@ -125,12 +125,12 @@ fn image() -> Vec<Mount> {
     present.map(|(source, target)| Mount { source, target, is_read_only: true }).collect()
 }
 
-/// The other side of [`Container::start`]; does not return there.
+/// The child side of [`Container::start`]. In that child it does not return.
 pub fn become_container_if_asked() {
     let Ok(plan) = std::env::var(PLAN) else { return };
     assert_eq!(std::process::id(), 1, "a container has namespaces of its own");
     let plan: Plan = serde_json::from_str(&plan).unwrap();
-    // This /proc is still the sandbox's, and has the number by which the kubelet knows us.
+    // This /proc is still the sandbox's, so it shows the PID that the kubelet sees.
     let pid = fs::read_link("/proc/self").unwrap();
     fs::write("/proc/sys/kernel/hostname", &plan.hostname).unwrap();
     enter_root(&plan).unwrap();

@@ -24,7 +24,7 @@ pub(super) fn serve(kubelet: Kubelet) {
                 continue;
             }
             if let Some(reply) = answer(&kubelet, &query[..length]) {
-                // Who asked may have lost its address since.
+                // The client may have lost its address since the query.
                 let _ = socket.send_to(&reply, asker);
             }
         }

@@ -1,17 +1,17 @@
-//! The verdict on what the writer saw: one cluster id, no revision back, nothing acknowledged lost.
+//! Checks the writer's history: one cluster ID, no revision going backwards, no acknowledged write lost.
 
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use quorate_tests::{History, Operation, Outcome, pb};
 
-/// Of the writer's keys. Each is written once.
+/// Prefix of the writer's keys. Each key is written once.
 pub(super) const PREFIX: &str = "writer/";
 
-/// What a cluster must have of the one that it replaces.
+/// Which writes a new cluster must keep from the cluster that it replaces.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Kept {
-    /// The writes up to this revision; and its own revisions are higher than all before.
+    /// The writes up to this revision. The new cluster's revisions must be higher than all earlier ones.
     UpTo(i64),
     /// Nothing: all disks were lost. The case may also end without a cluster.
     Nothing,
@@ -19,7 +19,7 @@ pub enum Kept {
 
 #[derive(Clone, Default)]
 pub(super) struct Record {
-    /// With the cluster id in each, in the order of their arrival.
+    /// Completed operations with their cluster IDs, in order of arrival.
     pub answers: Vec<(u64, Operation)>,
     /// One for each new cluster that the case expects.
     pub successions: Vec<Kept>,
@@ -67,7 +67,7 @@ impl Record {
         clusters.into_iter().try_for_each(|cluster| self.check_linearizable(cluster))
     }
 
-    /// A member that answers with these keys of the writer has lost nothing.
+    /// Checks that the keys stored on a member include every write that must survive.
     pub fn check_stored(&self, cluster: u64, stored: &[pb::KeyValue]) -> Result<(), String> {
         let clusters = self.clusters();
         let last = clusters.iter().position(|&id| id == cluster).unwrap_or(clusters.len());
@@ -96,7 +96,7 @@ impl Record {
     fn check_linearizable(&self, cluster: u64) -> Result<(), String> {
         let own: HashSet<_> =
             self.writes().filter(|write| write.cluster == cluster).map(|write| write.key).collect();
-        // Keys of a former cluster are the matter of `check_stored`.
+        // `check_stored` covers the keys of earlier clusters.
         let answers = self.answers.iter().filter(|(id, operation)| match &operation.outcome {
             Outcome::Read { key, .. } if !own.contains(key.as_str()) => false,
             _ => *id == cluster,
@@ -107,7 +107,7 @@ impl Record {
     }
 }
 
-/// The checks, on histories that are wrong in one way each.
+/// Tests the checks on histories that each contain one violation.
 pub fn test_history() {
     let record = |writes: &[(u64, i64)], successions: &[Kept]| {
         let mut now = Instant::now();

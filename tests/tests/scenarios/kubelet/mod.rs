@@ -91,7 +91,7 @@ impl Kubelet {
         pod
     }
 
-    /// All that were ever made.
+    /// All pods ever created, including deleted ones.
     pub fn pods(&self) -> Vec<Pod> {
         self.0.pods.lock().clone()
     }
@@ -110,7 +110,7 @@ impl Kubelet {
         pods
     }
 
-    /// The same without DNS: each advertises its address, and knows the first ones of the others.
+    /// Initial members without DNS: each advertises its IP address and knows the others' first addresses.
     pub fn founders_by_address(&self, size: usize) -> Vec<Pod> {
         let pods = self.founders(size);
         pods.iter().for_each(|pod| pod.configure(|spec| _ = spec.advertise("$(status.podIP)")));
@@ -126,7 +126,7 @@ impl Kubelet {
         pod
     }
 
-    /// Starts those that do not run, and waits until all are [`Kubelet::healthy`].
+    /// Starts the pods that are not running, and waits until all are [`Kubelet::healthy`].
     pub async fn start(&self, pods: &[Pod]) -> Vec<u64> {
         pods.iter().filter(|pod| !pod.is_running()).for_each(Pod::start);
         self.healthy(pods).await
@@ -139,7 +139,7 @@ impl Kubelet {
         ids
     }
 
-    /// Waits until each of these has acknowledged a write that begins from now on.
+    /// Waits until each pod has acknowledged a write that began after this call.
     pub async fn writes(&self, pods: &[Pod]) {
         let now = Instant::now();
         let all = async || pods.iter().all(|pod| self.written_since(now, pod) > 0).then_some(());
@@ -154,7 +154,7 @@ impl Kubelet {
         writes.filter(|write| write.client == number && write.began > since).count()
     }
 
-    /// Allows the history one more cluster id, after the present one has answered its last.
+    /// Allows one more cluster ID in the history, after the current cluster's last response.
     pub fn expect_new_cluster(&self, kept: Kept) {
         self.0.writer.record.lock().successions.push(kept);
     }
@@ -191,8 +191,8 @@ impl Kubelet {
         clock.first = clock.first.or(clock.last);
     }
 
-    /// Notes the time since the last [`Kubelet::start_clock`] for the table; of several under one
-    /// name the longest.
+    /// Records the time since the last [`Kubelet::start_clock`] for the results table. Keeps the longest time for each
+    /// name.
     pub fn record(&self, what: &str) {
         let mut clock = self.0.clock.lock();
         let taken_s = clock.last.expect("the clock was started").elapsed().as_secs_f64();
@@ -207,7 +207,7 @@ impl Kubelet {
     }
 }
 
-/// Gives each the variables of a static cluster of them all.
+/// Sets each pod's variables for a static cluster of all these pods.
 pub fn introduce(pods: &[Pod], host: fn(&Pod) -> String) {
     let entry = |pod: &Pod| format!("{}=http://{}:2380", pod.name(), host(pod));
     let initial_cluster = pods.iter().map(entry).collect::<Vec<_>>().join(",");

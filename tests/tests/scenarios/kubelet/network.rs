@@ -18,7 +18,7 @@ pub(super) struct Link(u8);
 pub(super) fn prepare() {
     ip(&[], &format!("link set lo up\naddress add {HOST}/32 dev lo"));
     fs::write("/proc/sys/net/ipv4/ip_forward", "1").unwrap();
-    // With a check of the way back, a cut in one direction would be one in both.
+    // Reverse-path filtering would turn a one-way cut into a two-way cut.
     for interface in ["all", "default"] {
         fs::write(format!("/proc/sys/net/ipv4/conf/{interface}/rp_filter"), "0").unwrap();
     }

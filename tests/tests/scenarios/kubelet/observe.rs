@@ -1,4 +1,4 @@
-//! What members say of themselves, and waiting for it.
+//! Queries members' state and waits for conditions.
 
 use std::time::{Duration, Instant};
 
@@ -6,29 +6,29 @@ use quorate_tests::{Client, Page, WebRequest, fetch, pb};
 
 use super::Pod;
 
-/// The deadline of every wait: for a busy machine, and no measure of the product.
+/// The deadline of every wait. Sized for a busy machine; not a performance target.
 const DEADLINE: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// After this a member counts as silent.
+/// Timeout for one request to a member.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Looks until `condition` gives a value.
+/// Polls until `condition` returns a value.
 pub async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
     let began = Instant::now();
     loop {
         if let Some(value) = condition().await {
             return value;
         }
-        assert!(began.elapsed() < DEADLINE, "not within {DEADLINE:?}: {what}");
+        assert!(began.elapsed() < DEADLINE, "timed out after {DEADLINE:?} waiting for: {what}");
         tokio::time::sleep(LOOK_EVERY).await;
     }
 }
 
-/// Requires `condition` at every look for so many seconds.
+/// Asserts that `condition` holds at every poll for this many seconds.
 pub async fn holds(seconds: u64, what: &str, mut condition: impl AsyncFnMut() -> bool) {
     let began = Instant::now();
     while began.elapsed().as_secs() < seconds {
-        assert!(condition().await, "no longer after {:.1?}: {what}", began.elapsed());
+        assert!(condition().await, "stopped being true after {:.1?}: {what}", began.elapsed());
         tokio::time::sleep(LOOK_EVERY).await;
     }
 }
@@ -75,7 +75,7 @@ pub async fn voters(pods: &[Pod]) -> Vec<u64> {
 }
 
 impl Pod {
-    /// By its present address.
+    /// The client URL at the pod's current IP address.
     pub fn client_url(&self) -> String {
         format!("http://{}:{}", self.ip(), self.spec().client_port)
     }
@@ -88,7 +88,7 @@ impl Pod {
         self.client().with_timeout(ANSWER_TIMEOUT).status(pb::Empty {}).await.ok()
     }
 
-    /// Waits for an answer, for its cluster id, member id, revision and term.
+    /// Waits for a response and returns its header.
     pub async fn header(&self) -> pb::Header {
         until(&format!("{self:?} answers"), async || self.status().await?.header).await
     }

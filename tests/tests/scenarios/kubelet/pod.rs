@@ -1,4 +1,4 @@
-//! A stable name with an address, a volume and one container. Nothing restarts it unasked.
+//! A pod: a stable name with an address, a volume and one container. It is never restarted automatically.
 
 use std::fs::{self, File};
 use std::net::Ipv4Addr;
@@ -61,7 +61,7 @@ impl Pod {
         self.link.address(self.state.lock().host)
     }
 
-    /// From its start until it is deleted: its address answers, and DNS knows its names.
+    /// True from the pod's start until its deletion: its address is reachable and its names resolve.
     pub fn exists(&self) -> bool {
         self.state.lock().exists
     }
@@ -132,7 +132,7 @@ impl Pod {
         self.exits().await
     }
 
-    /// Kills what still runs, and takes address and names away. The volume is kept.
+    /// Kills the container and removes the pod's address and DNS names. The volume is kept.
     pub fn delete(&self) {
         self.kill();
         self.link.detach();
@@ -161,7 +161,7 @@ impl Pod {
         self.state.lock().container.as_ref().map(|container| container.pid.as_raw_nonzero().get())
     }
 
-    /// How the last start ended, if it has.
+    /// The exit code of the last start, if the container has exited.
     pub fn exit_code(&self) -> Option<i32> {
         let mut state = self.state.lock();
         if let Some(code) = state.container.as_mut().and_then(Container::exit_code) {

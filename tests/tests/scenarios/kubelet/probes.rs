@@ -28,7 +28,7 @@ pub struct Probes {
     pub readiness: Probe,
 }
 
-/// Looks after a pod until it is dropped.
+/// Probes and restarts a pod until this value is dropped.
 pub struct Supervisor {
     task: JoinHandle<()>,
     is_ready: Rc<Cell<bool>>,

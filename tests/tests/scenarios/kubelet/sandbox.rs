@@ -1,7 +1,7 @@
-//! Network, mount and process namespaces around one case.
+//! Network, mount and PID namespaces around one case.
 //!
-//! The case is process 1 there and keeps its files on a tmpfs, so the kernel removes all it made,
-//! however it ends. No interface leads out.
+//! The case runs as PID 1 and keeps its files on a tmpfs, so the kernel cleans up everything however the case ends. No
+//! network interface leads outside.
 
 use std::process::Command;
 use std::sync::OnceLock;

@@ -7,7 +7,7 @@ use tls::make::{Authority, Request, Usage, Validity};
 
 use super::SHARED;
 
-/// An authority.
+/// A CA that issues the certificates in Secrets.
 pub struct Issuer(Authority);
 
 impl Issuer {

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 /// User and group of the containers.
 pub const USER: u32 = 65532;
-/// What the controller's timers are multiplied by: five minutes are six seconds.
+/// The factor applied to the controller's timers: five minutes become six seconds.
 pub const TIME_SCALE: f64 = 0.02;
 
-/// Read at each start of the container.
+/// A container's configuration, read at each start.
 #[derive(Clone)]
 pub struct Spec {
     /// Program and arguments. `$(NAME)` is expanded here and in `env`, as Kubernetes does it;
@@ -26,9 +26,9 @@ pub struct Spec {
     /// From SIGTERM to SIGKILL.
     pub grace: Duration,
     pub client_port: u16,
-    /// Of /livez, /readyz and /metrics.
+    /// The port of /livez, /readyz and /metrics.
     pub metrics_port: u16,
-    /// Whether the writer uses it. Not so for a discovery service or a member of another cluster.
+    /// Whether the writer uses this pod. False for a discovery service or a member of another cluster.
     pub is_written_to: bool,
 }
 
@@ -95,7 +95,7 @@ impl Spec {
         self
     }
 
-    /// With its references replaced. A variable sees only those before it.
+    /// Expands `$(NAME)` references. A variable sees only earlier variables.
     pub(super) fn expanded(mut self, name: &str, ip: &str) -> Self {
         let fields = [("metadata.name", name), ("status.podIP", ip)];
         let mut known = fields.map(|(field, value)| (field.to_owned(), value.to_owned())).to_vec();

@@ -1,4 +1,4 @@
-//! The end of a case: the history is checked, and what was measured is handed on.
+//! Runs a case, checks its history and returns its measurements.
 
 use futures::future::join_all;
 use quorate_tests::pb;
@@ -13,7 +13,7 @@ const LOG_LINES: usize = 40;
 /// Prints the logs when it is dropped by a panic.
 struct Logs(Kubelet);
 
-/// Runs a case in the sandbox. Returns its figures.
+/// Runs a case in the sandbox. Returns its measurements.
 pub async fn play(case: impl AsyncFnOnce(Kubelet)) -> Value {
     let kubelet = Kubelet::new();
     let _logs = Logs(kubelet.clone());

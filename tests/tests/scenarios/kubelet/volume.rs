@@ -48,7 +48,7 @@ impl Volume {
 
     /// Shrinks the disk to what is in use.
     pub fn fill(&self) {
-        // Refused when a file has grown between the two calls.
+        // Shrinking fails if a file has grown between measuring and remounting.
         const ATTEMPTS_MAX: usize = 100;
         let shrink = |_| {
             let disk = rustix::fs::statvfs(&self.0).unwrap();

@@ -17,11 +17,11 @@ use super::history::{PREFIX, Record};
 const PAUSE: Duration = Duration::from_millis(150);
 const WRITES_PER_READ: usize = 3;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
-/// Of one member: more than an hour.
+/// Limit per member: enough for more than an hour.
 const WRITES_MAX: usize = 30_000;
 
 pub(super) struct Writer {
-    /// A thread of its own: a case that blocks must not look like a cluster that does.
+    /// A separate thread, so that a blocking test case does not look like a stalled cluster.
     runtime: Mutex<Option<Runtime>>,
     pub record: Arc<Mutex<Record>>,
 }

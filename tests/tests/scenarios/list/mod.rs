@@ -1,4 +1,4 @@
-//! Which test shows which row of rows.txt.
+//! Maps the rows of rows.txt to tests.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::kubelet::{self, Kubelet, sandbox};
 
-/// The rows of every run. The others need `QUORATE_EXTENDED=1`.
+/// The rows that run by default. The others need `QUORATE_EXTENDED=1`.
 const IN_CI: [u8; 29] = [
     1, 2, 3, 5, 6, 7, 10, 11, 12, 13, 16, 17, 20, 27, 28, 32, 34, 35, 36, 41, 44, 45, 47, 49, 50,
     54, 70, 71, 72,
@@ -56,7 +56,7 @@ impl List {
         });
     }
 
-    /// A test of another suite shows the row. Both names are those that nextest prints.
+    /// Marks the row as covered by a test of another suite. Both names are those that nextest prints.
     pub fn shown_by(&mut self, row: u8, binary: &str, test: &str) {
         self.entries.push(json!({"row": row, "binary": binary, "test": test}));
     }
@@ -82,7 +82,7 @@ impl List {
             };
             assert_eq!(&numbers(&rows) ^ &numbers(&entries), BTreeSet::new());
         });
-        suite.case("the_history_check_finds_what_is_wrong", None, async || kubelet::test_history());
+        suite.case("history_check_detects_violations", None, async || kubelet::test_history());
         suite.main()
     }
 }

@@ -9,7 +9,7 @@ use super::rendered::{Rendered, items};
 use crate::kubelet::{Probe, Probes, Spec, TIME_SCALE, secret_directory};
 use crate::platform::api_server::NAMESPACE;
 
-/// Probes come this many times as often as the template says. Timeouts and thresholds stay.
+/// Probes run this many times as often as the template says. Timeouts and thresholds are unchanged.
 const PROBE_SPEED: u32 = 20;
 
 pub fn spec(manifests: &Rendered, name: &str) -> Spec {
@@ -26,7 +26,7 @@ pub fn spec(manifests: &Rendered, name: &str) -> Spec {
         metrics_port: probes(manifests).readiness.port,
         ..Spec::member()
     };
-    // The first is the image's.
+    // The image sets the first of these variables.
     spec.set_env("ETCD_ADMIN_SOCKET", "/dev/shm/quorate.sock")
         .set_env("ETCD_AGENT_TIME_SCALE", TIME_SCALE);
     for mount in items(&container["volumeMounts"]) {
@@ -67,7 +67,8 @@ fn variable(variable: &Value) -> (String, String) {
     (read(&variable["name"]), value)
 }
 
-/// Only the StatefulSet's own headless Service names a pod, and before it is ready only if told so.
+/// Only the StatefulSet's headless Service gives a pod a DNS name, and for an unready pod only with
+/// `publishNotReadyAddresses`.
 fn aliases(manifests: &Rendered, name: &str) -> Vec<String> {
     let governing = &manifests.workload()["spec"]["serviceName"];
     let names_pods = manifests.all("Service").any(|service| {

@@ -15,7 +15,7 @@ use crate::platform::api_server::ApiServer;
 pub struct Workload {
     pub pods: Vec<Pod>,
     pub probes: Probes,
-    /// Of all containers so far.
+    /// Restarts of all containers so far.
     pub restarts: Rc<Cell<u32>>,
     kubelet: Kubelet,
     api: ApiServer,
@@ -55,7 +55,8 @@ impl Workload {
         until("all pods are Ready", async || (self.unavailable() == 0).then_some(())).await;
     }
 
-    /// The same, with no restart of a container and no request beyond the Role. Returns the member ids.
+    /// Waits until all pods are Ready, with no container restart and no request outside the Role. Returns the member
+    /// IDs.
     pub async fn healthy(&self) -> Vec<u64> {
         self.available().await;
         let ids = self.kubelet.healthy(&self.pods).await;
@@ -67,7 +68,7 @@ impl Workload {
         self.pods.len() - self.supervisors.borrow().values().filter(|pod| pod.is_ready()).count()
     }
 
-    /// `kubectl delete pod`: each must end in order within its grace period.
+    /// `kubectl delete pod`: each pod must exit cleanly within its grace period.
     pub async fn delete(&self, pods: &[Pod]) {
         join_all(pods.iter().map(|pod| self.terminate(pod))).await;
     }
@@ -82,7 +83,7 @@ impl Workload {
         let allows = async || (self.unavailable() < read(budget)).then_some(());
         until("the disruption budget allows an eviction", allows).await;
         self.terminate(pod).await;
-        // They can only if Ready meant that they are voters.
+        // The other pods can write only if Ready meant that they are voters.
         self.kubelet.writes(&without(&self.pods, pod)).await;
         self.create(pod);
     }

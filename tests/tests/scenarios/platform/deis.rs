@@ -15,7 +15,7 @@ struct Deis {
     kubelet: Kubelet,
     api: ApiServer,
     discovery: Pod,
-    /// When it is long, only the list of pods frees a member's place.
+    /// With a long timeout, only the pod list can cause a dead member's removal.
     dead_after: &'static str,
 }
 
@@ -64,7 +64,7 @@ impl Deis {
     }
 }
 
-/// The data goes to the container's own root, which ends with it.
+/// The data is stored in the container's root file system and is lost with it.
 fn spec(program: &str, port: u16) -> Spec {
     let mut spec =
         Spec { user: 0, client_port: port, metrics_port: port, ..Spec::command(&[program]) };

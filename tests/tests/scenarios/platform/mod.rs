@@ -1,4 +1,4 @@
-//! Witnesses, and what the platform says about the members it wants.
+//! Witnesses, and membership driven by the platform.
 
 pub mod api_server;
 mod deis;
@@ -20,13 +20,13 @@ pub fn register(list: &mut List) {
     list.shown_by(36, CHARM, "scale_1_3_5_3_1_under_load");
     list.run(37, "two_pods_leave_and_one_leads", stateful_set::two_go_with_the_leader);
     list.run(39, "zero_replicas_remove_nobody", stateful_set::ordered_start_and_scale_to_zero);
-    list.run(47, "founders_wait_for_the_discovery_service", tokens::down_at_first);
-    list.run(47, "a_founder_waits_for_its_config_map", stateful_set::config_map_is_out_of_reach);
+    list.run(47, "bootstrap_waits_for_the_discovery_service", tokens::down_at_first);
+    list.run(47, "bootstrap_waits_for_the_config_map", stateful_set::config_map_is_out_of_reach);
     list.run(48, "members_restart_and_rejoin_without_discovery", tokens::down_later);
     list.run(48, "a_deis_pod_joins_by_the_service_alone", deis::only_the_service_is_left);
     list.run(
         49,
-        "the_token_of_a_living_cluster_makes_no_second",
+        "token_of_a_live_cluster_bootstraps_no_second_cluster",
         tokens::token_of_a_living_cluster,
     );
     list.run(50, "the_token_of_a_dead_cluster_is_refused", tokens::token_of_a_dead_cluster);
@@ -48,7 +48,7 @@ pub fn register(list: &mut List) {
     );
 }
 
-/// Each of these says why it waits, and goes on waiting.
+/// Checks that each pod reports this reason and keeps waiting.
 async fn stay_out(pods: &[Pod], reason: &str) {
     for pod in pods {
         pod.logs(reason).await;
@@ -58,7 +58,7 @@ async fn stay_out(pods: &[Pod], reason: &str) {
     holds(2, &format!("{pods:?} wait"), all_wait).await;
 }
 
-/// Starts those that are stopped, then has the first lose its disk. Returns the member ids in between.
+/// Starts the stopped pods, then wipes the first pod's disk. Returns the member IDs from before the wipe.
 async fn restart_and_replace(kubelet: &Kubelet, pods: &[Pod]) -> Vec<u64> {
     kubelet.start_clock();
     let ids = kubelet.start(pods).await;

@@ -1,4 +1,4 @@
-//! Two sets of founders that have nothing in common but the witness.
+//! Two sets of initial members that share only the witness.
 
 use serde_json::json;
 
@@ -26,7 +26,7 @@ pub async fn by_config_map(kubelet: Kubelet) {
     race(&kubelet, 1, configure).await;
 }
 
-/// The sets cannot reach each other, so only the witness keeps the loser from founding.
+/// The sets cannot reach each other, so only the witness keeps the loser from bootstrapping.
 async fn race(kubelet: &Kubelet, size: usize, configure: impl Fn(&Pod)) {
     let sets = ["a", "b"].map(|set| {
         let pods: Vec<Pod> =

@@ -22,7 +22,7 @@ impl Service {
         Self { kubelet: kubelet.clone(), pod, token }
     }
 
-    /// Started, with empty disks.
+    /// Starts members with empty disks.
     fn members(&self, names: &[&str]) -> Vec<Pod> {
         let member = |name: &&str| {
             let pod = self.kubelet.pod(name, Spec::member());
@@ -33,7 +33,7 @@ impl Service {
         names.iter().map(member).collect()
     }
 
-    /// Waits until there is one.
+    /// Waits until the service has a marker, and returns it.
     async fn marker(&self) -> String {
         let token = self.token.rsplit('/').next().unwrap();
         page(&self.pod, &format!("/{token}/_config/formed")).await

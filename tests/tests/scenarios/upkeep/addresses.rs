@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::kubelet::{Kubelet, Pod, followers, until};
 
-/// No DNS name but a Service's leads to them, and the membership has only dead addresses.
+/// Only a Service's DNS name resolves to the pods, and all peer URLs in the membership are stale.
 pub async fn all_move(kubelet: Kubelet) {
     let pods = kubelet.founders_by_address(3);
     for pod in &pods {

@@ -1,5 +1,5 @@
-//! The sweep of the fail-points: whoever takes a step of a membership operation dies right behind it, and is
-//! started again. So each step is another process's, which has only the log to go on.
+//! Sweeps the fail-points: the member that executes a step of a membership operation crashes right after it and is
+//! restarted. So each step runs in a new process, which has only the raft log to resume from.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::kubelet::{Kubelet, Pod, until, voters};
 
 const FAILPOINT: &str = "QUORATE_FAILPOINT";
 
-/// A point is passed by when an election comes between a step and its end; then the operation is repeated.
+/// An election during a step can skip a fail-point. The operation is then repeated, up to this many times.
 const ROUNDS_MAX: usize = 5;
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -65,7 +65,7 @@ pub async fn roll_back(kubelet: Kubelet) {
     .await;
 }
 
-/// A founder, which then comes back by itself.
+/// Removes an initial member, which then rejoins by itself.
 async fn remove_one(pods: &[Pod]) {
     let id = pods[0].header().await.member_id;
     ask_until_gone(&pods[1], &["remove", &format!("{id:016x}")], id, &pods[1]).await;
@@ -83,20 +83,21 @@ async fn comes_and_leaves(kubelet: &Kubelet, pods: &[Pod]) {
     settled(&fourth).await;
     ask_until_gone(&fourth, &["leave"], id, &pods[1]).await;
     let has_left = async || admin(&fourth, &["status"]).await.filter(|it| it["state"] == "left");
-    until("it knows that it has left", has_left).await;
+    until("the member knows that it has left", has_left).await;
     fourth.delete();
 }
 
-/// Whoever is asked may die before it answers.
+/// The member that receives the request may crash before it responds.
 async fn ask_until_gone(asked: &Pod, words: &[&str], id: u64, observer: &Pod) {
-    until("it is no member", async || {
+    until("the member is removed", async || {
         admin(asked, words).await;
         observer.members().await?.iter().all(|member| member.id != id).then_some(())
     })
     .await;
 }
 
-/// Runs an operation that ends with the three founders as the voters, until every point was reached.
+/// Repeats an operation until every fail-point was reached. The operation must end with the three initial members as
+/// voters.
 async fn sweep(kubelet: &Kubelet, points: &str, operation: impl AsyncFn(&[Pod])) {
     let pods = kubelet.founders_by_address(3);
     set_all(&pods, FAILPOINT, points);
@@ -132,7 +133,7 @@ async fn restart_crashed(kubelet: &Kubelet, points: &str) {
         for pod in kubelet.pods() {
             if pod.exists() && !pod.is_running() && pod.spec().is_written_to {
                 let was_meant = pod.exit_code() == Some(137) || pod.log().contains("fail-point");
-                assert!(was_meant, "{pod:?} has ended by itself");
+                assert!(was_meant, "{pod:?} exited without reaching a fail-point");
                 pod.set_env(FAILPOINT, unreached(kubelet, points));
                 pod.start();
             }
@@ -141,7 +142,7 @@ async fn restart_crashed(kubelet: &Kubelet, points: &str) {
     }
 }
 
-/// One learner and one vacancy at most, until it is dropped.
+/// Asserts at most one learner and one missing voter, until the result is dropped.
 pub async fn watch_invariants(observer: &Pod, size: usize) {
     loop {
         if let Some(members) = observer.members().await {

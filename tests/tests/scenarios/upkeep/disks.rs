@@ -10,8 +10,8 @@ use tonic::Code;
 use super::status::{archives, reasons, set_all};
 use crate::kubelet::{Kept, Kubelet, Pod, followers, holds, leader, until, without};
 
-/// The worst case: with the leader away, the old copy would make a majority with a member that lacks the
-/// last writes, and that knows of the rollback only from its own disk.
+/// The worst case: with the leader down, the rolled-back member could form a quorum with a member that lacks the last
+/// writes and knows of the rollback only from its own disk.
 pub async fn rolled_back(kubelet: Kubelet) {
     let pods = kubelet.cluster(3).await;
     let [reverted, lagging] = followers(&pods).await.try_into().unwrap();
@@ -37,7 +37,7 @@ pub async fn rolled_back(kubelet: Kubelet) {
     assert_eq!(archives(&reverted), 1);
 }
 
-/// With seeds alone, as under the charm. The newest disk finds out the two others, and is lost then.
+/// Uses only seeds, as the charm does. The member with the newest disk detects the two rollbacks and is then lost.
 pub async fn two_old_copies(kubelet: Kubelet) {
     let pods = kubelet.founders(3);
     let ids = kubelet.start(&pods).await;
@@ -86,7 +86,7 @@ pub async fn one_is_full(kubelet: Kubelet) {
     let others = without(&pods, &full);
     leader(&others).await;
     kubelet.record("another leads");
-    until("it is not ready", async || {
+    until("the pod is not ready", async || {
         full.volume().fill();
         full.get("/readyz").await.filter(|page| page.body.contains("[-]disk_space"))
     })
@@ -109,7 +109,7 @@ pub async fn all_are_full(kubelet: Kubelet) {
     resumes(&kubelet, &pods, &ids).await;
 }
 
-/// Takes away whatever room the member frees, until it refuses a write.
+/// Keeps filling any space that the member frees, until it rejects a write.
 async fn is_refused(pod: &Pod) {
     until("a write is refused", async || {
         pod.volume().fill();
@@ -132,7 +132,7 @@ pub async fn quota_with_retention(kubelet: Kubelet) {
     set_all(&pods, "ETCD_AUTO_COMPACTION_RETENTION", "2");
     let first = use_up_quota(&kubelet, &pods).await;
     kubelet.start_clock();
-    until("there is room again", async || put(&pods[0], VALUE_BYTES).await.ok()).await;
+    until("the database is below its quota again", async || put(&pods[0], VALUE_BYTES).await.ok()).await;
     kubelet.writes(&pods).await;
     kubelet.record("writes again");
     assert_eq!(read(&pods[0], first).await.err(), Some(Code::OutOfRange));
@@ -150,7 +150,7 @@ pub async fn quota_without_retention(kubelet: Kubelet) {
 
 const VALUE_BYTES: usize = 200_000;
 
-/// With versions of one key. Returns the revision of the first.
+/// Fills the quota with versions of one key. Returns the first version's revision.
 async fn use_up_quota(kubelet: &Kubelet, pods: &[Pod]) -> i64 {
     set_all(pods, "ETCD_QUOTA_BACKEND_BYTES", &(10 * VALUE_BYTES).to_string());
     kubelet.start(pods).await;

@@ -1,4 +1,4 @@
-//! What the leader looks after: replacements, addresses, full and slow disks.
+//! The leader's maintenance work: replacements, address changes, full and slow disks.
 
 mod addresses;
 mod crashes;
@@ -28,22 +28,22 @@ fn register_disks(list: &mut List) {
         extended(),
         disks::two_old_copies,
     );
-    list.run(18, "a_leader_that_an_alarm_names_is_rebuilt", disks::corrupt_leader);
+    list.run(18, "leader_with_a_corrupt_alarm_is_rebuilt", disks::corrupt_leader);
     list.run(20, "a_full_disk_sheds_leadership_and_resumes", disks::one_is_full);
     list.run(21, "full_disks_serve_reads_and_resume", disks::all_are_full);
-    list.run(22, "history_beyond_the_retention_makes_room", disks::quota_with_retention);
+    list.run(22, "history_beyond_the_retention_is_compacted_at_the_quota", disks::quota_with_retention);
     list.run(22, "without_a_retention_history_stays", disks::quota_without_retention);
-    list.run_unless(24, "a_slow_leader_hands_over", disks::lacks_strace(), disks::slow_leader);
+    list.run_unless(24, "slow_leader_transfers_leadership", disks::lacks_strace(), disks::slow_leader);
 }
 
 fn register_members(list: &mut List) {
     list.run(31, "two_lost_disks_of_five_are_replaced_in_turn", replacements::two_of_five);
-    list.run(32, "a_new_claim_evicts_a_dead_newcomer", replacements::dies_and_claims_again);
+    list.run(32, "new_join_request_evicts_a_dead_joining_member", replacements::dies_and_claims_again);
     list.run(33, "a_replacement_that_never_starts_is_evicted", replacements::never_starts);
-    list.run(34, "a_removed_member_joins_anew", replacements::returns_and_is_wanted);
-    list.run(34, "one_that_was_scaled_in_stays_out", replacements::returns_and_is_not_wanted);
-    list.run(35, "a_namesake_is_refused", replacements::namesake);
-    let name = "a_member_that_only_the_leader_misses_keeps_its_name";
+    list.run(34, "removed_member_rejoins_with_a_new_id", replacements::returns_and_is_wanted);
+    list.run(34, "scaled_in_member_stays_out", replacements::returns_and_is_not_wanted);
+    list.run(35, "duplicate_member_name_is_rejected", replacements::namesake);
+    let name = "member_unreachable_only_from_the_leader_keeps_its_name";
     list.run_unless(35, name, extended(), replacements::namesake_behind_a_cut);
     list.run(37, "a_smaller_size_counts_once_all_agree", sizes::shrinks_once_all_agree);
     list.run(38, "a_member_whose_pod_is_gone_is_removed", sizes::node_is_deleted);
@@ -56,7 +56,7 @@ fn register_crashes(list: &mut List) {
     list.run(70, "a_move_survives_every_crash", crashes::change_address);
     list.run(70, "a_removal_survives_every_crash", crashes::remove);
     list.run(70, "a_leave_survives_every_crash", crashes::leave);
-    list.run_unless(70, "a_leaver_that_crashes_stays_out", extended(), crashes::leaver);
+    list.run_unless(70, "leaving_member_that_crashes_stays_out", extended(), crashes::leaver);
     list.run_unless(70, "a_joint_configuration_is_completed", extended(), crashes::joint);
     list.run_unless(70, "a_rollback_survives_a_crash", extended(), crashes::roll_back);
 }

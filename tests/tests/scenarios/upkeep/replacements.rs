@@ -1,4 +1,4 @@
-//! Claimants that take another member's place, and those that must not.
+//! Join requests that replace another member, and requests that must be rejected.
 
 use super::status::{admin, archives, reasons, set_all};
 use crate::kubelet::{Kubelet, Pod, followers, holds, leader, until, voters, without};
@@ -30,7 +30,7 @@ pub async fn dies_when_admitted(pod: &Pod) {
 
 pub async fn dies_and_claims_again(kubelet: Kubelet) {
     let pods = kubelet.founders(3);
-    // With the timers at their full length, it is the claim that frees the place.
+    // With full-length timers, only the new join request can cause the dead member's removal.
     set_all(&pods, "ETCD_AGENT_TIME_SCALE", "1");
     kubelet.start(&pods).await;
     let pod = followers(&pods).await.remove(0);
@@ -49,7 +49,7 @@ pub async fn never_starts(kubelet: Kubelet) {
     kubelet.start_clock();
     kubelet.healthy(&pods[1..]).await;
     kubelet.record("evicted");
-    // With the identity that is no more.
+    // Start the pod with the identity of the removed member.
     kubelet.start(&pods).await;
     assert_eq!(reasons(&pods[1]).await.len(), 2);
 }
@@ -60,7 +60,7 @@ async fn removed_while_down(kubelet: &Kubelet, reason: &str) -> (Pod, Vec<Pod>) 
     let pod = followers(&pods).await.remove(0);
     let others = without(&pods, &pod);
     pod.kill();
-    until("it is removed", async || {
+    until("the member is removed", async || {
         admin(&others[0], &["remove", pod.name(), "--reason", reason]).await;
         others[0].members().await.filter(|members| members.len() == 2)
     })
@@ -79,7 +79,7 @@ pub async fn returns_and_is_wanted(kubelet: Kubelet) {
 pub async fn returns_and_is_not_wanted(kubelet: Kubelet) {
     let (pod, others) = removed_while_down(&kubelet, "scale-in").await;
     let has_left = async || admin(&pod, &["status"]).await.filter(|it| it["state"] == "left");
-    until("it knows that it has left", has_left).await;
+    until("the member knows that it has left", has_left).await;
     kubelet.healthy(&others).await;
     assert_eq!(reasons(&others[0]).await, ["scale-in"]);
 }
@@ -108,7 +108,7 @@ async fn is_refused(kubelet: &Kubelet, seeds: &[Pod], first: &Pod) {
     second.start();
     assert_eq!(second.exits().await, 78);
     second.logs("is alive").await;
-    // Restarted into the same refusal, it stays up past the five election timeouts.
+    // When a restart hits the same rejection, the process stays up for more than five election timeouts.
     second.start();
     second.logs("operator needed: the claim is refused").await;
     holds(6, "no exit loop", async || second.exit_code().is_none()).await;

@@ -1,4 +1,4 @@
-//! Members that the leader removes because they are too many, or are gone.
+//! The leader removes members that exceed the cluster size or whose pods are gone.
 
 use serde_json::json;
 

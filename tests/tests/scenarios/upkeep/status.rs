@@ -26,7 +26,7 @@ pub async fn reasons(pod: &Pod) -> Vec<Value> {
     status["tombstones"].as_array().unwrap().iter().map(|it| it["reason"].clone()).collect()
 }
 
-/// How many earlier members its volume keeps.
+/// How many archived data directories the pod's volume holds.
 pub fn archives(pod: &Pod) -> usize {
     let names = pod.volume().path().read_dir().unwrap().map(|entry| entry.unwrap().file_name());
     names.filter(|name| name.to_string_lossy().starts_with("member.old-")).count()

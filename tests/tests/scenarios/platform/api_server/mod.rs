@@ -1,4 +1,4 @@
-//! A stand-in for the API server of Kubernetes: TLS, a bearer token, a Role, and resource versions.
+//! A mock Kubernetes API server: TLS, a bearer token, a Role, and resource versions.
 
 mod objects;
 

@@ -1,4 +1,4 @@
-//! What the stand-in holds, and how it answers.
+//! The mock API server's objects and request handling.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use tokio::sync::Barrier;
 
 use crate::kubelet::Pod;
 
-/// The only one there is.
+/// The only namespace.
 pub const NAMESPACE: &str = "default";
 
 /// Prefix of the path, API group, resource and kind.
