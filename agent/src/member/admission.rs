@@ -118,7 +118,7 @@ mod tests {
 
     /// The error must differ from a learner's: it makes clients switch to another member.
     #[test]
-    fn a_member_that_was_removed_shows_what_it_has_and_decides_nothing() {
+    fn removed_member_serves_local_state_and_rejects_consensus_requests() {
         each(Suffrage::Removed, &Err(Error::Stopped));
         assert!(KNOWS.iter().all(|method| serves(*method, || Suffrage::Removed).is_ok()));
         each(Suffrage::Joiner, &Err(Error::NotSupportedForLearner));
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_learner_serves_what_etcds_does_and_a_voter_everything() {
+    fn learner_serves_the_same_methods_as_in_etcd_and_voter_serves_all() {
         each(Suffrage::Learner, &Err(Error::NotSupportedForLearner));
         let refused = Err(Error::NotSupportedForLearner);
         assert!(KNOWS.iter().all(|method| serves(*method, || Suffrage::Learner) == refused));

@@ -93,30 +93,30 @@ mod tests {
 
     fn old() -> BusyPoll {
         let epoch = Instant::now().checked_sub(Duration::from_secs(10));
-        BusyPoll { epoch: epoch.expect("the machine runs for longer"), ..busy_poll() }
+        BusyPoll { epoch: epoch.expect("the machine's uptime is long enough"), ..busy_poll() }
     }
 
     #[test]
-    fn only_a_client_that_is_back_at_once_keeps_the_pace() {
+    fn busy_polling_starts_only_when_the_next_write_follows_immediately() {
         let busy_poll = old();
-        assert!(!busy_poll.end(), "the first one");
+        assert!(!busy_poll.end(), "the first write");
         answered(&busy_poll, Duration::from_secs(1));
-        assert!(!busy_poll.end(), "one that took its time");
+        assert!(!busy_poll.end(), "a write after a pause");
         // From the future: a slow test machine cannot make it late.
         busy_poll.answered.store(busy_poll.now() + 1_000_000_000, Relaxed);
         assert!(busy_poll.end());
-        assert!(!busy_poll.end(), "one answer is one occasion");
+        assert!(!busy_poll.end(), "each response starts at most one poll");
     }
 
     #[test]
-    fn nobody_is_waited_for_with_a_single_processor() {
+    fn busy_polling_is_disabled_on_a_single_cpu() {
         let busy_poll = BusyPoll { is_possible: false, ..old() };
         busy_poll.answered.store(busy_poll.now() + 1_000_000_000, Relaxed);
         assert!(!busy_poll.end());
     }
 
     #[tokio::test]
-    async fn the_next_write_or_the_time_limit_ends_it() {
+    async fn busy_polling_stops_at_the_next_write_or_the_time_limit() {
         let busy_poll = old();
         let late = busy_poll.now() + 3_600_000_000_000;
         busy_poll.answered.store(late, Relaxed);
@@ -124,7 +124,7 @@ mod tests {
         tokio::task::yield_now().await;
         assert!(!waiting.is_finished());
         busy_poll.end();
-        waiting.await.expect("it ends");
+        waiting.await.expect("polling stops");
         let now = busy_poll.now();
         busy_poll.answered.store(now, Relaxed);
         busy_poll.keep(now).await;

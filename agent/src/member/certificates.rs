@@ -231,10 +231,10 @@ pub fn key_pair(shown: &Shown) -> anyhow::Result<KeyPair> {
     };
     let now = now();
     let made = make::auto(directory, hosts, Usage::Both, Validity::years(now, years), now)
-        .context("cannot make a certificate (--auto-tls, --peer-auto-tls)")?;
+        .context("cannot generate a certificate (--auto-tls, --peer-auto-tls)")?;
     if made.is_new {
         let cert = made.cert.display();
-        tracing::info!(%cert, "made a certificate; nobody can verify who this member is");
+        tracing::info!(%cert, "generated a self-signed certificate; this member's identity cannot be verified");
     }
     Ok(KeyPair { cert: made.cert, key: made.key })
 }

@@ -18,5 +18,5 @@ pub fn read(error: ReadError) -> Error {
 
 /// The outcome of a proposal is of another kind than the proposal: a bug, not the client's fault.
 pub fn mismatched_reply() -> Error {
-    Error::Internal("etcdserver: the answer does not belong to the request".to_owned())
+    Error::Internal("etcdserver: the response type does not match the request".to_owned())
 }

@@ -112,18 +112,18 @@ pub fn judge(view: &View) -> (Health, Vec<String>) {
             false => "start the members that are down",
         };
         advice.push(format!(
-            "no quorum: {first}; if they are lost for good, see quorate recover --help"
+            "no quorum: {first}; if they are permanently lost, see quorate recover --help"
         ));
     }
     // A membership change needs a quorum.
     let removal = if view.is_ready { ", or remove it (quorate admin remove)" } else { "" };
     let when = if view.is_ready { "" } else { "once there is a quorum, " };
     advice.extend(
-        view.silent.iter().map(|name| format!("member {name} does not answer: start it{removal}")),
+        view.silent.iter().map(|name| format!("member {name} is unreachable: start it{removal}")),
     );
     advice.extend(view.corrupt.iter().map(|name| {
         format!(
-            "the data of member {name} differ (alarm CORRUPT): {when}remove it and let it join anew"
+            "member {name} has inconsistent data (alarm CORRUPT): {when}remove it and let it rejoin"
         )
     }));
     advice.extend(room(view));
@@ -141,12 +141,12 @@ fn room(view: &View) -> Option<String> {
     let remedy = "delete keys and compact, or raise --quota-backend-bytes";
     if !view.full.is_empty() {
         let names = view.full.join(", ");
-        return Some(format!("writes are refused, no room at {names} (alarm NOSPACE): {remedy}"));
+        return Some(format!("writes are refused, database quota exceeded on {names} (alarm NOSPACE): {remedy}"));
     }
     let (in_use, quota) = (view.in_use_bytes, view.quota_bytes);
     let is_used_up = quota > 0 && in_use >= quota;
     is_used_up
-        .then(|| format!("writes are refused, {in_use} of {quota} bytes are in use: {remedy}"))
+        .then(|| format!("writes are refused, the database uses {in_use} of {quota} bytes of its quota: {remedy}"))
 }
 
 #[cfg(test)]
@@ -158,18 +158,18 @@ mod tests {
     }
 
     #[test]
-    fn a_healthy_cluster_needs_nothing() {
+    fn healthy_cluster_has_no_advice() {
         assert_eq!(judge(&view()), (Health::Healthy, vec![]));
         assert_eq!(judge(&View { quota_bytes: 0, ..view() }).0, Health::Healthy);
     }
 
     #[test]
-    fn each_reason_names_who_and_what_to_do() {
+    fn advice_names_the_member_and_the_remedy() {
         let gone = || vec!["b".to_owned()];
         for (view, health, who, remedy) in [
             (View { silent: gone(), ..view() }, Health::Degraded, "member b", "start it"),
-            (View { corrupt: gone(), ..view() }, Health::Degraded, "member b", "join anew"),
-            (View { full: gone(), ..view() }, Health::Degraded, "at b", "compact"),
+            (View { corrupt: gone(), ..view() }, Health::Degraded, "member b", "rejoin"),
+            (View { full: gone(), ..view() }, Health::Degraded, "on b", "compact"),
             (View { quota_bytes: 7, ..view() }, Health::Degraded, "7 of 7 bytes", "compact"),
             (View { waits: vec!["b: stop it".into()], ..view() }, Health::Degraded, "b", "stop it"),
             (View { is_ready: false, ..view() }, Health::Down, "no quorum", "start"),
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn down_comes_before_everything_and_says_all_of_it() {
+    fn quorum_loss_is_reported_first_followed_by_unreachable_members() {
         let silent = vec!["b".to_owned(), "c".to_owned()];
         let (word, advice) = judge(&View { is_ready: false, silent, ..view() });
         assert_eq!((word, advice.len()), (Health::Down, 3), "{advice:?}");

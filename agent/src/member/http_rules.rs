@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn every_origin_is_allowed_or_the_ones_that_were_named() {
+    fn cors_allows_all_origins_or_only_the_listed_ones() {
         for all in [access(&["*"], &[]), access(&[], &[]), access(&["http://a", "*"], &[])] {
             assert_eq!(origin(&all, None).as_deref(), Some("*"));
             assert_eq!(origin(&all, Some("http://b")).as_deref(), Some("*"));
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn the_request_line_names_the_host_where_there_is_no_header() {
+    fn host_comes_from_the_request_line_without_a_host_header() {
         let request = Request::get("http://etcd.local:2379/version").body(()).expect("a request");
         assert_eq!(access(&[], &["etcd.local"]).foreign_host(&request), None);
         assert_eq!(access(&[], &["b"]).foreign_host(&request).as_deref(), Some("etcd.local"));

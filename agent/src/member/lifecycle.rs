@@ -201,7 +201,7 @@ impl Lifecycle {
     /// # Errors
     /// Those of leaving; `Failed` when the process ends first.
     pub async fn leave(&self) -> Result<(), LeaveError> {
-        let ended = || LeaveError::Failed("the process ends".to_owned());
+        let ended = || LeaveError::Failed("the process is exiting".to_owned());
         let (answer, outcome) = oneshot::channel();
         self.leave_requests.send(LeaveRequest(answer)).await.map_err(|_| ended())?;
         outcome.await.map_err(|_| ended())?
@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_request_to_leave_is_answered_by_whoever_runs_the_process() {
+    async fn leave_request_is_answered_by_the_main_task() {
         let (lifecycle, mut leave_requests) = Lifecycle::new("a");
         let asking = tokio::spawn({
             let lifecycle = lifecycle.clone();
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_stays_is_what_it_was_before() {
+    fn failed_leave_restores_the_previous_state() {
         let (lifecycle, _leave_requests) = Lifecycle::new("a");
         lifecycle.enter(State::Leaving, "");
         lifecycle.stays();
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reason_is_told_once() {
+    fn unchanged_state_and_reason_are_reported_once() {
         let (lifecycle, _leave_requests) = Lifecycle::new("a");
         let mut stages = lifecycle.stages();
         lifecycle.enter(State::Joining, "no seed answers");

@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn answers_share_the_rate_and_a_pause_saves_nothing_up() {
+    async fn responses_share_the_rate_limit_and_idle_time_earns_no_burst() {
         let pace = ListPace::default();
         tokio::time::advance(Duration::from_secs(60)).await;
         let begin = Instant::now();

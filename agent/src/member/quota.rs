@@ -118,7 +118,7 @@ pub async fn admit(member: &Member, cost: u64) -> Result<(), Error> {
         tracing::warn!(
             quota_bytes = member.quota.bytes(),
             in_use_bytes = in_use,
-            "little room is left: delete keys and compact history, or raise --quota-backend-bytes"
+            "database is close to its quota: delete keys and compact history, or raise --quota-backend-bytes"
         );
     }
     if !member.quota.would_overflow(in_use, cost) {
@@ -152,10 +152,11 @@ async fn raise(member: &Member) {
     tracing::warn!(
         quota_bytes = member.quota.bytes(),
         in_use_bytes = member.applied.bytes_in_use(),
-        "out of space: writes are refused until keys are deleted and history is compacted"
+        "database quota exceeded (alarm NOSPACE): writes are refused until keys are deleted and history is \
+         compacted"
     );
     if let Err(error) = propose(member, AlarmAction::Activate).await {
-        tracing::warn!(%error, "could not raise the alarm NOSPACE");
+        tracing::warn!(%error, "cannot raise the NOSPACE alarm");
     }
 }
 
@@ -177,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_alarm_goes_only_when_there_is_room_to_spare() {
+    fn nospace_alarm_clears_only_well_below_the_quota() {
         let quota = Quota::new(Some(1000));
         assert!(!quota.would_overflow(900, 100));
         assert!(quota.would_overflow(900, 101));
@@ -187,33 +188,33 @@ mod tests {
         assert!(Quota::new(None).has_room_again(u64::MAX));
         let small = Quota::new(Some(50));
         assert!(!small.has_room_again(45));
-        assert!(small.has_room_again(44), "a share of a small number is not nothing");
+        assert!(small.has_room_again(44), "a percentage of a small quota must not round to zero");
     }
 
     #[tokio::test]
-    async fn a_client_that_goes_away_does_not_keep_others_from_raising_the_alarm() {
+    async fn cancelled_request_does_not_block_raising_the_alarm() {
         let quota = Quota::new(Some(1));
         let mut raising = Box::pin(async {
-            let _raising = Raising::begin(&quota.raising).expect("nobody is at it");
+            let _raising = Raising::begin(&quota.raising).expect("the alarm is not being raised");
             std::future::pending::<()>().await;
         });
         assert!(futures::poll!(&mut raising).is_pending());
         assert!(Raising::begin(&quota.raising).is_none(), "one at a time");
-        assert!(Raising::begin(&quota.raising).is_none(), "who was turned away ends nothing");
+        assert!(Raising::begin(&quota.raising).is_none(), "a rejected attempt must not release the guard");
         drop(raising);
         assert!(Raising::begin(&quota.raising).is_some());
     }
 
     #[test]
-    fn the_warning_comes_before_the_end_and_once_on_the_way_up() {
+    fn quota_warning_is_logged_once_as_usage_crosses_the_threshold() {
         let quota = Quota::new(Some(1000));
         assert!(!quota.warns(799));
         assert!(quota.warns(800));
-        assert!(!quota.warns(999), "it has been given");
-        assert!(!quota.warns(760), "a little less is no change");
+        assert!(!quota.warns(999), "already warned");
+        assert!(!quota.warns(760), "a small drop does not reset the warning");
         assert!(!quota.warns(800));
         assert!(!quota.warns(749));
-        assert!(quota.warns(800), "it had been better in between");
+        assert!(quota.warns(800), "usage dropped enough to reset the warning");
         assert!(!Quota::new(None).warns(u64::MAX));
     }
 }

@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_travels_and_releases_may_differ_in_what_they_tell() {
+    fn report_round_trips_and_tolerates_missing_and_unknown_fields() {
         let report = Report { applied_index: 7, certificate_ends_s: Some(9), ..Report::default() };
         assert_eq!(Answer::read(Ok(report.encode())), Answer::Told(report));
         let later = Bytes::from_static(br#"{"applied_index":3,"mood":"good"}"#);
@@ -123,8 +123,8 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_does_not_know_the_question_is_not_silent() {
-        let refused = Error::Internal("question 19 is not known to this release".to_owned());
+    fn member_that_does_not_support_reports_is_not_unreachable() {
+        let refused = Error::Internal("peer request 19 is not supported by this release".to_owned());
         for known in [Err(refused), Ok(Bytes::new()), Ok(vec![b' '; 5000].into())] {
             assert_eq!(Answer::read(known), Answer::NotKnown);
         }

@@ -83,10 +83,10 @@ impl AppliedState {
             return;
         }
         if has_room {
-            tracing::info!("there is room on the disk again");
+            tracing::info!("disk space is available again");
         } else {
             tracing::error!(
-                "the disk is full: writes are refused here; free space or enlarge the disk"
+                "the disk is full: this member refuses writes; free disk space or enlarge the disk"
             );
         }
     }

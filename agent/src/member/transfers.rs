@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_large_transfer_is_worth_a_line() {
+    fn only_large_transfers_appear_in_the_advice() {
         let transfer = |bytes, bytes_expected| SnapshotTransfer {
             peer: "b".to_owned(),
             direction: "to",

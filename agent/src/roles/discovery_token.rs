@@ -43,7 +43,7 @@ pub enum NoReply {
     #[error("the discovery service at {url} {reason}")]
     Unavailable { url: String, reason: String },
     /// The server does not speak the v2 API.
-    #[error("{url} is no discovery service: it answers {status} without JSON")]
+    #[error("{url} is not a discovery service: it returned {status} without JSON")]
     OtherService { url: String, status: StatusCode },
 }
 
@@ -155,8 +155,8 @@ impl Token {
                         .map_err(|_| NoReply::OtherService { url, status: page.status })?;
                     return Ok(Reply { index: index.unwrap_or_default(), ..reply });
                 }
-                Ok(Err(error)) => format!("does not answer ({error})"),
-                Err(_) => "does not answer".to_owned(),
+                Ok(Err(error)) => format!("is unreachable ({error})"),
+                Err(_) => "timed out".to_owned(),
             };
         Err(NoReply::Unavailable { url, reason })
     }
@@ -185,8 +185,8 @@ impl Token {
         let url = &self.url;
         let Some(Node { value, .. }) = found else {
             return Err(format!(
-                "nobody knows the token {url}: take a new one from the service's /new?size=N, or \
-                 write the number of members to {url}{SIZE}"
+                "unknown discovery token {url}: create one with the service's /new?size=N, or write the \
+                 cluster size to {url}{SIZE}"
             ));
         };
         match value.trim().parse() {
@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_are_read_wherever_the_token_is_kept() {
+    fn responses_are_parsed_for_any_token_path() {
         let json = r#"{"action":"get","node":{"key":"/_etcd/registry/t","dir":true,"nodes":[
             {"key":"/_etcd/registry/t/ab","value":"m=http://a:1","modifiedIndex":5,"createdIndex":4}]}}"#;
         let reply: Reply = serde_json::from_str(json).expect("an answer");

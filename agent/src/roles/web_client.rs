@@ -55,7 +55,7 @@ impl WebClient {
         let proxy = proxy.map(|proxy| {
             let address = proxy.strip_prefix("http://").unwrap_or(proxy).trim_end_matches('/');
             let found = address.parse::<Authority>().ok().filter(|at| at.port().is_some());
-            found.ok_or_else(|| anyhow::anyhow!("a proxy is http://host:port, not {proxy:?}"))
+            found.ok_or_else(|| anyhow::anyhow!("expected a proxy URL of the form http://host:port, not {proxy:?}"))
         });
         let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
         let tls = match files == ClientFiles::default() {
@@ -75,7 +75,7 @@ impl WebClient {
         url: &str,
         form: Option<&str>,
     ) -> Result<Page, String> {
-        let mut url: Uri = url.parse().map_err(|_| format!("{url:?} is no URL"))?;
+        let mut url: Uri = url.parse().map_err(|_| format!("{url:?} is not a valid URL"))?;
         let headers: HeaderMap = form.map(|_| (CONTENT_TYPE, FORM)).into_iter().collect();
         for _ in 0..=REDIRECTS_MAX {
             let page = self.send(method, &url, headers.clone(), form.unwrap_or_default()).await;
@@ -85,7 +85,7 @@ impl WebClient {
             let location = page.headers.get(LOCATION).filter(|_| page.status.is_redirection());
             let Some(location) = location else { return Ok(page) };
             url = beside(&url, location.as_bytes())
-                .ok_or_else(|| format!("{url} leads to {location:?}, which is no URL"))?;
+                .ok_or_else(|| format!("{url} redirects to {location:?}, which is not a valid URL"))?;
         }
         Err(format!("{url}: more than {REDIRECTS_MAX} redirects"))
     }
@@ -102,7 +102,7 @@ impl WebClient {
         body: &str,
     ) -> Result<Page, String> {
         let is_secure = url.scheme() == Some(&Scheme::HTTPS);
-        let authority = url.authority().ok_or("a URL needs a host")?;
+        let authority = url.authority().ok_or("the URL has no host")?;
         let port = authority.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
         let address = format!("{}:{port}", authority.host());
         let at = self.proxy.as_ref().map_or(address.as_str(), Authority::as_str);
@@ -159,7 +159,7 @@ async fn pass_through(stream: &mut TcpStream, address: &str) -> Result<(), Strin
     let mut answer = Vec::new();
     while !answer.ends_with(b"\r\n\r\n") {
         if answer.len() == PROXY_BYTES_MAX {
-            return Err("the proxy gives no answer to CONNECT".to_owned());
+            return Err("the proxy sent no valid response to CONNECT".to_owned());
         }
         // Byte by byte: what follows belongs to the connection.
         answer.push(stream.read_u8().await.map_err(text)?);
@@ -168,7 +168,7 @@ async fn pass_through(stream: &mut TcpStream, address: &str) -> Result<(), Strin
     let line = line.lines().next().unwrap_or_default();
     match line.split(' ').nth(1) {
         Some("200") => Ok(()),
-        _ => Err(format!("the proxy does not connect: {line}")),
+        _ => Err(format!("the proxy rejected CONNECT: {line}")),
     }
 }
 
@@ -220,7 +220,7 @@ mod tests {
                 }
                 asked += String::from_utf8_lossy(&request).lines().next().expect("a line");
                 asked.push('\n');
-                stream.write_all(answer.as_bytes()).await.expect("it goes");
+                stream.write_all(answer.as_bytes()).await.expect("the response is written");
             }
             asked
         });
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn redirects_are_followed_and_a_proxy_is_told_the_whole_url() {
+    async fn redirects_are_followed_and_proxy_requests_use_the_absolute_url() {
         let (address, serving) = server(&[
             "HTTP/1.1 307 x\r\nlocation: /b?c=d\r\ncontent-length: 0\r\n\r\n",
             "HTTP/1.1 404 x\r\ncontent-length: 2\r\n\r\nno",
@@ -241,23 +241,23 @@ mod tests {
         assert_eq!((page.status, &page.body[..]), (StatusCode::NOT_FOUND, &b"no"[..]));
         let proxied = WebClient::new(ClientFiles::default(), Some(&address)).expect("a client");
         proxied.ask(&Method::GET, "http://registry.test/e", None).await.expect("an answer");
-        let asked = serving.await.expect("it has served");
+        let asked = serving.await.expect("the server task finishes");
         let lines = "GET /a HTTP/1.1\nGET /b?c=d HTTP/1.1\nGET http://registry.test/e HTTP/1.1\n";
         assert_eq!(asked, lines);
     }
 
     #[tokio::test]
-    async fn a_proxy_that_does_not_connect_says_why() {
+    async fn rejected_connect_reports_the_proxys_status_line() {
         let (address, _serving) = server(&["HTTP/1.1 403 Forbidden\r\n\r\n"]).await;
         let client = WebClient::new(ClientFiles::default(), Some(&format!("http://{address}/")));
         let client = client.expect("a client");
         let error = client.ask(&Method::GET, "https://registry.test/a", None).await.unwrap_err();
-        assert_eq!(error, "registry.test: the proxy does not connect: HTTP/1.1 403 Forbidden");
+        assert_eq!(error, "registry.test: the proxy rejected CONNECT: HTTP/1.1 403 Forbidden");
         assert!(WebClient::new(ClientFiles::default(), Some("proxy")).is_err(), "without a port");
     }
 
     #[test]
-    fn a_value_is_one_whatever_is_in_it() {
+    fn form_values_are_percent_encoded() {
         assert_eq!(encoded("a b=http://ü:1"), "a%20b%3Dhttp%3A%2F%2F%C3%BC%3A1");
     }
 

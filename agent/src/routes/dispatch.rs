@@ -74,8 +74,8 @@ async fn page(
 /// The response to a request sent to the wrong port, when gRPC and HTTP have separate addresses.
 fn elsewhere(port: Port) -> Response<Answer> {
     let text: &[u8] = match port {
-        Port::Grpc => b"this address serves gRPC alone; see --listen-client-http-urls\n",
-        _ => b"this address serves HTTP alone; gRPC is at the client URLs\n",
+        Port::Grpc => b"this address serves only gRPC; see --listen-client-http-urls\n",
+        _ => b"this address serves only HTTP; for gRPC, use --listen-client-urls\n",
     };
     let mut answer = Response::new(Answer::Full(bytes::Bytes::from_static(text)));
     *answer.status_mut() = StatusCode::UNSUPPORTED_MEDIA_TYPE;

@@ -189,7 +189,7 @@ async fn respond_rare(
         Method::RoleGrantPermission => auth::roles::grant_permission(member, access, raw).await,
         Method::RoleRevokePermission => auth::roles::revoke_permission(member, access, raw).await,
         Method::Range | Method::Put | Method::Txn | Method::DeleteRange => {
-            unreachable!("answered without a box")
+            unreachable!("this method is handled on the unboxed fast path")
         }
         Method::RangeStream
         | Method::Snapshot

@@ -142,7 +142,7 @@ impl Hooks for AgentHooks {
         let store = self.attached().map(|(store, _)| store);
         Box::pin(async move {
             let unknown =
-                || Error::Internal(format!("question {method} is not known to this release"));
+                || Error::Internal(format!("peer request {method} is not supported by this release"));
             let lessor = &self.parts.lessor;
             match PeerRequest::of(method).ok_or_else(unknown)? {
                 PeerRequest::HashKv => self.hashing.answer(store, payload).await,
@@ -225,9 +225,9 @@ mod tests {
     /// Regression: the node applies entries before the hooks know its store. An alarm raised between
     /// reading the alarms and attaching the store was missed, so a corrupt member kept serving.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn an_alarm_that_comes_while_the_store_is_attached_is_seen() {
+    async fn alarm_raised_while_attaching_the_store_is_seen() {
         let test = TestMember::start(&[]).await;
-        let member = test.lifecycle.member().expect("it serves");
+        let member = test.lifecycle.member().expect("the member is serving");
         raise(&member, AlarmType::Nospace);
         let hooks = starting(&member);
         let applied = &hooks.parts.applied;
@@ -235,7 +235,7 @@ mod tests {
             // Holding this borrow blocks `attach` right after it has read the alarms.
             let held = applied.alarms.borrow();
             scope.spawn(|| hooks.attach(member.store.clone(), member.node.member_id()));
-            assert!(until(DEADLINE, || applied.is_out_of_space()), "nobody has looked");
+            assert!(until(DEADLINE, || applied.is_out_of_space()), "the alarms have not been read yet");
             let applied = scope.spawn(|| hooks.applied(&raise(&member, AlarmType::Corrupt), 1));
             until(Duration::from_millis(300), || applied.is_finished());
             drop(held);
@@ -246,9 +246,9 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_compaction_that_is_told_before_the_store_is_attached_is_not_taken_back() {
+    async fn compaction_reported_before_attaching_the_store_is_kept() {
         let test = TestMember::start(&[]).await;
-        let member = test.lifecycle.member().expect("it serves");
+        let member = test.lifecycle.member().expect("the member is serving");
         let hooks = starting(&member);
         hooks.applied(&[Change::Compacted(7)], 9);
         hooks.attach(member.store.clone(), member.node.member_id());

@@ -81,7 +81,7 @@ impl Permissions for Watching {
             // The watcher was created while authentication was disabled.
             None => {
                 let access = self.prove(key, range_end)?;
-                self.access.set(access).expect("empty a moment ago, and nobody else has it");
+                self.access.set(access).expect("the cell is new and not shared");
                 Ok(())
             }
         }

@@ -1,4 +1,4 @@
-//! The admin socket, over a real one.
+//! Tests of the admin API over a real unix socket.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -64,7 +64,7 @@ async fn ask(socket: &Path, method: Method, path: &str, body: &str) -> (u16, Hea
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lost_root_password_of_either_api_is_reset() {
+async fn lost_root_password_is_reset_for_v2_and_v3() {
     use base64::prelude::{BASE64_STANDARD, Engine};
     let member = TestMember::start(&["--bcrypt-cost=4"]).await;
     let socket = Socket::open(&member.lifecycle).await;
@@ -111,11 +111,11 @@ async fn a_lost_root_password_of_either_api_is_reset() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lone_member_tells_all_it_knows() {
+async fn single_member_reports_its_full_status() {
     let member = TestMember::start(&["--name=one"]).await;
     let socket = Socket::open(&member.lifecycle).await;
     member.put("k", b"v").await.expect("accepted");
-    let status = eventually("the member to be named", async || {
+    let status = eventually("the member to publish its name", async || {
         let status = socket.get("/v1/status").await;
         (status["state"] == "member" && status["members"][0]["name"] == "one").then_some(status)
     })
@@ -159,12 +159,12 @@ async fn a_lone_member_tells_all_it_knows() {
     assert_eq!(status["members"], json!([expected]));
     member.running.stop().await;
     let status = socket.get("/v1/status").await;
-    assert_eq!(status["member_id"], Value::Null, "there is no member any more");
+    assert_eq!(status["member_id"], Value::Null, "the member has stopped");
     assert_eq!(status["is_ready"], false);
 }
 
 #[tokio::test]
-async fn before_there_is_a_member_only_the_status_answers() {
+async fn only_status_is_served_before_the_member_starts() {
     let (lifecycle, _leave_requests) = Lifecycle::new("a");
     let socket = Socket::open(&lifecycle).await;
     lifecycle.enter(State::Joining, "no seed answers");
@@ -195,7 +195,7 @@ async fn before_there_is_a_member_only_the_status_answers() {
 }
 
 #[tokio::test]
-async fn what_is_no_request_gets_a_line_and_a_word() {
+async fn invalid_request_gets_an_error_message_and_code() {
     let (lifecycle, _leave_requests) = Lifecycle::new("a");
     let socket = Socket::open(&lifecycle).await;
     let long = format!("{{\"member\":\"{}\"}}", "x".repeat(70_000));
@@ -240,7 +240,7 @@ async fn what_is_no_request_gets_a_line_and_a_word() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn history_is_given_up_to_now_or_to_a_revision() {
+async fn compact_accepts_the_current_or_a_given_revision() {
     let member = TestMember::start(&[]).await;
     let socket = Socket::open(&member.lifecycle).await;
     for _ in 0..4 {
@@ -252,7 +252,7 @@ async fn history_is_given_up_to_now_or_to_a_revision() {
     assert_eq!((status, &answer["code"]), (400, &json!("out-of-range")));
     assert_eq!(answer["error"], "etcdserver: mvcc: required revision has been compacted");
     let (status, _) = socket.post("/v1/compact", json!({ "revision": 99 })).await;
-    assert_eq!(status, 400, "a revision that has not come yet");
+    assert_eq!(status, 400, "a future revision");
     assert_eq!(socket.post("/v1/compact", json!({})).await, (200, json!({ "revision": 5 })));
     let (status, answer) = socket.post("/v1/defragment", json!({})).await;
     assert_eq!(status, 200);
@@ -261,7 +261,7 @@ async fn history_is_given_up_to_now_or_to_a_revision() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn alarms_are_shown_and_taken_back() {
+async fn alarms_are_listed_and_cleared() {
     let member = TestMember::start(&[]).await;
     let socket = Socket::open(&member.lifecycle).await;
     let id = socket.get("/v1/status").await["member_id"].as_str().expect("an id").to_owned();
@@ -283,16 +283,16 @@ async fn alarms_are_shown_and_taken_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_at_a_time_has_the_lock() {
+async fn lock_has_one_holder_at_a_time() {
     let member = TestMember::start(&["--name=one"]).await;
     let socket = Socket::open(&member.lifecycle).await;
     let lock = json!({ "name": "restart", "ttl_s": 60 });
     let taken = (200, json!({ "holder": "one" }));
     assert_eq!(socket.post("/v1/turn", lock.clone()).await, taken);
-    assert_eq!(socket.post("/v1/turn", lock.clone()).await, taken, "again is longer");
-    let services = member.lifecycle.member().expect("it serves");
+    assert_eq!(socket.post("/v1/turn", lock.clone()).await, taken, "taking the lock again renews it");
+    let services = member.lifecycle.member().expect("the member is serving");
     let leases = || services.store.read(|store| store.leases().len());
-    assert_eq!(leases(), 1, "the first lease has nothing left to hold");
+    assert_eq!(leases(), 1, "the first lease is revoked");
     let other = operator_lock::take(&services, "restart", "two", 60).await;
     assert_eq!(other, Err(LockError::Taken { holder: "one".to_owned() }));
     let other = operator_lock::release(&services, "restart", "two").await;
@@ -304,7 +304,7 @@ async fn one_at_a_time_has_the_lock() {
     let release = "/v1/turn?name=restart";
     for _ in 0..2 {
         let (status, _, answer) = ask(&socket.path, Method::DELETE, release, "").await;
-        assert_eq!((status, answer), (200, json!({})), "twice is safe");
+        assert_eq!((status, answer), (200, json!({})), "releasing twice is safe");
     }
     operator_lock::take(&services, "restart", "two", 60).await.expect("free");
     assert_eq!(leases(), 2);
@@ -313,9 +313,9 @@ async fn one_at_a_time_has_the_lock() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_many_who_want_a_lock_at_once_one_gets_it() {
+async fn only_one_concurrent_request_gets_the_lock() {
     let member = TestMember::start(&[]).await;
-    let services = member.lifecycle.member().expect("it serves");
+    let services = member.lifecycle.member().expect("the member is serving");
     let attempts = (0..8).map(|number| {
         let services = services.clone();
         tokio::spawn(async move {
@@ -336,13 +336,13 @@ async fn of_many_who_want_a_lock_at_once_one_gets_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_holder_that_is_gone_loses_its_lock() {
+async fn lock_expires_when_its_holder_stops_renewing() {
     let member = TestMember::start(&[]).await;
-    let services = member.lifecycle.member().expect("it serves");
+    let services = member.lifecycle.member().expect("the member is serving");
     operator_lock::take(&services, "restart", "gone", 1).await.expect("free");
     let next = operator_lock::take(&services, "restart", "next", 60).await;
     assert_eq!(next, Err(LockError::Taken { holder: "gone".to_owned() }));
-    eventually("the lock to end", async || {
+    eventually("the lock to expire", async || {
         operator_lock::take(&services, "restart", "next", 60).await.ok()
     })
     .await;
@@ -351,7 +351,7 @@ async fn a_holder_that_is_gone_loses_its_lock() {
 }
 
 #[tokio::test]
-async fn leaving_is_ordered_and_waited_for() {
+async fn leave_request_waits_for_the_outcome() {
     let (lifecycle, mut leave_requests) = Lifecycle::new("a");
     let socket = Socket::open(&lifecycle).await;
     lifecycle.enter(State::Starting, "");
@@ -372,7 +372,7 @@ async fn leaving_is_ordered_and_waited_for() {
 }
 
 #[tokio::test]
-async fn the_file_goes_and_an_answer_in_progress_is_finished_at_the_end() {
+async fn shutdown_removes_the_socket_file_and_finishes_pending_responses() {
     let (lifecycle, mut leave_requests) = Lifecycle::new("a");
     let Socket { server, path, _directory } = Socket::open(&lifecycle).await;
     let asking = tokio::spawn({
@@ -381,7 +381,7 @@ async fn the_file_goes_and_an_answer_in_progress_is_finished_at_the_end() {
     });
     let order = leave_requests.recv().await.expect("a request");
     let closing = tokio::spawn(server.close());
-    eventually("the file to go", async || (!path.exists()).then_some(())).await;
+    eventually("the socket file to be removed", async || (!path.exists()).then_some(())).await;
     order.answer(Ok(()));
     assert_eq!(asking.await.expect("no panic").0, 200);
     closing.await.expect("no panic");

@@ -30,7 +30,7 @@ fn block(authority: &str) -> Vec<u8> {
     [b"\x83\x86".to_vec(), fields.map(literal).concat()].concat()
 }
 
-/// The same fields again, from the dynamic table: the last one remembered is number 62.
+/// The same fields again, from the HPACK dynamic table, where the newest entry has index 62.
 const BLOCK_AGAIN: &[u8] = b"\x83\x86\xc1\xc0\xbf\xbe";
 
 async fn send(stream: &mut TcpStream, kind: u8, flags: u8, id: u32, payload: &[u8]) {
@@ -39,7 +39,7 @@ async fn send(stream: &mut TcpStream, kind: u8, flags: u8, id: u32, payload: &[u
     stream.write_all(&bytes).await.expect("sent");
 }
 
-/// Sends a call without fields in its message and reads its answer.
+/// Sends an empty Status request and reads the response.
 async fn status(stream: &mut TcpStream, id: u32, block: &[u8]) -> StatusResponse {
     send(stream, HEADERS, END_HEADERS, id, block).await;
     send(stream, DATA, END_STREAM, id, &[0; 5]).await;
@@ -59,7 +59,7 @@ async fn status(stream: &mut TcpStream, id: u32, block: &[u8]) -> StatusResponse
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_url_for_an_authority_is_served_again_and_again() {
+async fn repeated_requests_with_a_url_as_authority_are_served() {
     let member = TestMember::start(&[]).await;
     for authority in ["http://127.0.0.1:2379", "http://127.0.0.1:2379/", "https://[::1]:2379"] {
         let mut stream = TcpStream::connect(member.address).await.expect("connected");

@@ -1,4 +1,4 @@
-//! A member of its own for each test, and a client that speaks bare gRPC and HTTP.
+//! Test fixture: one member per test, and a minimal gRPC and HTTP client.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::member::lifecycle::{LeaveRequest, Lifecycle};
 use crate::roles::member::{self, Running, Started};
 use transport::rpc::frame::Frame;
 
-/// No test waits longer for anything.
+/// The timeout of every wait in these tests.
 pub const DEADLINE: Duration = Duration::from_secs(20);
 
 /// A running member with a directory of its own.
@@ -36,7 +36,7 @@ pub struct TestMember {
 /// gRPC code and text.
 pub type Refusal = (i32, String);
 
-/// The configuration these flags make, with ports the system chooses.
+/// Builds a configuration from `flags`, with ephemeral ports.
 pub fn config(data_dir: &std::path::Path, flags: &[&str]) -> Config {
     let open_ports =
         ["--listen-client-urls=http://127.0.0.1:0", "--listen-peer-urls=http://127.0.0.1:0"];
@@ -69,7 +69,7 @@ impl TestMember {
         member
     }
 
-    /// Where it keeps everything.
+    /// The member's temporary directory.
     pub fn directory(&self) -> &std::path::Path {
         self._directory.path()
     }
@@ -79,7 +79,7 @@ impl TestMember {
         call_at(self.address, path, body).await
     }
 
-    /// A unary call of etcd's package.
+    /// Calls a unary method of the `etcdserverpb` package.
     pub async fn unary<Q: Message, A: Message + Default>(
         &self,
         method: &str,
@@ -162,7 +162,7 @@ pub async fn call_at(
     (head.headers, collected.to_bytes(), trailers)
 }
 
-/// What headers or trailers say went wrong.
+/// Extracts the gRPC error, if any, from headers or trailers.
 pub fn refusal(head: &HeaderMap, trailers: &HeaderMap) -> Result<(), Refusal> {
     let text = |name| {
         let value = trailers.get(name).or(head.get(name))?;
@@ -174,7 +174,7 @@ pub fn refusal(head: &HeaderMap, trailers: &HeaderMap) -> Result<(), Refusal> {
     }
 }
 
-/// Tries again until there is an answer.
+/// Retries `attempt` until it returns `Some`; panics after [`DEADLINE`].
 pub async fn eventually<T>(what: &str, mut attempt: impl AsyncFnMut() -> Option<T>) -> T {
     let started = Instant::now();
     loop {

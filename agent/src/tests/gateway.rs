@@ -32,7 +32,7 @@ async fn post_h2(member: &TestMember, path: &str, body: &str) -> (u16, HeaderMap
     (head.status.as_u16(), head.headers, json)
 }
 
-/// A WebSocket on a path of the gateway.
+/// Opens a WebSocket on a gateway path.
 async fn socket(
     member: &TestMember,
     path: &str,
@@ -79,7 +79,7 @@ async fn the_gateway_speaks_http2_too() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn requests_of_the_gateway_are_counted_as_calls() {
+async fn gateway_requests_are_counted_in_grpc_metrics() {
     let member = TestMember::start(&[]).await;
     post_h2(&member, "kv/put", r#"{"key":"a2V5"}"#).await;
     post_h2(&member, "kv/put", r#"{"key":5}"#).await;
@@ -106,7 +106,7 @@ async fn requests_of_the_gateway_are_counted_as_calls() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_page_watches_over_a_websocket() {
+async fn watch_works_over_a_websocket() {
     let member = TestMember::start(&[]).await;
     let (head, mut socket) = socket(&member, "watch", "").await;
     assert!(head.starts_with("HTTP/1.1 101 "), "{head}");
@@ -126,7 +126,7 @@ async fn a_page_watches_over_a_websocket() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_websocket_is_told_what_is_wrong_and_closed() {
+async fn websocket_gets_the_error_and_is_closed() {
     let member = TestMember::start(&[]).await;
     let (_, mut broken) = socket(&member, "lease/keepalive", "").await;
     says(&mut broken, r#"{"ID":"x"}"#).await;
@@ -134,25 +134,25 @@ async fn a_websocket_is_told_what_is_wrong_and_closed() {
     assert!(matches!(broken.next().await, Some(Ok(Message::Close(_))) | None));
     let (head, _) = socket(&member, "watch", "sec-websocket-protocol: Bearer, abc.1\r\n").await;
     assert!(head.contains("sec-websocket-protocol: Bearer\r\n"), "{head}");
-    // A call with one answer has no use for a socket.
+    // Unary methods are not upgraded to a WebSocket.
     let (head, _) = socket(&member, "kv/range", "").await;
     assert!(head.starts_with("HTTP/1.1 501 "), "{head}");
     member.running.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_websocket_does_not_hold_the_member_up() {
+async fn open_websocket_does_not_delay_shutdown() {
     let member = TestMember::start(&[]).await;
     let (_, mut socket) = socket(&member, "watch", "").await;
     says(&mut socket, r#"{"create_request":{"key":"aw=="}}"#).await;
     assert_eq!(line(&mut socket).await["result"]["created"], true);
-    tokio::time::timeout(DEADLINE, member.running.stop()).await.expect("it stops");
+    tokio::time::timeout(DEADLINE, member.running.stop()).await.expect("the member stops");
     let last = tokio::time::timeout(DEADLINE, async { while socket.next().await.is_some() {} });
     last.await.expect("the socket ends");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_wish_to_be_told_of_a_missing_leader_is_passed_on() {
+async fn require_leader_metadata_is_forwarded() {
     let member = TestMember::start(&[]).await;
     let (head, mut socket) = socket(&member, "watch", "grpc-metadata-hasleader: true\r\n").await;
     assert!(head.starts_with("HTTP/1.1 101 "), "{head}");

@@ -19,7 +19,7 @@ fn asking_for(service: &str) -> Bytes {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_list_has_the_empty_name_alone() {
+async fn health_list_has_only_the_empty_service_name() {
     let member = TestMember::start(&[]).await;
     let mut frame = Frame::encode(&HealthListRequest {});
     let (head, mut body, trailers) =
@@ -44,7 +44,7 @@ fn statuses(mut body: Bytes) -> Vec<ServingStatus> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_empty_name_serves_and_no_other_is_known() {
+async fn empty_service_name_is_serving_and_others_are_unknown() {
     let member = TestMember::start(&[]).await;
     let (head, body, trailers) = member.call(CHECK, asking_for("")).await;
     assert_eq!(refusal(&head, &trailers), Ok(()));
@@ -57,7 +57,7 @@ async fn the_empty_name_serves_and_no_other_is_known() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn watchers_are_told_that_the_member_stops() {
+async fn health_watchers_are_notified_of_shutdown() {
     let member = TestMember::start(&[]).await;
     let known = tokio::spawn(call_at(member.address, WATCH, asking_for("")));
     let unknown = tokio::spawn(call_at(member.address, WATCH, asking_for("nothing")));

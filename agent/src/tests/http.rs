@@ -9,7 +9,7 @@ use http::Method;
 use super::client::{TestMember, eventually};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn health_and_probes_have_etcds_shapes() {
+async fn health_and_probe_responses_match_etcd() {
     let member = TestMember::start(&[]).await;
     let healthy = r#"{"health":"true","reason":""}"#;
     let (status, _, body) = member.http(Method::GET, "/health").await;
@@ -25,7 +25,7 @@ async fn health_and_probes_have_etcds_shapes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn web_pages_of_any_origin_may_read_every_answer() {
+async fn cors_allows_any_origin_on_every_response() {
     let member = TestMember::start(&[]).await;
     for (method, path, expected) in [
         (Method::GET, "/version", 200),
@@ -58,7 +58,7 @@ async fn the_version_is_decided_by_the_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn requests_and_what_they_do_to_the_store_are_timed_in_etcds_words() {
+async fn request_and_store_latencies_use_etcds_metric_names() {
     let member = TestMember::start(&[]).await;
     member.put("k", b"v").await.expect("accepted");
     let range = RequestRange(RangeRequest { key: "k".into(), ..Default::default() });
@@ -77,8 +77,8 @@ async fn requests_and_what_they_do_to_the_store_are_timed_in_etcds_words() {
         format!(r#"{applied}_count{{op="Put",success="true",version="v3"}} 1"#),
         format!(r#"{applied}_count{{op="Compaction",success="true",version="v3"}} 1"#),
     ];
-    // They are counted when the answer is on its way.
-    let page = eventually("all of them", async || {
+    // Metrics are recorded only as the response is sent, so poll for them.
+    let page = eventually("all latency metrics", async || {
         let (_, _, page) = member.http(Method::GET, "/metrics").await;
         let has = |line: &String| page.lines().any(|found| found == line);
         expected.iter().all(has).then_some(page)

@@ -1,4 +1,4 @@
-//! Keys, over the wire.
+//! The KV service over a real connection.
 
 use api::etcdserverpb::request_op::Request;
 use api::etcdserverpb::{
@@ -12,7 +12,7 @@ use super::client::{TestMember, refusal};
 use transport::rpc::frame::Frame;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_put_is_read_back_under_a_complete_header() {
+async fn put_value_is_read_back_with_a_complete_header() {
     let member = TestMember::start(&[]).await;
     let put = member.put("k", b"v").await.expect("accepted").header.expect("a header");
     assert_eq!(put.revision, 2);
@@ -28,7 +28,7 @@ async fn what_was_put_is_read_back_under_a_complete_header() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn refusals_have_etcds_codes_and_texts() {
+async fn errors_have_etcds_codes_and_texts() {
     let member = TestMember::start(&["--max-request-bytes=1000"]).await;
     let empty = (3, "etcdserver: key is not provided".to_owned());
     assert_eq!(member.put("", b"v").await.unwrap_err(), empty);
@@ -68,7 +68,7 @@ async fn a_transaction_that_only_reads_does_not_enter_the_log() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_of_a_range_adds_up_to_the_range() {
+async fn range_stream_chunks_add_up_to_the_range() {
     let member = TestMember::start(&[]).await;
     for number in 0..60 {
         member.put(&format!("k{number:02}"), &[b'v'; 100]).await.expect("accepted");
@@ -121,7 +121,7 @@ async fn a_physical_compaction_waits_for_a_reader_that_pins_its_rows() {
     for number in 0..30 {
         member.put(&format!("k{number:02}"), &[b'v'; 100]).await.expect("accepted");
     }
-    let inner = member.lifecycle.member().expect("it serves");
+    let inner = member.lifecycle.member().expect("the member is serving");
     let store = &inner.store;
     let all = RangeRequest { key: "k".into(), range_end: "l".into(), ..Default::default() };
     let mut reader = store.range_stream(all, Default::default(), 200).expect("readable");

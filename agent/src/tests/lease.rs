@@ -1,4 +1,4 @@
-//! Leases, over the wire.
+//! The Lease service over a real connection.
 
 use api::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
@@ -17,10 +17,10 @@ async fn grant(member: &TestMember, ttl: i64, id: i64) -> LeaseGrantResponse {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_expired_lease_takes_its_keys_with_it() {
+async fn lease_expiry_deletes_its_keys() {
     let member = TestMember::start(&[]).await;
     let shortest = grant(&member, 0, 0).await.ttl;
-    assert_eq!(shortest, 1, "the shortest life with this election timeout");
+    assert_eq!(shortest, 1, "the minimum TTL with this election timeout");
     let asked = async |lease: i64| -> LeaseTimeToLiveResponse {
         let ask = LeaseTimeToLiveRequest { id: lease, keys: true };
         member.unary("Lease/LeaseTimeToLive", &ask).await.expect("answered")
@@ -35,7 +35,7 @@ async fn an_expired_lease_takes_its_keys_with_it() {
     let left = asked(long).await;
     assert_eq!((left.granted_ttl, &left.keys[..]), (60, &[bytes::Bytes::from("stays")][..]));
     let short = given("k", 2).await;
-    eventually("the key to go", async || (member.get("k").await.count == 0).then_some(())).await;
+    eventually("the key to be deleted", async || (member.get("k").await.count == 0).then_some(())).await;
     let left = asked(short).await;
     assert_eq!((left.ttl, left.granted_ttl), (-1, 0));
     assert_eq!(member.get("stays").await.count, 1);
@@ -55,7 +55,7 @@ async fn leases_are_listed_by_expiry() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn keep_alives_are_answered_in_order_and_unknown_leases_have_nothing_left() {
+async fn keep_alives_are_answered_in_order_and_unknown_leases_have_zero_ttl() {
     let member = TestMember::start(&[]).await;
     grant(&member, 60, 7).await;
     let mut requests = BytesMut::new();

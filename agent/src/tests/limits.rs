@@ -60,7 +60,7 @@ async fn large_responses_of_transactions_and_deletions_arrive_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_write_whose_response_is_too_large_is_applied_and_says_so() {
+async fn write_with_an_oversized_response_is_applied_and_the_error_says_so() {
     let member = filled(&["--max-txn-ops=1000"]).await;
     for writes in [false, true] {
         let refused = member.unary::<_, TxnResponse>("KV/Txn", &reads(600, writes)).await;
@@ -101,7 +101,7 @@ async fn a_lock_is_acquired_behind_a_large_value() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn v2_refuses_long_deep_paths_and_endless_forms() {
+async fn v2_rejects_long_deep_paths_and_oversized_forms() {
     let member = TestMember::start(&[]).await;
     let put = async |path: &str, form: &str| {
         let path = format!("/v2/keys{path}");

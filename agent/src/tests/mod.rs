@@ -1,4 +1,4 @@
-//! The services of a real member, over real connections.
+//! Tests of a real member's services over real connections.
 
 mod admin;
 mod auth;

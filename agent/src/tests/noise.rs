@@ -23,7 +23,7 @@ use transport::rpc::method::ALL;
 type Body = StreamBody<futures::stream::Iter<std::vec::IntoIter<Piece>>>;
 type Piece = Result<Frame<Bytes>, std::convert::Infallible>;
 
-/// A stream that is open and silent has this long to show that nothing comes.
+/// How long to wait for a response on an open stream before moving on.
 const ANSWER_MAX: Duration = Duration::from_millis(200);
 
 /// Requests on one connection.
@@ -68,7 +68,8 @@ fn header(random: &mut StdRng) -> (&'static str, String) {
     (name, long.unwrap_or_else(|| (*value).to_owned()))
 }
 
-/// Frames: whole, cut, too long, compressed, several, none; of noise or of small valid messages.
+/// Generates gRPC frames (complete, truncated, oversized, compressed, several or none) with random bytes or small valid
+/// messages.
 fn body(random: &mut StdRng) -> Body {
     let mut bytes = Vec::new();
     for _ in 0..random.random_range(0..4) {
@@ -110,12 +111,12 @@ async fn play(member: &TestMember, seed: u64) {
     let mut sender = connect(member).await;
     for _ in 0..REQUESTS {
         if sender.ready().await.is_err() {
-            // The member has hung up, as it may.
+            // The member is allowed to close the connection; reconnect.
             sender = connect(member).await;
         }
         let answer = sender.send_request(request(member, &mut random));
         if let Ok(Ok(answer)) = tokio::time::timeout(ANSWER_MAX, answer).await {
-            // Headers that are too long are refused by HTTP/2 itself; all else has gRPC's form.
+            // HTTP/2 itself rejects oversized headers; every other response must be a gRPC response.
             let is_in_form = answer.headers().contains_key("content-type");
             assert!(is_in_form || answer.status() == 431, "seed {seed}: {answer:?}");
             let _ = tokio::time::timeout(ANSWER_MAX, answer.into_body().collect()).await;
@@ -136,9 +137,9 @@ async fn noise_on_http2_stops_nobody() {
     member.running.stop().await;
 }
 
-/// Frames of HTTP/2 itself: any type, flags, stream and length.
+/// Sends raw HTTP/2 frames with random type, flags, stream ID and length.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn broken_frames_stop_nobody() {
+async fn malformed_http2_frames_do_not_stop_the_member() {
     let member = TestMember::start(&[]).await;
     for seed in seeds() {
         let mut random = StdRng::seed_from_u64(seed);
@@ -153,7 +154,7 @@ async fn broken_frames_stop_nobody() {
                 bytes.extend(payload);
             }
             let mut stream = TcpStream::connect(member.address).await.expect("connected");
-            // The member may hang up in the middle of it.
+            // The member may close the connection during the write.
             let _ = stream.write_all(&bytes).await;
         }
         member.put("after", b"noise").await.unwrap_or_else(|it| panic!("seed {seed}: {it:?}"));

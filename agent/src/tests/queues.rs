@@ -1,5 +1,5 @@
-//! Locks and elections where they go beyond what etcd can be compared with: calls that end at any
-//! moment, keys that are lost, leaders of a moment, permissions.
+//! Lock and election cases that cannot be compared with etcd: cancellation at any moment, deleted keys, short-lived
+//! leaders and permissions.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ const CAMPAIGN: &str = "v3electionpb.Election/Campaign";
 const RESIGN: &str = "v3electionpb.Election/Resign";
 const OBSERVE: &str = "v3electionpb.Election/Observe";
 
-/// gRPC's code for what has no other.
+/// The gRPC status code `Unknown`.
 const UNKNOWN: i32 = 2;
 
 /// One connection, with metadata for every call.
@@ -185,10 +185,10 @@ fn told(key: &'static str, value: &'static str) -> Result<(Bytes, Bytes), Refusa
     Ok((key.into(), value.into()))
 }
 
-/// Whatever the moment: before the key is proposed, while it is on its way, or while waiting. (A
-/// lock whose answer has been sent is held, whether or not the answer arrives.)
+/// Cancels before the key is proposed, while the proposal is pending, and while waiting. Once the response has been
+/// sent the lock is held, whether or not the client receives the response.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_call_that_ends_at_any_moment_leaves_no_key() {
+async fn request_cancelled_at_any_moment_leaves_no_key() {
     let member = TestMember::start(&[]).await;
     let client = Connection::to(&member).await;
     client.grant(7).await;
@@ -202,7 +202,7 @@ async fn a_call_that_ends_at_any_moment_leaves_no_key() {
         calls.spawn(async move {
             // A connection that resets many calls is closed.
             let client = Connection::at(address).await;
-            // Half of them bring a lease, half have one made.
+            // Half of the requests supply a lease; the member grants one for the others.
             let lease = if number % 2 == 0 { 0 } else { 100 + (number as i64 % 4) };
             let patience = Duration::from_micros(number * 150);
             let answer = tokio::time::timeout(patience, client.lock("l", lease)).await;
@@ -211,28 +211,28 @@ async fn a_call_that_ends_at_any_moment_leaves_no_key() {
         });
     }
     while let Some(call) = calls.join_next().await {
-        assert!(call.expect("no call panics"), "the lock is held by another");
+        assert!(call.expect("no call panics"), "another client holds the lock");
     }
     client.until_queue_is("l", &["l/7"]).await;
     member.running.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_call_whose_time_is_up_leaves_its_queue() {
+async fn timed_out_request_leaves_the_queue() {
     let member = TestMember::start(&[]).await;
     let client = Connection::to(&member).await;
     client.grant(7).await;
     client.lock("l", 7).await.expect("held");
     let hurried = client.clone().with("grpc-timeout", "200m");
-    let (code, _) = hurried.lock("l", 0).await.expect_err("held by another");
+    let (code, _) = hurried.lock("l", 0).await.expect_err("another client holds the lock");
     assert_eq!(code, 4, "deadline exceeded");
     client.until_queue_is("l", &["l/7"]).await;
-    eventually("its lease to go", async || (client.leases().await == 1).then_some(())).await;
+    eventually("the request's lease to be revoked", async || (client.leases().await == 1).then_some(())).await;
     member.running.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_loses_its_key_is_told_at_once_and_holds_nothing() {
+async fn waiter_whose_key_is_deleted_fails_immediately() {
     let member = TestMember::start(&[]).await;
     let client = Connection::to(&member).await;
     for lease in [7, 8, 9] {
@@ -248,16 +248,16 @@ async fn who_loses_its_key_is_told_at_once_and_holds_nothing() {
     client.revoke(8).await;
     client.revoke(9).await;
     // Nobody has unlocked or resigned.
-    let lost = locking.await.expect("no panic").expect_err("its key is gone");
+    let lost = locking.await.expect("no panic").expect_err("the waiter's key was deleted");
     assert_eq!(lost, (UNKNOWN, "mutex: session is expired".to_owned()));
-    let lost = campaigning.await.expect("no panic").expect_err("its key is gone");
+    let lost = campaigning.await.expect("no panic").expect_err("the waiter's key was deleted");
     assert_eq!(lost, (UNKNOWN, "election: not leader".to_owned()));
     member.running.stop().await;
 }
 
 /// A waiter rereads its queue when its watch is compacted.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn compactions_do_not_disturb_who_waits() {
+async fn compaction_does_not_affect_waiters() {
     let member = TestMember::start(&[]).await;
     let client = Connection::to(&member).await;
     client.grant(7).await;
@@ -278,7 +278,7 @@ async fn compactions_do_not_disturb_who_waits() {
 
 /// etcd reads the current leader, and so misses one that led only briefly.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_observer_is_told_of_leaders_of_a_moment_in_order() {
+async fn observer_sees_short_lived_leaders_in_order() {
     let member = TestMember::start(&[]).await;
     let client = Connection::to(&member).await;
     let mut observer = client.observe().await;
@@ -296,7 +296,7 @@ async fn an_observer_is_told_of_leaders_of_a_moment_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_observer_sees_a_candidate_that_waited_lead() {
+async fn observer_sees_a_waiting_candidate_become_leader() {
     let member = TestMember::start(&[]).await;
     let client = Connection::to(&member).await;
     client.grant(7).await;
@@ -310,7 +310,7 @@ async fn an_observer_sees_a_candidate_that_waited_lead() {
     client.resign(leader).await;
     assert_eq!(observer.next().await, told("e/8", "b"));
     waiting.await.expect("no panic").expect("led");
-    // A member that stops says so.
+    // A stopping member ends the stream with an error.
     let stopping = tokio::spawn(async move { member.running.stop().await });
     let (code, _) = observer.next().await.expect_err("the member stops");
     assert_eq!(code, 14, "unavailable");
@@ -386,7 +386,7 @@ async fn as_user(member: &TestMember, name: &str) -> Connection {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_queue_takes_the_right_to_read_it_and_to_write_ones_key() {
+async fn queue_requires_read_permission_and_write_permission_for_the_own_key() {
     let member = TestMember::start(&["--bcrypt-cost=4"]).await;
     with_users(&member).await;
     let (user, root) = (as_user(&member, "u").await, as_user(&member, "root").await);
@@ -398,8 +398,8 @@ async fn a_queue_takes_the_right_to_read_it_and_to_write_ones_key() {
     let empty = (UNKNOWN, "etcdserver: user name is empty".to_owned());
     assert_eq!(nobody.lock("l", 7).await, Err(empty));
     root.until_queue_is("l", &[]).await;
-    eventually("the lease made to go", async || (root.leases().await == 1).then_some(())).await;
-    // In its own queue it may do everything; what it loses there ends what it sees.
+    eventually("the automatically granted lease to be revoked", async || (root.leases().await == 1).then_some(())).await;
+    // The user has all permissions for this queue; revoking them ends the Observe stream.
     let leader = user.campaign(7, "v").await.expect("led");
     let mut observer = user.observe().await;
     assert_eq!(observer.next().await, told("e/7", "v"));

@@ -25,7 +25,7 @@ fn everything() -> RangeRequest {
     RangeRequest { key: "k".into(), range_end: "l".into(), ..Default::default() }
 }
 
-/// Asks on a connection of its own and reads the first piece of the answer.
+/// Sends the request on a new connection and reads the first chunk of the response.
 async fn ask(member: &TestMember) -> (http2::SendRequest<Full<Bytes>>, Bytes, Incoming) {
     let stream = TcpStream::connect(member.address).await.expect("connected");
     let (mut sender, connection) = http2::Builder::new(TokioExecutor::new())
@@ -48,7 +48,7 @@ async fn ask(member: &TestMember) -> (http2::SendRequest<Full<Bytes>>, Bytes, In
 /// Regression: each client's whole response was buffered, and a hundred clients made the member copy
 /// gigabytes while writes waited.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answer_takes_memory_only_as_it_is_read_and_arrives_whole() {
+async fn large_response_is_buffered_only_as_it_is_read_and_arrives_complete() {
     let member = TestMember::start(&[]).await;
     for number in 0..KEYS {
         let put = member.put(&format!("k{number:02}"), &vec![number as u8; VALUE_BYTES]).await;
@@ -59,8 +59,8 @@ async fn an_answer_takes_memory_only_as_it_is_read_and_arrives_whole() {
         readers.push(ask(&member).await);
     }
     let waiting = backlog::waiting_bytes();
-    assert!(waiting < READERS * KEYS * VALUE_BYTES / 8, "{waiting} bytes wait");
-    member.put("other", b"v").await.expect("writes go on");
+    assert!(waiting < READERS * KEYS * VALUE_BYTES / 8, "{waiting} bytes are buffered");
+    member.put("other", b"v").await.expect("writes still succeed");
 
     let (_sender, first, body) = readers.pop().expect("many");
     drop(readers);

@@ -8,7 +8,7 @@ use api::etcdserverpb::{
 use super::client::{TestMember, eventually};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn writes_are_refused_beyond_the_quota_until_there_is_room_again() {
+async fn writes_are_rejected_over_quota_until_space_is_freed() {
     let member = TestMember::start(&["--quota-backend-bytes=10000"]).await;
     let refused =
         eventually("the quota to be reached", async || member.put("k", &[0; 1000]).await.err())

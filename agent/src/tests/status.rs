@@ -11,7 +11,7 @@ use super::client::{TestMember, eventually};
 use crate::metrics::SAMPLE_EVERY;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_status_page_is_where_the_metrics_are_and_as_open() {
+async fn status_page_has_the_same_ports_and_access_as_metrics() {
     let mut member = TestMember::start(&["--listen-metrics-urls=http://127.0.0.1:0"]).await;
     let (status, headers, page) = member.http(Method::GET, "/status/").await;
     assert_eq!(status, 200);
@@ -20,7 +20,7 @@ async fn the_status_page_is_where_the_metrics_are_and_as_open() {
     assert!(
         headers["content-security-policy"].to_str().expect("text").contains("default-src 'none'")
     );
-    assert!(page.contains("<h2>All is well</h2>"), "{page}");
+    assert!(page.contains("<h2>Healthy</h2>"), "{page}");
 
     for (asked, location) in
         [("/status", "/status/"), ("/status?live", "/status/?live"), ("//status/", "/status/")]
@@ -31,7 +31,7 @@ async fn the_status_page_is_where_the_metrics_are_and_as_open() {
     let (_, headers, _) = member.http(Method::GET, "/status/?live").await;
     assert_eq!(headers["refresh"], "10");
 
-    // Neither minds the method.
+    // Both endpoints accept any HTTP method.
     for method in [Method::HEAD, Method::POST, Method::DELETE, Method::OPTIONS] {
         let (expected, _, metrics) = member.http(method.clone(), "/metrics").await;
         let (status, _, page) = member.http(method.clone(), "/status/").await;
@@ -41,7 +41,7 @@ async fn the_status_page_is_where_the_metrics_are_and_as_open() {
 
     member.address = member.running.addresses()[1];
     let (status, _, page) = member.http(Method::GET, "/status/").await;
-    assert!(status == 200 && page.contains("All is well"), "{page}");
+    assert!(status == 200 && page.contains("<h2>Healthy</h2>"), "{page}");
     member.running.stop().await;
 }
 
@@ -60,7 +60,7 @@ async fn head_is_answered_without_a_body_over_http_2() {
         assert_eq!(response.status(), expected, "{path}");
         let has_length = response.headers().get("content-length").is_some_and(|it| it != "0");
         assert_eq!(has_length, expected != 301, "{path}");
-        let body = response.into_body().collect().await.expect("the stream ends well");
+        let body = response.into_body().collect().await.expect("the stream ends cleanly");
         assert!(body.to_bytes().is_empty(), "{path}");
     }
     drop(sender);
@@ -71,13 +71,13 @@ async fn head_is_answered_without_a_body_over_http_2() {
 async fn latencies_are_shown_from_the_first_request_on() {
     let member = TestMember::start(&[]).await;
     member.put("k", b"v").await.expect("accepted");
-    // It is counted when its answer is on its way.
+    // The write is recorded only as its response is sent, so poll for it.
     eventually("the write", async || {
         let (_, _, page) = member.http(Method::GET, "/status/").await;
         page.contains("aria-label=\"Writes of the last hour").then_some(())
     })
     .await;
-    let held = member.lifecycle.member().expect("it serves");
+    let held = member.lifecycle.member().expect("the member is serving");
     held.metrics.sample_latencies();
     let samples = held.metrics.latency_samples();
     assert!(samples.len() == 2 && samples[0].writes.count == 1, "{samples:?}");

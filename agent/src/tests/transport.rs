@@ -1,4 +1,4 @@
-//! What clients may do to a connection.
+//! Connection handling: invalid input, listen errors and shutdown.
 
 use std::time::Instant;
 
@@ -13,7 +13,7 @@ use crate::roles::member::start;
 use transport::listener::DRAIN_MAX;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn unknown_calls_are_unimplemented_by_name() {
+async fn unknown_methods_return_unimplemented_with_their_name() {
     let member = TestMember::start(&[]).await;
     for (path, text) in [
         ("a.B/C", "unknown service a.B"),
@@ -34,15 +34,15 @@ async fn garbage_is_answered_and_the_connection_closed() {
         stream.shutdown().await.expect("sent");
         let mut answer = Vec::new();
         let end = tokio::time::timeout(DEADLINE, stream.read_to_end(&mut answer)).await;
-        // A reset is an end too.
-        let _ = end.expect("the member lets go");
+        // A connection reset also counts as closed.
+        let _ = end.expect("the member closes the connection");
     }
     assert!(member.put("k", b"v").await.is_ok());
     member.running.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_half_message_is_refused() {
+async fn truncated_message_is_rejected() {
     let member = TestMember::start(&[]).await;
     let half = Bytes::from_static(&[0, 0, 0, 0, 9, 1]);
     let (head, _, trailers) = member.call("etcdserverpb.KV/Put", half).await;
@@ -54,7 +54,7 @@ async fn a_half_message_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_port_in_use_is_named() {
+async fn address_in_use_error_names_the_address() {
     let member = TestMember::start(&[]).await;
     let directory = tempfile::TempDir::new().expect("a directory for the test");
     let url = format!("--listen-client-urls=http://{}", member.address);
@@ -70,7 +70,7 @@ async fn a_port_in_use_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn status_and_members_tell_who_is_there() {
+async fn status_and_member_list_identify_the_member() {
     let member = TestMember::start(&["--name=one"]).await;
     let status: StatusResponse =
         member.unary("Maintenance/Status", &StatusRequest {}).await.expect("answered");
@@ -85,7 +85,7 @@ async fn status_and_members_tell_who_is_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_keep_alive_stream_does_not_hold_the_member_up() {
+async fn open_keep_alive_stream_does_not_delay_shutdown() {
     let member = TestMember::start(&[]).await;
     let stream = TcpStream::connect(member.address).await.expect("connected");
     let (mut sender, connection) = hyper::client::conn::http2::handshake(
@@ -106,13 +106,13 @@ async fn an_open_keep_alive_stream_does_not_hold_the_member_up() {
     let started = Instant::now();
     let let_go = async {
         let body = http_body_util::BodyExt::collect(response.into_body()).await.expect("ended");
-        // However it ends: the client keeps it open.
+        // Any outcome is fine: the client keeps the connection open, so the member closed it.
         drop(connection.await);
         (body, started.elapsed())
     };
     // Measure the disconnect separately: the rest of the shutdown may wait for the disk.
     let ((body, took), ()) = tokio::join!(let_go, member.running.stop());
-    assert!(took < DRAIN_MAX, "it was let go of after {took:?}");
+    assert!(took < DRAIN_MAX, "the stream was closed only after {took:?}");
     drop(sender);
     let trailers = body.trailers().cloned().unwrap_or_default();
     assert_eq!(trailers["grpc-status"], "14");

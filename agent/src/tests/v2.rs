@@ -1,4 +1,4 @@
-//! The v2 API on the client port, as it looks from inside: limits, alarms, users, what ends a watch.
+//! The v2 API on the client port: limits, alarms, users and watch termination.
 
 use api::etcdserverpb::{AlarmRequest, AlarmResponse};
 use bytes::Bytes;
@@ -21,7 +21,7 @@ async fn get(member: &TestMember, path: &str) -> (u16, String) {
     (status, body)
 }
 
-/// Opens a watch; what it is told is in the body.
+/// Opens a watch; events arrive in the response body.
 pub(super) async fn watch(member: &TestMember, path: &str) -> (HeaderMap, Incoming) {
     let stream = TcpStream::connect(member.address).await.expect("connected");
     let (mut sender, connection) =
@@ -37,12 +37,12 @@ pub(super) async fn watch(member: &TestMember, path: &str) -> (HeaderMap, Incomi
 
 pub(super) async fn line(body: &mut Incoming) -> Option<String> {
     let frame = tokio::time::timeout(DEADLINE, body.frame()).await.expect("in time")?;
-    let data = frame.expect("it goes on").into_data().expect("data");
+    let data = frame.expect("the stream stays open").into_data().expect("data");
     Some(String::from_utf8(data.to_vec()).expect("text"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answer_tells_where_tree_and_log_stand() {
+async fn response_headers_carry_etcd_index_and_raft_position() {
     let member = TestMember::start(&[]).await;
     let (status, headers, body) = put(&member, "/a", "value=1").await;
     assert_eq!((status, &headers["x-etcd-index"]), (201, &"1".parse().expect("a value")));
@@ -59,7 +59,7 @@ async fn an_answer_tells_where_tree_and_log_stand() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_the_flag_there_is_no_such_path() {
+async fn v2_paths_return_404_without_the_flag() {
     let member = TestMember::start(&["--enable-v2=false"]).await;
     for path in ["", "/a"] {
         assert_eq!(get(&member, path).await, (404, "404 page not found\n".to_owned()));
@@ -69,7 +69,7 @@ async fn without_the_flag_there_is_no_such_path() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn keys_end_when_their_time_is_over_and_not_before() {
+async fn keys_expire_after_their_ttl_and_not_before() {
     let member = TestMember::start(&[]).await;
     let (_, _, body) = put(&member, "/short", "value=1&ttl=1").await;
     assert!(body.contains(r#""ttl":1,"#), "{body}");
@@ -84,7 +84,7 @@ async fn keys_end_when_their_time_is_over_and_not_before() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_too_large_is_refused_in_etcds_words() {
+async fn oversized_request_is_rejected_with_etcds_error() {
     let member = TestMember::start(&["--max-request-bytes=1000"]).await;
     let (status, _, body) = put(&member, "/a", &format!("value={}", "x".repeat(1000))).await;
     let cause = r#""cause":"etcdserver: request is too large""#;
@@ -97,7 +97,7 @@ async fn what_is_too_large_is_refused_in_etcds_words() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_space_keys_can_still_go() {
+async fn keys_can_be_deleted_during_a_nospace_alarm() {
     let member = TestMember::start(&[]).await;
     put(&member, "/a", "value=1").await;
     let raise = AlarmRequest { action: 1, member_id: 1, alarm: 1 };
@@ -111,7 +111,7 @@ async fn without_space_keys_can_still_go() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_tells_of_everything_until_the_member_stops() {
+async fn streaming_watch_delivers_all_events_until_shutdown() {
     let member = TestMember::start(&[]).await;
     let (headers, mut events) = watch(&member, "/d?wait=true&recursive=true&stream=true").await;
     assert_eq!(headers["x-etcd-index"], "0");
@@ -129,13 +129,13 @@ async fn a_stream_tells_of_everything_until_the_member_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_hangs_up_waits_no_longer() {
+async fn disconnecting_removes_the_watcher() {
     let test = TestMember::start(&[]).await;
-    let member = test.lifecycle.member().expect("it serves");
+    let member = test.lifecycle.member().expect("the member is serving");
     let (_, events) = watch(&test, "/a?wait=true").await;
     assert_eq!(member.v2.waiters.waiting(), 1);
     drop(events);
-    eventually("nobody waits", async || (member.v2.waiters.waiting() == 0).then_some(())).await;
+    eventually("the watcher to be removed", async || (member.v2.waiters.waiting() == 0).then_some(())).await;
     drop(member);
     test.running.stop().await;
 }

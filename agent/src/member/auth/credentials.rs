@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_comes_before_a_header_of_http_and_both_before_a_certificate() {
+    fn token_takes_precedence_over_authorization_header_and_both_over_certificate() {
         let both = [("authorization", "Bearer b"), ("token", "a")];
         assert_eq!(shown(Entry::Grpc, Some("cn"), &both).token(), Some("a"));
         assert_eq!(shown(Entry::Grpc, Some("cn"), &both[..1]).token(), Some("b"));
@@ -78,20 +78,20 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_never_lent_to_callers_of_the_gateway() {
+    fn client_certificate_does_not_authenticate_gateway_requests() {
         assert!(matches!(shown(Entry::Gateway, Some("cn"), &[]), Credentials::Nobody));
         assert!(matches!(shown(Entry::Gateway, Some(""), &[]), Credentials::Nobody));
         assert!(matches!(shown(Entry::Grpc, None, &[]), Credentials::Nobody));
     }
 
     #[test]
-    fn a_certificate_without_a_name_is_not_nobody() {
+    fn certificate_without_common_name_is_not_anonymous() {
         let shown = shown(Entry::Grpc, Some(""), &[]);
         assert!(matches!(shown, Credentials::Certificate(name) if name.is_empty()));
     }
 
     #[test]
-    fn what_is_shown_is_not_printed() {
+    fn credentials_are_not_printed() {
         let shown = format!("{:?}", shown(Entry::Grpc, None, &[("token", "secret.7")]));
         assert!(!shown.contains("secret"), "{shown}");
     }

@@ -87,7 +87,7 @@ pub async fn identify(member: &Member, credentials: &Credentials) -> Result<Acce
         TokenValidity::Valid(access) => Ok(access),
         TokenValidity::Ahead(access) => {
             if let Err(error) = member.node.read_index().await {
-                tracing::debug!(%error, "took a signed token without catching up");
+                tracing::debug!(%error, "accepted a JWT without catching up to its auth revision");
             }
             authenticator.awaited(credentials);
             Ok(access)

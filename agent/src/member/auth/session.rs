@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_who_hold_a_login_learn_of_its_end_and_the_next_one_is_another() {
+    fn ending_a_session_affects_all_holders_and_next_login_gets_a_new_session() {
         let sessions = Sessions::default();
         let (one, same, bob) = (sessions.of("alice"), sessions.of("alice"), sessions.of("bob"));
         sessions.end(Some("alice"));
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn logins_that_nobody_holds_are_cleared_away_and_the_others_stay_reachable() {
+    fn unused_sessions_are_removed_and_used_ones_are_kept() {
         let sessions = Sessions::default();
         let kept = sessions.of("kept");
         for number in 0..10 * UNUSED_MAX {

@@ -90,7 +90,7 @@ fn make_room(held: &mut HashMap<Box<str>, Held>, now_ms: u64) {
     let (_, last_to_go, _) = ends.select_nth_unstable(TOKENS_MAX / EVICTED_FRACTION);
     let last_to_go = *last_to_go;
     held.retain(|_, held| held.ends_ms.load(Ordering::Relaxed) > last_to_go);
-    tracing::warn!(tokens = TOKENS_MAX, "too many tokens; those unused the longest are void");
+    tracing::warn!(tokens = TOKENS_MAX, "too many auth tokens; revoking the least recently used");
 }
 
 /// Generates a token in etcd's format: random letters, a dot and `number`.
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_ends_when_it_was_not_used_and_every_use_prolongs_it() {
+    fn unused_token_expires_and_every_use_extends_it() {
         let tokens = tokens();
         tokens.insert_at("t", "alice", 0);
         assert_eq!(tokens.user_at("t", 299_999).as_deref(), Some("alice"));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_tokens_of_that_user_are_forgotten() {
+    fn revoking_a_user_removes_only_that_users_tokens() {
         let tokens = tokens();
         for (token, user) in [("a1", "alice"), ("a2", "alice"), ("b1", "bob")] {
             tokens.insert_at(token, user, 0);
@@ -169,21 +169,21 @@ mod tests {
     }
 
     #[test]
-    fn the_table_is_bounded_and_keeps_what_is_in_use() {
+    fn token_table_is_bounded_and_keeps_recently_used_tokens() {
         let tokens = tokens();
         for number in 0..TOKENS_MAX as u64 {
             tokens.insert_at(&number.to_string(), "alice", number / 1000);
         }
-        assert!(tokens.user_at("0", 1000).is_some(), "used, so it is young again");
+        assert!(tokens.user_at("0", 1000).is_some(), "recently used, so not evicted");
         tokens.insert_at("new", "bob", 1001);
         assert!(tokens.count() <= TOKENS_MAX);
-        assert!(tokens.user_at("1", 1001).is_none(), "the longest unused went");
+        assert!(tokens.user_at("1", 1001).is_none(), "the least recently used token is evicted");
         assert!(tokens.user_at("0", 1001).is_some() && tokens.user_at("new", 1001).is_some());
         assert!(tokens.user_at(&(TOKENS_MAX - 1).to_string(), 1001).is_some());
     }
 
     #[test]
-    fn a_table_full_of_tokens_of_the_same_instant_still_has_room_for_the_next() {
+    fn full_table_of_equally_old_tokens_accepts_a_new_token() {
         let tokens = tokens();
         for number in 0..TOKENS_MAX {
             tokens.insert_at(&number.to_string(), "alice", 5);
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn ended_tokens_make_room_before_others_have_to() {
+    fn expired_tokens_are_evicted_before_valid_ones() {
         let tokens = tokens();
         tokens.insert_at("old", "alice", 0);
         for number in 1..TOKENS_MAX {
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_have_etcds_shape_and_differ() {
+    fn tokens_have_etcds_format_and_are_unique() {
         let (one, other) = (draw(7), draw(7));
         assert_ne!(one, other);
         assert!(one.ends_with(".7") && is_well_formed(&one), "{one}");

@@ -345,7 +345,7 @@ mod tests {
     /// Regression: losing and regaining leadership during a pending revocation cleared the new lessor, so
     /// leases neither expired nor renewed until the next leader change.
     #[test]
-    fn an_end_that_comes_late_leaves_the_book_of_the_next_term() {
+    fn late_demotion_keeps_the_lease_state_of_the_next_term() {
         let lessor = leading();
         lessor.demote_from(5);
         assert!(lessor.leads());
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn a_grant_may_bring_the_next_deadline_forward_and_a_removal_ends_it() {
+    fn grant_can_advance_the_next_deadline_and_revocation_clears_it() {
         let lessor = leading();
         lessor.applied(&[&granted(A, 60)]);
         let late = lessor.state.lock().wake_ms.expect("a deadline");
@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_takeover_in_one_term_keeps_a_renewal_that_waits_for_its_checkpoint() {
+    fn second_promotion_in_one_term_keeps_a_renewal_awaiting_its_checkpoint() {
         let mut loader = store::Store::loader(Default::default());
         loader.lease(A, 3600);
         loader.lease_checkpoints(store::LeaseCheckpoints {
@@ -398,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_leader_answers() {
+    fn only_the_leader_serves_lease_requests() {
         let lessor = leading();
         lessor.applied(&[&granted(A, 60)]);
         assert_eq!(lessor.renew([A, B].into_iter()).expect("leads").ttls_s, [60, 0]);

@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_are_rendered_as_the_go_client_reads_them() {
+    fn errors_are_formatted_as_the_go_client_expects() {
         for (error, rendered) in [
             (Error::PermissionDenied, "PermissionDenied desc = etcdserver: permission denied"),
             (Error::InvalidAuthToken, "Unauthenticated desc = etcdserver: invalid auth token"),

@@ -92,7 +92,7 @@ impl Past for StorePast {
 /// The record of the first key of a range response the store has just encoded.
 fn first_record(encoded: Bytes) -> Result<Option<Record>, HistoryError> {
     let response = RangeResponse::decode(encoded)
-        .map_err(|error| HistoryError::Io(format!("a range answer does not parse: {error}")))?;
+        .map_err(|error| HistoryError::Io(format!("cannot decode a range response: {error}")))?;
     Ok(response.kvs.first().map(|kv| {
         Record::encode(&RecordView {
             key: &kv.key,

@@ -203,7 +203,7 @@ impl Client {
                 return Ok(response);
             }
             let frame = tokio::time::timeout(DEADLINE, self.body.frame()).await;
-            let frame = frame.expect("something is sent in time").expect("trailers end a stream");
+            let frame = frame.expect("a response before the deadline").expect("trailers end a stream");
             match frame.unwrap().into_data() {
                 Ok(data) => self.unread.extend_from_slice(&data),
                 Err(frame) => return Err(frame.into_trailers().unwrap()),
@@ -269,7 +269,7 @@ async fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(DEADLINE, waiting).await.unwrap_or_else(|_| panic!("in time: {what}"));
+    tokio::time::timeout(DEADLINE, waiting).await.unwrap_or_else(|_| panic!("timed out waiting for: {what}"));
 }
 
 #[tokio::test]
@@ -305,7 +305,7 @@ async fn a_watch_from_the_past_reads_history_and_previous_versions() {
 }
 
 #[tokio::test]
-async fn a_compacted_start_is_told_the_revision_that_is_left() {
+async fn watch_from_a_compacted_revision_gets_the_compact_revision() {
     let world = World::start(options());
     for _ in 0..3 {
         world.put("k", b"");
@@ -320,7 +320,7 @@ async fn a_compacted_start_is_told_the_revision_that_is_left() {
 }
 
 #[tokio::test]
-async fn cancel_and_bookmark_are_answered_on_the_stream() {
+async fn cancel_and_progress_requests_are_answered_on_the_stream() {
     let world = World::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
@@ -335,7 +335,7 @@ async fn cancel_and_bookmark_are_answered_on_the_stream() {
 }
 
 #[tokio::test]
-async fn an_idle_watcher_is_told_the_revision_after_the_interval() {
+async fn idle_watcher_gets_a_progress_notification_after_the_interval() {
     let world = World::start(options());
     let mut client = world.open().await;
     client.create(WatchCreateRequest { progress_notify: true, key: "x".into(), ..all_keys() });
@@ -351,7 +351,7 @@ async fn an_idle_watcher_is_told_the_revision_after_the_interval() {
 }
 
 #[tokio::test]
-async fn watchers_live_on_after_the_last_request_and_end_with_the_body() {
+async fn watchers_outlive_the_request_stream_and_end_with_the_response_body() {
     let world = World::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
@@ -365,7 +365,7 @@ async fn watchers_live_on_after_the_last_request_and_end_with_the_body() {
 }
 
 #[tokio::test]
-async fn a_stream_that_breaks_ends_in_etcds_words() {
+async fn broken_stream_ends_with_etcds_error_text() {
     let world = World::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
@@ -376,7 +376,7 @@ async fn a_stream_that_breaks_ends_in_etcds_words() {
 }
 
 #[tokio::test]
-async fn streams_that_need_a_leader_end_without_one_and_others_go_on() {
+async fn leader_loss_ends_only_streams_that_require_a_leader() {
     let world = World::start(options());
     let mut other = world.open().await;
     other.create(all_keys());
@@ -418,7 +418,7 @@ async fn rows_that_overflow_the_inbox_are_read_from_history() {
 }
 
 #[tokio::test]
-async fn a_client_that_does_not_read_holds_its_bound_and_misses_nothing() {
+async fn slow_client_has_a_bounded_buffer_and_misses_no_event() {
     let limits = Limits { stream_bytes_max: 10_000, recent_bytes_max: 10_000, ..Limits::default() };
     let world = World::start(Options { limits, ..options() });
     let mut slow = world.open().await;
@@ -435,14 +435,14 @@ async fn a_client_that_does_not_read_holds_its_bound_and_misses_nothing() {
     }
     quick.events_until(2001).await;
     let counters = world.hub.counters().clone();
-    wait_until("the slow one is parked", || counters.slow_watchers() == 1).await;
+    wait_until("the slow watcher is paused", || counters.slow_watchers() == 1).await;
     assert!(counters.pending_bytes() < 11_000, "{}", counters.pending_bytes());
     assert_eq!(slow.events_until(2001).await, Vec::from_iter(2..=2001));
-    wait_until("it is synced", || counters.slow_watchers() == 0).await;
+    wait_until("the watcher is synced", || counters.slow_watchers() == 0).await;
 }
 
 #[tokio::test]
-async fn a_replaced_store_is_read_from_where_the_watcher_was() {
+async fn watcher_resumes_at_its_revision_after_the_store_is_replaced() {
     let world = World::start(options());
     let mut client = world.open().await;
     client.create(all_keys());

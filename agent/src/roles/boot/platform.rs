@@ -169,9 +169,9 @@ impl Platform {
             let error = self.observe(workload).await.err();
             match &error {
                 Some(error) if !was_away => {
-                    tracing::warn!(error, "goes on without what Kubernetes knows")
+                    tracing::warn!(error, "cannot query the Kubernetes API; continuing without pod information")
                 }
-                None if was_away => tracing::info!("Kubernetes answers again"),
+                None if was_away => tracing::info!("the Kubernetes API is reachable again"),
                 _ => {}
             }
             was_away = error.is_some();

@@ -33,11 +33,11 @@ pub async fn founders(
         founders = choose(registered(token).await?, size, pods);
     }
     if founders.iter().any(|it| it.name == own.name && it != own) {
-        return Err(format!("{} is registered at {url} with other peer URLs", own.name));
+        return Err(format!("{} is registered at {url} with different peer URLs", own.name));
     }
     match size - founders.len() {
         0 => Ok(founders),
-        missing => Err(format!("waits for {missing} of {size} members at {url}")),
+        missing => Err(format!("waiting for {missing} of {size} members at {url}")),
     }
 }
 
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn the_earliest_found_unless_they_were_replaced() {
+    fn earliest_registrations_become_initial_members_unless_replaced() {
         for (registered, expected) in [
             ("c1 b2 a3", "b2 c1"),
             ("a1 b2 c3 a4", "a4 b2"),
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn the_place_of_a_pod_that_is_gone_goes_to_the_next() {
+    fn slot_of_a_deleted_pod_goes_to_the_next_registration() {
         let pods = ["b", "c"].map(str::to_owned).into();
         assert_eq!(choose(members("a1 b2 c3"), 2, Some(&pods)), members("b2 c3"));
     }

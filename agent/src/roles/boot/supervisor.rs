@@ -65,7 +65,7 @@ impl Boot {
     pub fn open(config: &Config) -> anyhow::Result<Self> {
         let founders = match config.founding_members.len() > 1 {
             true => Founders::of(config),
-            false => Founders::unknown(config, "the founders are not known yet"),
+            false => Founders::unknown(config, "the initial members are not known yet"),
         };
         Ok(Self {
             config: config.clone(),
@@ -79,7 +79,7 @@ impl Boot {
     fn complete(&self, raft: &mut raft::Config) {
         let boot = &self.config.boot;
         raft.upkeep.platform = self.platform.facts();
-        let join = raft.join.as_mut().expect("boot joins by itself");
+        let join = raft.join.as_mut().expect("boot mode always configures joining");
         let (given, platform) = (join.seeds.clone(), self.platform.clone());
         let (clients, founders) = (self.client_seeds.clone(), self.founders.clone());
         join.seeds = Arc::new(move || {
@@ -151,7 +151,7 @@ impl Boot {
             Ok(Some(members)) => config.founding_members = members,
             Ok(None) if self.is_mere_joiner() => {
                 let reason =
-                    "it is one of several, and has neither --initial-cluster nor --witness";
+                    "this member is one of several, but has neither --initial-cluster nor --witness";
                 return Founders::unknown(&config, reason);
             }
             Ok(None) => {}
@@ -170,7 +170,7 @@ impl Boot {
     }
 }
 
-const HAD_DATA: &str = "it has been a member before";
+const HAD_DATA: &str = "this member has belonged to a cluster before";
 
 /// Finds the initial members through v3 discovery keys or SRV records, as a plain member does.
 async fn discovered(mut config: Config, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Founders {

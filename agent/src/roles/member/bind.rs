@@ -110,11 +110,11 @@ async fn endpoints(urls: &[Url]) -> anyhow::Result<Vec<(Endpoint<'_>, Vec<&Url>)
 async fn resolve(url: &Url) -> anyhow::Result<SocketAddr> {
     let found: Vec<SocketAddr> = tokio::net::lookup_host((url.host(), url.port()))
         .await
-        .with_context(|| format!("cannot listen on {url}: its host is not known here"))?
+        .with_context(|| format!("cannot listen on {url}: cannot resolve the host name"))?
         .collect();
     // Prefer IPv4: for "localhost", clients try 127.0.0.1 first.
     let best = found.iter().find(|address| address.is_ipv4()).or(found.first());
-    best.copied().with_context(|| format!("cannot listen on {url}: its host has no address"))
+    best.copied().with_context(|| format!("cannot listen on {url}: the host name resolves to no address"))
 }
 
 #[cfg(test)]
@@ -123,13 +123,13 @@ mod tests {
 
     async fn named(urls: &str) -> Vec<Vec<String>> {
         let urls = Url::parse_list(urls).expect("valid");
-        let endpoints = endpoints(&urls).await.expect("known here");
+        let endpoints = endpoints(&urls).await.expect("the host resolves");
         let texts = |urls: Vec<&Url>| urls.iter().map(|url| url.as_str().to_owned()).collect();
         endpoints.into_iter().map(|(_, urls)| texts(urls)).collect()
     }
 
     #[tokio::test]
-    async fn a_place_with_and_without_tls_is_one_socket() {
+    async fn same_address_with_and_without_tls_shares_one_socket() {
         let both = ["http://127.0.0.1:1", "https://localhost:1"];
         assert_eq!(named("https://localhost:1,http://127.0.0.1:1").await, [both]);
         let at_zero = ["http://127.0.0.1:0", "https://127.0.0.1:0"];

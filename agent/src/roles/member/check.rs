@@ -39,12 +39,12 @@ pub fn all_but_certificates(config: &Config) -> anyhow::Result<Vec<String>> {
     let is_running = of_etcd.is_none() && is_running(config)?;
     let mut notes = Vec::new();
     if std::env::var_os(SOCKETS).is_none_or(|answer| answer != "false") {
-        let runtime = threads::runtime().context("cannot start the threads of the member")?;
+        let runtime = threads::runtime().context("cannot start the member's threads")?;
         notes = runtime.block_on(check_sockets(config, is_running))?;
     }
     if is_running {
         let data_dir = config.data_dir.display();
-        notes.push(format!("a member runs in {data_dir}: it has to stop before another starts"));
+        notes.push(format!("a member is running in {data_dir}: stop it before starting another"));
     }
     notes.extend(of_etcd);
     notes.extend(config.join.as_ref().and_then(seeds::complaint));
@@ -103,7 +103,7 @@ fn is_due(path: &Path, config: &Config, notes: &mut Vec<String>) -> bool {
     let Some(directory) = directory.filter(|directory| !directory.exists()) else { return true };
     if directory.iter().any(|folder| folder == MADE_FOR_SERVICES) {
         let directory = directory.display();
-        notes.push(format!("{directory} is not there: the service manager has to make it"));
+        notes.push(format!("{directory} does not exist: the service manager must create it"));
         return false;
     }
     directory != config.data_dir

@@ -18,13 +18,13 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
     let is_resumed = tokio::task::spawn_blocking(move || EtcdDir::resume(&path)).await?;
     if is_resumed.context(STARTING)? {
         let data_dir = config.data_dir.display();
-        tracing::info!(%data_dir, "ended the import of an etcd member that was interrupted");
+        tracing::info!(%data_dir, "finished an interrupted import of an etcd data directory");
         return Ok(());
     }
     let Some(found) = find(config)? else { return Ok(()) };
     let found_text = found.to_string();
-    tracing::info!(found = found_text, "the data directory is that of an etcd; imports its data");
-    lifecycle.enter(State::Starting, format!("imports the data of {found_text}"));
+    tracing::info!(found = found_text, "found an etcd data directory; importing it");
+    lifecycle.enter(State::Starting, format!("importing the data of {found_text}"));
     let (wal_dir, now_s) = (config.wal_dir.clone(), now_s());
     let importing = tokio::task::spawn_blocking(move || found.import(wal_dir.as_deref(), now_s));
     let imported = importing.await?.context(DOING)?;
@@ -32,10 +32,10 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
         revision = imported.revision,
         from_log = imported.replayed,
         kept = %imported.kept.display(),
-        "imported the data of etcd; delete what is kept of it when you do not go back"
+        "imported the etcd data; delete the archived etcd files once you no longer need to roll back"
     );
     if imported.lacks_v2_keys {
-        tracing::warn!("etcd had keys of the v2 API, and they are not imported");
+        tracing::warn!("etcd had keys of the v2 API, which were not imported");
     }
     Ok(())
 }
@@ -49,11 +49,11 @@ pub fn outlook(config: &Config) -> anyhow::Result<Option<String>> {
     let data_dir = config.data_dir.display();
     if EtcdDir::is_interrupted(&config.data_dir).context(STARTING)? {
         return Ok(Some(format!(
-            "{data_dir} holds an import that was interrupted: a start ends it"
+            "{data_dir} contains an interrupted import: the next start finishes it"
         )));
     }
     let found = find(config)?;
-    Ok(found.map(|found| format!("{data_dir} holds {found}: a start imports it")))
+    Ok(found.map(|found| format!("{data_dir} contains {found}: the next start imports it")))
 }
 
 /// Detects etcd data in the data directory by reading its WAL. Read-only.
@@ -65,7 +65,7 @@ fn find(config: &Config) -> anyhow::Result<Option<EtcdDir>> {
     EtcdDir::find(&config.data_dir, config.wal_dir.as_deref(), &peer_urls).context(DOING)
 }
 
-const DOING: &str = "cannot import the data of etcd";
+const DOING: &str = "cannot import the etcd data";
 /// A neutral error prefix, because most unreadable directories have nothing to do with etcd.
 const STARTING: &str = "cannot start";
 

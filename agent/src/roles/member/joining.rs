@@ -50,7 +50,7 @@ async fn follow(
                 lifecycle.enter(State::Joining, reason);
             }
             JoinProgress::Granted { cluster, member } => {
-                tracing::info!(cluster = format!("{cluster:x}"), %member, "has a place");
+                tracing::info!(cluster = format!("{cluster:x}"), %member, "join request granted");
                 lifecycle.enter(State::Starting, "");
             }
             JoinProgress::Left => lifecycle.enter(State::Left, ""),

@@ -29,7 +29,7 @@ pub fn make_their_directory(config: &Config) -> anyhow::Result<()> {
         return Ok(());
     }
     let made = DirBuilder::new().recursive(true).mode(PRIVATE).create(&config.data_dir);
-    made.with_context(|| format!("cannot make the data directory {}", config.data_dir.display()))
+    made.with_context(|| format!("cannot create the data directory {}", config.data_dir.display()))
 }
 
 /// The open sockets of a member.

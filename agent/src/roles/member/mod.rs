@@ -75,7 +75,7 @@ pub fn run(config: Config) -> ExitCode {
             Some(CompleteCluster { place, seeds, .. }) => {
                 tracing::warn!(
                     cluster = place,
-                    "the cluster is complete: becomes a proxy before it"
+                    "the cluster already has all its initial members; falling back to proxy mode"
                 );
                 proxy::http::run_logged(&config, Some(seeds.clone()))
             }
@@ -90,7 +90,7 @@ pub(super) fn restarting(config: &Config, life: impl FnOnce() -> anyhow::Result<
     let status = logged::run(&config.log, || {
         let Err(error) = life() else { return Ok(()) };
         let reason = restart.insert(error.downcast::<Restart>()?);
-        tracing::warn!(%reason, "looks at its data directory again");
+        tracing::warn!(%reason, "restarting to inspect the data directory again");
         Ok(())
     });
     restart.map_or(status, |restart| restart.exec(began.elapsed(), settings::timers(config)))
@@ -103,7 +103,7 @@ pub(super) fn run_logged(
     if config.memory_lock {
         crate::process::mlock::lock()?;
     }
-    let runtime = threads::runtime().context("cannot start the threads of the member")?;
+    let runtime = threads::runtime().context("cannot start the member's threads")?;
     let outcome = runtime.block_on(live(config, supervisor));
     // Any remaining tasks belong to connections that did not close in time.
     runtime.shutdown_background();
@@ -137,10 +137,10 @@ async fn serve_and_leave(
     mut leave_requests: mpsc::Receiver<LeaveRequest>,
     supervisor: Option<Arc<dyn Supervisor>>,
 ) -> anyhow::Result<()> {
-    let mut signals = Signals::receive().context("cannot receive signals")?;
+    let mut signals = Signals::receive().context("cannot install signal handlers")?;
     let cores = std::thread::available_parallelism().map_or(THREADS_MIN, usize::from);
     let threads = ConnectionThreads::start(cores.max(THREADS_MIN) - 1)
-        .context("cannot start the threads of the member")?;
+        .context("cannot start the member's threads")?;
     let operates_itself = config.join.is_some();
     let mut starting = Starting::begin(start::start(
         config.clone(),
@@ -150,7 +150,7 @@ async fn serve_and_leave(
     ));
     let started = tokio::select! {
         signal = signals.next() => {
-            tracing::info!(signal, "stopped before it served");
+            tracing::info!(signal, "stopped during startup");
             starting.give_up().await;
             return Ok(());
         }
@@ -238,7 +238,7 @@ fn end_with(reason: &StopReason, config: &Config) -> anyhow::Result<()> {
         StopReason::Superseded | StopReason::RolledBack => bail!("{reason}"),
         _ => {
             let reason = format!(
-                "cannot go on: {reason}; restart the member, or replace it if this comes back"
+                "fatal error: {reason}; restart the member, or replace it if the error recurs"
             );
             Err(StartError::Refused { fault: StartFault::Io, reason }.into())
         }
@@ -247,7 +247,7 @@ fn end_with(reason: &StopReason, config: &Config) -> anyhow::Result<()> {
 
 async fn leave_for_good(running: &Running) {
     match tokio::time::timeout(LEAVE_MAX, running.leave()).await {
-        Ok(Ok(())) => tracing::info!("has left the cluster, which is scaled in"),
+        Ok(Ok(())) => tracing::info!("left the cluster because it is being scaled in"),
         Ok(Err(error)) => tracing::warn!(%error, "could not leave the cluster"),
         Err(_) => tracing::warn!("could not leave the cluster in time"),
     }

@@ -33,7 +33,7 @@ fn shared_ca(clients: &Side, peers: &Side) -> Option<String> {
         (Some(peer_ca), Some(client_ca)) => {
             format!("the client CA {}", tls::shared_ca(peer_ca, client_ca).ok()??)
         }
-        (None, _) => "every CA of the system".to_owned(),
+        (None, _) => "every CA in the system trust store".to_owned(),
         (Some(_), None) => return None,
     };
     Some(format!(
@@ -87,7 +87,7 @@ mod tests {
         assert_eq!(warning(&format!("{shared} --peer-cert-allowed-hostname=m1")), None);
         assert_eq!(warning(&format!("{CLIENTS} {PEERS} --peer-trusted-ca-file=@/peers")), None);
         let system = warning(&format!("{CLIENTS} {PEERS} --peer-client-cert-auth"));
-        assert!(system.expect("a warning").contains("every CA of the system"));
+        assert!(system.expect("a warning").contains("every CA in the system trust store"));
     }
 
     #[test]

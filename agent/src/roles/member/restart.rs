@@ -65,7 +65,7 @@ impl Restart {
             true => command.env(FINDING, &self.reason),
             false => command.env_remove(FINDING),
         };
-        eprintln!("quorate: {self}; cannot start again: {}", command.exec());
+        eprintln!("quorate: {self}; cannot restart: {}", command.exec());
         ExitCode::FAILURE
     }
 }

@@ -38,7 +38,7 @@ pub fn complaint(seeds: &JoinSeeds) -> Option<String> {
         Ok(text) => parse(&text).1,
         Err(error) => Some(error.to_string()),
     };
-    complaint.map(|reason| format!("the file of seeds {}: {reason}", path.display()))
+    complaint.map(|reason| format!("seeds file {}: {reason}", path.display()))
 }
 
 struct SeedsFile {
@@ -59,7 +59,7 @@ impl SeedsFile {
         };
         let mut known = self.complaint.lock();
         if let Some(reason) = complaint.as_ref().filter(|reason| known.as_ref() != Some(reason)) {
-            tracing::warn!(path = %self.path.display(), reason, "a file of seeds is not in order");
+            tracing::warn!(path = %self.path.display(), reason, "the seeds file is unreadable or has an invalid line");
         }
         *known = complaint;
         urls
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn seeds_are_found_however_the_file_was_saved() {
+    fn seeds_are_parsed_regardless_of_file_formatting() {
         for text in [
             "http://a:1\r\nhttp://b:2",
             "http://a:1\rhttp://b:2\r",
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn one_round_asks_a_bounded_number_of_seeds() {
+    fn one_round_contacts_a_bounded_number_of_seeds() {
         let urls = (1..=200).map(|port| Url::parse(&format!("http://a:{port}")).unwrap()).collect();
         assert_eq!(source(&JoinSeeds { urls, file: None })().len(), SEEDS_MAX);
     }

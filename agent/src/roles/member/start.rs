@@ -74,7 +74,7 @@ pub async fn start(
     // Sockets first: a port in use must not leave a trace in the data directory.
     let Sockets { clients, peers, certificates } = Sockets::open(&config).await?;
     lifecycle.set_certificates(certificates.clone());
-    let probes = Probes::on(&clients, &config, &lifecycle).context("cannot answer probes")?;
+    let probes = Probes::on(&clients, &config, &lifecycle).context("cannot serve health probes")?;
     back_off(&config, &lifecycle).await;
     importing::import(&config, &lifecycle).await?;
     if supervisor.is_none() {
@@ -153,7 +153,7 @@ pub async fn start(
 async fn back_off(config: &Config, lifecycle: &Lifecycle) {
     let pause = restart::pause(settings::timers(config));
     if !pause.is_zero() {
-        let reason = format!("has begun again several times in a row, and waits {pause:.0?}");
+        let reason = format!("restarted several times in a row; backing off for {pause:.0?}");
         tracing::warn!("{reason}");
         lifecycle.enter(State::Joining, reason);
         tokio::time::sleep(pause).await;
@@ -190,7 +190,7 @@ fn spawn_duties(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) 
 async fn look_on_hangup(certificates: Arc<Certificates>) {
     let Ok(mut hangups) = signals::hangups() else { return };
     while hangups.recv().await.is_some() {
-        tracing::info!("looking at the certificates, as SIGHUP says");
+        tracing::info!("received SIGHUP; reloading the certificates");
         certificates.look_now();
     }
 }
@@ -270,7 +270,7 @@ impl Running {
     /// Waits until the member cannot go on and says why.
     pub async fn fatal(&self) -> StopReason {
         let reason = self.fatal.clone().wait_for(Option::is_some).await.map(|it| it.clone());
-        let ended = || StopReason::Failed("the consensus layer has ended".to_owned());
+        let ended = || StopReason::Failed("the consensus layer has stopped".to_owned());
         reason.ok().flatten().unwrap_or_else(ended)
     }
 
@@ -298,7 +298,7 @@ impl Running {
             self.member.stop.closed().await;
         };
         if tokio::time::timeout(DRAIN_MAX + LET_GO_MAX, drained).await.is_err() {
-            tracing::info!("requests still in progress are cut off");
+            tracing::info!("aborting requests that are still in progress");
         }
         self.tasks.shutdown().await;
         self.member.node.shutdown().await;

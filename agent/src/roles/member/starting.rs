@@ -42,7 +42,7 @@ impl Starting {
     /// Those of the start.
     pub async fn outcome(&mut self) -> anyhow::Result<Started> {
         let ended = systemd::while_starting(&mut self.thread).await;
-        ended.context("the start ended early")?.context("the start was given up")?
+        ended.context("the startup thread exited unexpectedly")?.context("startup was cancelled")?
     }
 
     /// Cancels the startup. The data on disk stays consistent.

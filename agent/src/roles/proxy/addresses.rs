@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn endpoints_are_hosts_and_ports_however_they_are_written() {
+    fn endpoints_are_normalized_to_host_and_port() {
         for (endpoint, address) in [
             ("127.0.0.1:2379", "127.0.0.1:2379"),
             ("http://localhost:2379", "localhost:2379"),

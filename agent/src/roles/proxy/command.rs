@@ -59,23 +59,23 @@ pub struct Ends {
     /// Client addresses of the members, separated by commas
     #[arg(long, value_name = "list", value_delimiter = ',', default_value = "127.0.0.1:2379")]
     pub(super) endpoints: Vec<String>,
-    /// Where clients connect
+    /// Address to listen on for clients
     #[arg(long, value_name = "address", default_value = "127.0.0.1:23790")]
     pub(super) listen_addr: String,
     #[command(flatten)]
     pub(super) discovery: Discovery,
 }
 
-/// Members that are found by their records in the DNS.
+/// The flags for discovering members through DNS SRV records.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub struct Discovery {
-    /// Domain whose SRV records list the members; they count instead of --endpoints
+    /// Domain whose SRV records list the members; overrides --endpoints
     #[arg(long, value_name = "domain", default_value = "", hide_default_value = true)]
     discovery_srv: String,
-    /// What the name of the service ends with; only matters with --discovery-srv
+    /// Suffix of the SRV service name; used only with --discovery-srv
     #[arg(long, value_name = "name", default_value = "", hide_default_value = true)]
     discovery_srv_name: String,
-    /// Accept records of members without TLS; only matters with --discovery-srv
+    /// Accept SRV records of members without TLS; used only with --discovery-srv
     #[arg(long, value_name = "bool", action = ArgAction::Set, num_args = 0..=1,
           require_equals = true, default_value = "false", default_missing_value = "true",
           value_parser = boolean)]

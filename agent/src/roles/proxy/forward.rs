@@ -185,7 +185,7 @@ pub async fn fetch(
 ) -> Response<Answer> {
     let (mut head, body) = request.into_parts();
     let Ok(body) = Limited::new(body, BODY_BYTES_MAX).collect().await else {
-        let line = format!("a request of more than {BODY_BYTES_MAX} bytes, or not a whole one");
+        let line = format!("the request body is incomplete or larger than {BODY_BYTES_MAX} bytes");
         return refusal(StatusCode::PAYLOAD_TOO_LARGE, &line);
     };
     let body: Bytes = body.to_bytes();
@@ -202,7 +202,8 @@ pub async fn fetch(
             Ok(response) => return passed_on(response),
             Err(Failed::Lost(reason)) if !only_reads => {
                 let line = format!(
-                    "{} went away before it answered, and may have done it: {reason}",
+                    "lost the connection to {} before it responded; the request may have been applied: \
+                     {reason}",
                     member.address()
                 );
                 return refusal(StatusCode::BAD_GATEWAY, &line);
@@ -231,7 +232,7 @@ pub fn refusal(status: StatusCode, line: &str) -> Response<Answer> {
 fn nobody(members: &Members<Upstream>) -> String {
     match members.addresses() {
         none if none.is_empty() => "the proxy has not obtained the member list yet".to_owned(),
-        addresses => format!("none of the members answers: {}", addresses.join(", ")),
+        addresses => format!("no member is reachable: {}", addresses.join(", ")),
     }
 }
 
@@ -261,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_target_that_can_be_sent_is_passed_on() {
+    fn every_valid_request_target_is_forwarded() {
         for (sent, passed_on) in [
             ("/v2/keys/a?wait=true", "/v2/keys/a?wait=true"),
             ("http://a:1/v2", "/v2"),

@@ -89,7 +89,7 @@ impl<E: Endpoint> Members<E> {
             tokio::time::sleep(every).await;
             match member.answers().await {
                 Ok(()) => break,
-                Err(error) => tracing::debug!(address, %error, "still away"),
+                Err(error) => tracing::debug!(address, %error, "endpoint is still unreachable"),
             }
         }
         if let Some(this) = this.upgrade() {

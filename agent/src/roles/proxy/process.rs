@@ -36,7 +36,7 @@ pub fn run_logged<P: Future<Output = ()>>(
     start: impl AsyncFnOnce() -> anyhow::Result<P>,
 ) -> anyhow::Result<()> {
     transport::open_files::divide_for_proxy();
-    let runtime = runtime().context("cannot start the threads of the proxy")?;
+    let runtime = runtime().context("cannot start the proxy's threads")?;
     let outcome = runtime.block_on(until_stopped(start));
     // Connections that are open end with the process: their clients go to another proxy.
     runtime.shutdown_background();
@@ -46,7 +46,7 @@ pub fn run_logged<P: Future<Output = ()>>(
 async fn until_stopped<P: Future<Output = ()>>(
     start: impl AsyncFnOnce() -> anyhow::Result<P>,
 ) -> anyhow::Result<()> {
-    let mut signals = Signals::receive().context("cannot receive signals")?;
+    let mut signals = Signals::receive().context("cannot install signal handlers")?;
     let serving = start().await?;
     systemd::ready();
     tokio::select! {

@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn those_that_take_part_have_their_turns_and_the_others_none() {
+    fn rotation_uses_active_endpoints_and_skips_inactive_ones() {
         let [a, b, c] = ["a", "b", "c"].map(Arc::new);
         let mut rotation = Rotation::new([a.clone(), b.clone(), c.clone()]);
         assert_eq!(turns(&mut rotation, 4), "abca");
@@ -93,6 +93,6 @@ mod tests {
         assert_eq!((turns(&mut rotation, 1), rotation.count()), ("-".to_owned(), 0));
         assert!(rotation.take_back(&b) && !rotation.take_back(&b), "once");
         assert_eq!(turns(&mut rotation, 2), "bb");
-        assert!(!rotation.leave_out(&Arc::new("a")), "another one of that name");
+        assert!(!rotation.leave_out(&Arc::new("a")), "a different endpoint with the same name");
     }
 }

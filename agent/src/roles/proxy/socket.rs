@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_port_alone_is_for_all_addresses() {
+    async fn port_without_host_listens_on_all_addresses() {
         let listener = listen(":0").await.expect("a free port");
         let port = listener.local_addr().expect("bound").port();
         assert!(connect(&format!("127.0.0.1:{port}")).await.is_ok());

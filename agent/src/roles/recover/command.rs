@@ -34,25 +34,25 @@ pub enum Parsed {
 #[command(
     name = PROGRAM,
     bin_name = PROGRAM,
-    about = "Makes a stopped member the only one of its cluster when a majority is lost for good.",
-    override_usage = "quorate recover [flags] [flags of the member]",
+    about = "Recovers from permanent quorum loss: turns a stopped member into a new single-member cluster.",
+    override_usage = "quorate recover [flags] [member flags]",
     after_help = AFTER,
     disable_version_flag = true,
     args_override_self = true,
     term_width = 100
 )]
 struct Flags {
-    /// Recover without asking
+    /// Recover without asking for confirmation
     #[arg(long, short, action = ArgAction::SetTrue)]
     yes: bool,
-    /// Tell what there is and what would be done, and change nothing
+    /// Print the member's state and the recovery plan, and change nothing
     #[arg(long, action = ArgAction::SetTrue)]
     dry_run: bool,
-    /// Client URLs of the other members, if they are not where they were: one that answers for a majority
-    /// stops the recovery
+    /// Client URLs of the other members, if their addresses have changed; the recovery is refused if
+    /// one of them has a quorum
     #[arg(long, value_name = "list", value_delimiter = ',')]
     endpoints: Vec<String>,
-    /// How far revisions leap, so that clients notice; 0 keeps revisions and history
+    /// How far to raise the revision, so that clients resync; 0 keeps the revision and the history
     #[arg(
         long,
         value_name = "count",
@@ -62,12 +62,10 @@ struct Flags {
     bump_revision: i64,
 }
 
-const AFTER: &str = "\
-Of the member's own flags and variables, --data-dir or --config-file is enough, and where peers speak TLS
-their certificates. Nothing is deleted: the old data stay beside the new ones.
-
-  quorate recover --data-dir /var/lib/quorate --dry-run
-  quorate recover --config-file /etc/quorate/quorate.yaml";
+const AFTER: &str = "Of the member's flags and variables, only --data-dir or --config-file is required, plus the \
+ peer\ncertificates if peers use TLS. Nothing is deleted: the old data is archived next to the new \
+ data.\n\n  quorate recover --data-dir /var/lib/quorate --dry-run\n  quorate recover --config-file \
+ /etc/quorate/quorate.yaml";
 
 /// The clap definition, used to generate documentation.
 #[cfg(test)]
@@ -116,7 +114,7 @@ fn split(args: &[String]) -> (Vec<String>, Vec<String>) {
             _ if is_help => own.push("--help".to_owned()),
             None => others.push(arg.clone()),
             Some(known) => {
-                let long = known.get_long().expect("all have one");
+                let long = known.get_long().expect("every flag has a long name");
                 let value = name.split_once('=').map(|(_, value)| value.to_owned());
                 let is_next = value.is_none() && known.get_action().takes_values();
                 let value = if is_next { rest.next().cloned() } else { value };
@@ -136,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn its_own_flags_stand_anywhere_among_those_of_the_member() {
+    fn recover_flags_can_be_mixed_with_member_flags() {
         Flags::command().debug_assert();
         let plain = Options {
             is_agreed: false,

@@ -36,7 +36,7 @@ pub async fn living(
         let url = format!("{scheme}{}", endpoint.trim_end_matches('/'));
         let looking = look(&client, &url, cluster, Instant::now() + patience);
         let found = tokio::time::timeout(patience + ANSWER_MAX, looking).await;
-        match found.unwrap_or_else(|_| Err("does not answer in time".to_owned())) {
+        match found.unwrap_or_else(|_| Err("timed out".to_owned())) {
             Ok(()) => return Ok(Some(url)),
             Err(reason) => note(format!("{url} {reason}")),
         }
@@ -51,7 +51,7 @@ async fn look(
     deadline: Instant,
 ) -> Result<(), String> {
     let members = client.ask(&Method::GET, &format!("{url}/members"), None).await;
-    let members = members.map_err(|error| format!("does not answer: {error}"))?;
+    let members = members.map_err(|error| format!("is unreachable: {error}"))?;
     let id = members.headers.get(CLUSTER_ID).and_then(|id| id.to_str().ok());
     match id.map(|id| u64::from_str_radix(id, 16)) {
         Some(Ok(id)) if id != cluster => return Err(format!("belongs to another cluster, {id:x}")),
@@ -66,7 +66,7 @@ async fn look(
             return Ok(());
         }
         if Instant::now() >= deadline {
-            return Err("answers for no majority".to_owned());
+            return Err("has no quorum".to_owned());
         }
         tokio::time::sleep(ASK_EVERY).await;
     }
@@ -107,8 +107,8 @@ mod tests {
 
     /// Regression: a quorum in the middle of an election was taken as lost, which created a second cluster.
     #[tokio::test]
-    async fn a_majority_in_an_election_lives() {
+    async fn quorum_that_is_electing_a_leader_is_detected() {
         assert_eq!(look_for(Duration::from_secs(60)).await, Ok(()));
-        assert_eq!(look_for(Duration::ZERO).await, Err("answers for no majority".to_owned()));
+        assert_eq!(look_for(Duration::ZERO).await, Err("has no quorum".to_owned()));
     }
 }

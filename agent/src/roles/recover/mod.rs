@@ -35,7 +35,7 @@ pub fn run(config: &Config, options: &Options) -> ExitCode {
 
 fn recover(config: &Config, options: &Options) -> anyhow::Result<()> {
     if !options.is_trial && raft::finish_interrupted(&config.data_dir).context("cannot recover")? {
-        tell(&format!("An interrupted recovery is complete.\n{}", report::NEXT));
+        tell(&format!("Finished an interrupted recovery.\n{}", report::NEXT));
         return Ok(());
     }
     let certificates = Certificates::open(&config.certificates)?;
@@ -48,7 +48,7 @@ fn recover(config: &Config, options: &Options) -> anyhow::Result<()> {
 
     let situation = survivor.situation(&others);
     if situation == Situation::Alone {
-        tell("There is nothing to recover: it is the only member. Start it as before.\n");
+        tell("There is nothing to recover: this is the cluster's only member. Start it as before.\n");
         return Ok(());
     }
     check(&situation, others.iter().any(|other| other.says == Testimony::Runs))?;
@@ -63,7 +63,7 @@ fn recover(config: &Config, options: &Options) -> anyhow::Result<()> {
     }
     let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
     let recovered = survivor.recover(raft.store.clone(), options.revisions_skipped, now_s);
-    let recovered = runtime.block_on(recovered).context("not recovered, the data are as before")?;
+    let recovered = runtime.block_on(recovered).context("recovery failed; the data is unchanged")?;
     tell(&report::done(&recovered));
     Ok(())
 }
@@ -73,22 +73,23 @@ fn check(situation: &Situation, is_answered: bool) -> anyhow::Result<()> {
     match situation {
         Situation::Alone | Situation::Lost => Ok(()),
         Situation::HasMajority { with_this: false } => {
-            bail!("the others are a majority, so nothing is lost: start this member as before")
+            bail!("the other members have a quorum, so nothing is lost: start this member as before")
         }
         Situation::HasMajority { .. } if is_answered => bail!(
-            "with this member the others that run are a majority, so nothing is lost: start it as before"
+            "this member and the running members form a quorum, so nothing is lost: start this member as \
+             before"
         ),
         Situation::HasMajority { .. } => bail!(
-            "this member is a majority by itself, so nothing is lost: start it as before, and take out who \
-             will not come back (quorate admin remove)"
+            "this member is a quorum by itself, so nothing is lost: start it as before, and remove the \
+             members that will not return (quorate admin remove)"
         ),
         Situation::Removed => bail!(
-            "this member was removed and the others went on without it: start it with --join-seeds, or \
-             recover one of them"
+            "this member was removed from the cluster: start it with --join-seeds, or recover one of the \
+             remaining members"
         ),
         Situation::WentOn(cluster) => bail!(
-            "another member has recovered this cluster, which is cluster {cluster:x} now: start this member \
-             as before, and it joins that one"
+            "another member has already recovered this cluster, as cluster {cluster:x}: start this member as \
+             before, and it joins the recovered cluster"
         ),
     }
 }
@@ -102,7 +103,7 @@ async fn check_endpoints(
     match endpoints::living(config, &options.endpoints, found.cluster, note).await? {
         None => Ok(()),
         Some(url) => {
-            bail!("{url} answers for a majority, so nothing is lost: start this member as before")
+            bail!("{url} has a quorum, so nothing is lost: start this member as before")
         }
     }
 }
@@ -110,11 +111,11 @@ async fn check_endpoints(
 /// Asks the operator for confirmation.
 fn ask() -> anyhow::Result<()> {
     if !io::stdin().is_terminal() {
-        bail!("nothing was changed: give --yes where nobody can be asked");
+        bail!("nothing was changed: stdin is not a terminal; confirm with --yes");
     }
     tell("\nRecover this member? Type yes: ");
     let mut answer = String::new();
-    io::stdin().lock().read_line(&mut answer).context("cannot read the answer")?;
+    io::stdin().lock().read_line(&mut answer).context("cannot read the confirmation")?;
     match answer.trim().to_lowercase().as_str() {
         "yes" | "y" => Ok(()),
         _ => bail!("nothing was changed"),

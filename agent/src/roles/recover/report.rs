@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 
 use super::Options;
 
-/// What the survivor has, and who else was in the cluster.
+/// What the survivor has, and the state of the other members.
 pub fn findings(found: &Findings, others: &[Other], data_dir: &Path) -> String {
     let Findings { member, last, .. } = found;
     let written =
@@ -29,13 +29,13 @@ pub fn findings(found: &Findings, others: &[Other], data_dir: &Path) -> String {
         found.revision,
     );
     if !others.is_empty() {
-        text += "The others:\n";
+        text += "Other members:\n";
     }
     for Other { member, says } in others {
         let says = match says {
-            Testimony::Runs => "runs".to_owned(),
-            Testimony::HasRemovedThis => "runs, and says that this member was removed".to_owned(),
-            Testimony::WentOn(cluster) => format!("runs in cluster {cluster:016x}"),
+            Testimony::Runs => "running".to_owned(),
+            Testimony::HasRemovedThis => "running; reports that this member was removed".to_owned(),
+            Testimony::WentOn(cluster) => format!("running in cluster {cluster:016x}"),
             Testimony::Silent(reason) => reason.clone(),
         };
         text += &format!("  {}  {}  {says}\n", name(member), member.peer_urls.join(","));
@@ -48,25 +48,23 @@ pub fn plan(found: &Findings, options: &Options, data_dir: &Path) -> String {
     let kept = match found.last.index - found.committed_index {
         0 => String::new(),
         unsure => format!(
-            " That includes {unsure} at the end of its log of which it does not know whether a majority had \
-             them."
+            " That includes log entries that may not have been committed: {unsure}."
         ),
     };
     let revisions = match options.revisions_skipped {
-        0 => "revisions go on where they are: clients may have seen later ones".to_owned(),
+        0 => "the revision is not raised: clients may already have seen higher revisions".to_owned(),
         skipped => format!(
-            "revisions leap by {skipped} and history before that is given up, so that clients which watch \
-             or cache read anew"
+            "the revision is raised by {skipped} and earlier history is compacted, so that clients that \
+             watch or cache reload their data"
         ),
     };
     format!(
-        "\nWhat may be lost: writes that reached the lost members and not this one.\nEverything that \
-         this member has is kept.{kept}\nAnother member \
-         whose disk is left has more if its last entry has a greater term, or the same and a greater\nindex: \
-         look at it with quorate recover --dry-run, and recover that one.\n\nWhat will be done:\n  - this \
-         member becomes the only one of a cluster with a new id, with all keys, leases and users\n  - \
-         {revisions}\n  - the data as they are now stay in {}\n  - the others join by themselves when they \
-         are started, with an empty disk or with old data\n",
+        "\nWhat may be lost: writes that reached the lost members and not this one.\nAll data on this member \
+         is kept.{kept}\nIf another member's disk has survived, compare with quorate recover --dry-run, and \
+         recover the member whose\nlast entry has the highest term, or the highest index if the terms are \
+         equal.\n\nWhat will be done:\n  - this member becomes the only member of a cluster with a new ID, \
+         with all keys, leases and users\n  - {revisions}\n  - the current data is archived in {}\n  - the \
+         other members rejoin automatically when started, with an empty disk or with old data\n",
         data_dir.join("member.before-recovery-...").display()
     )
 }
@@ -74,8 +72,8 @@ pub fn plan(found: &Findings, options: &Options, data_dir: &Path) -> String {
 /// The result of the recovery and the next steps.
 pub fn done(recovered: &Recovered) -> String {
     format!(
-        "\nThis member is the only one of cluster {:016x} now, at revision {} (it was {}).\nIts old data are \
-         in {}: delete them when all is well.\n{NEXT}",
+        "\nThis member is now the only member of cluster {:016x}, at revision {} (it was {}).\nThe old data \
+         is archived in {}: delete it once the cluster is healthy.\n{NEXT}",
         recovered.cluster,
         recovered.revision,
         recovered.last_revision,
@@ -84,9 +82,8 @@ pub fn done(recovered: &Recovered) -> String {
 }
 
 /// The operator's next steps.
-pub const NEXT: &str = "\
-Start this member as before. Once it serves, start the others as before too, one by one or at once: they\n\
-join by themselves and catch up. Some end first and say so; start those again, if nothing else does.\n";
+pub const NEXT: &str = "Start this member as before. Once it serves clients, start the other members as before, in any order: \
+ they\nrejoin and catch up automatically. If a member exits with a message first, start it again.\n";
 
 fn name(member: &MemberInfo) -> String {
     let id = format!("{:016x}", member.id.0);
@@ -122,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_is_told_with_how_long_ago_it_was() {
+    fn time_is_formatted_with_its_age() {
         assert!(moment(UNIX_EPOCH).starts_with("1970-01-01 00:00:00 UTC ("));
         for (seconds, text) in [(5, "5 s"), (150, "2 min"), (7_200, "2 h"), (1_000_000, "11 days")]
         {

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn superfluous_parts_go_and_everything_else_stays() {
+    fn path_cleaning_removes_only_redundant_segments() {
         for clean in ["/", "/metrics", "/v3/kv/range", "/v3/", "/a..b/.c", "*", ""] {
             assert_eq!(path(clean), None, "{clean}");
         }
@@ -64,9 +64,9 @@ mod tests {
     }
 
     #[test]
-    fn the_query_goes_along() {
+    fn redirect_keeps_the_query() {
         let response = moved(&Uri::from_static("http://a//health?serializable=true"));
-        let response = response.expect("it is not clean");
+        let response = response.expect("the path needs cleaning");
         assert_eq!(response.status(), StatusCode::MOVED_PERMANENTLY);
         assert_eq!(response.headers()[LOCATION], "/health?serializable=true");
     }

@@ -64,14 +64,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_short_body_arrives_and_a_long_one_is_cut_short() {
+    async fn short_body_is_drained_and_long_body_is_abandoned() {
         assert_eq!(left(request(Version::HTTP_2, 60)).await, 0);
         assert_eq!(left(request(Version::HTTP_2, 100)).await, 100 - 65);
         assert_eq!(left(request(Version::HTTP_11, 60)).await, 60);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_never_comes_is_not_waited_for() {
+    async fn draining_a_stalled_body_times_out() {
         let silence = stream::pending::<Result<Frame<Bytes>, Infallible>>();
         let request = Request::builder().version(Version::HTTP_2);
         let mut request = request.body(StreamBody::new(silence)).expect("a request");

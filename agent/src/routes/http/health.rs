@@ -83,14 +83,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_excluded_alarm_is_overlooked() {
+    fn excluded_alarm_is_ignored() {
         let alarms = [AlarmMember { member_id: 1, alarm: AlarmType::Nospace.into() }];
         assert_eq!(first_alarm(&alarms, &Query::new(None)), Some("NOSPACE"));
         assert_eq!(first_alarm(&alarms, &Query::new(Some("exclude=NOSPACE"))), None);
     }
 
     #[test]
-    fn the_shapes_are_etcds() {
+    fn response_format_matches_etcd() {
         let Answer::Full(body) = respond(None).into_body() else { panic!("a full body") };
         assert_eq!(body, r#"{"health":"true","reason":""}"#);
         let response = respond(Some("ALARM NOSPACE".to_owned()));

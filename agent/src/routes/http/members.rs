@@ -39,7 +39,7 @@ pub fn answer(member: &Member) -> Response<Answer> {
     let body = list(&members);
     let mut response = reply::with(StatusCode::OK, "application/json", body);
     let cluster = format!("{:016x}", member.node.cluster_id());
-    let cluster = HeaderValue::try_from(cluster).expect("digits are a header's value");
+    let cluster = HeaderValue::try_from(cluster).expect("digits are a valid header value");
     response.headers_mut().insert(CLUSTER_ID, cluster);
     let mut peer_urls = member.node.announced_peer_urls();
     peer_urls.extend(members.into_iter().flat_map(|it| it.peer_urls));
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_proxy_is_sent_to_the_port_that_lets_it_in() {
+    fn member_list_gives_proxies_a_port_that_accepts_them() {
         let member = |id: u64, client_urls: &[&str]| MemberInfo {
             id: store::MemberId(id),
             name: format!("m{id}"),

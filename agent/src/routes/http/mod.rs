@@ -73,8 +73,8 @@ fn refusal(
         .then(|| reply::error(StatusCode::BAD_REQUEST, CERTIFICATE_UNUSED))
 }
 
-const CERTIFICATE_UNUSED: &str = "requests to the JSON gateway are not made in the name of a \
-     certificate: send a token, or a certificate without a common name";
+const CERTIFICATE_UNUSED: &str = "the JSON gateway does not authenticate clients by certificate: send a token, or use a certificate without a \
+ common name";
 
 /// Whether a gateway request comes with a certificate that names a user. The client would expect to act as
 /// that user, but the gateway ignores the name: otherwise a proxy would lend its identity to all its
@@ -87,10 +87,9 @@ fn lends_its_certificate(member: &Member, connection: &Connection, path: &str) -
 }
 
 fn misdirected(host: &str) -> Response<Answer> {
-    tracing::debug!(host, "a request for a host that --host-whitelist does not have");
+    tracing::debug!(host, "rejected a request for a host that is not in --host-whitelist");
     let line = format!(
-        "this member does not answer to the host name {host:?}: use TLS, or add the name to \
-         --host-whitelist"
+        "the host name {host:?} is not allowed: use TLS, or add the name to --host-whitelist"
     );
     reply::error(StatusCode::MISDIRECTED_REQUEST, &line)
 }

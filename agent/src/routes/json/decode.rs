@@ -54,7 +54,7 @@ impl<'de> Visitor<'de> for MessageSeed<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "an object, as {} is one", self.message.name)
+        write!(f, "an object of type {}", self.message.name)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
@@ -88,7 +88,7 @@ impl Seen {
         }
         match field.oneof {
             Some(oneof) if set(&mut self.oneofs, oneof as usize) => {
-                Err(format!("field {} is given beside its alternative", field.name))
+                Err(format!("field {} conflicts with another field of the same oneof", field.name))
             }
             _ => Ok(()),
         }
@@ -97,7 +97,7 @@ impl Seen {
 
 /// Sets a bit and says whether it was set.
 fn set(bits: &mut u64, index: usize) -> bool {
-    let bit = 1u64.checked_shl(index as u32).expect("no message has 64 fields: a test says so");
+    let bit = 1u64.checked_shl(index as u32).expect("messages have fewer than 64 fields, as a test checks");
     let was = *bits & bit != 0;
     *bits |= bit;
     was

@@ -19,7 +19,7 @@ const DEPTH_MAX: usize = 256;
 
 /// The bytes do not match the message schema, which can only be a bug in this program.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the answer cannot be written as JSON: {0}")]
+#[error("cannot encode the response as JSON: {0}")]
 pub struct EncodeError(&'static str);
 
 /// Writes one message.
@@ -92,7 +92,7 @@ impl Encoder {
                 out.push(b'{');
                 self.at = start;
                 if self.open.len() == DEPTH_MAX {
-                    return Err(EncodeError("too deep"));
+                    return Err(EncodeError("nested too deeply"));
                 }
                 self.open.push(Level::new(message, end));
                 Ok(())
@@ -105,7 +105,7 @@ impl Encoder {
                 Ok(())
             }
             (Kind::Message(_) | Kind::String | Kind::Bytes, Wire::Number(_)) => {
-                Err(EncodeError("a number where there should be none"))
+                Err(EncodeError("unexpected numeric field"))
             }
             (_, Wire::Number(number)) => {
                 if number != 0 || is_always_written(field) {
@@ -122,7 +122,7 @@ impl Encoder {
     fn wire_field(&mut self) -> Result<(u32, Wire), EncodeError> {
         let end = self.open.last().expect("a field belongs to an open message").end;
         let mut rest = &self.message[self.at..end];
-        let (number, kind) = decode_key(&mut rest).map_err(|_| EncodeError("a broken key"))?;
+        let (number, kind) = decode_key(&mut rest).map_err(|_| EncodeError("malformed field key"))?;
         let wire = match kind {
             WireType::Varint => Wire::Number(varint(&mut rest)?),
             WireType::LengthDelimited => {
@@ -134,7 +134,7 @@ impl Encoder {
                 rest.advance(length);
                 Wire::Bytes { start, end: start + length }
             }
-            _ => return Err(EncodeError("a kind of field that etcd does not have")),
+            _ => return Err(EncodeError("unsupported wire type")),
         };
         self.at = end - rest.len();
         Ok((number, wire))
@@ -142,7 +142,7 @@ impl Encoder {
 }
 
 fn varint(rest: &mut &[u8]) -> Result<u64, EncodeError> {
-    decode_varint(rest).map_err(|_| EncodeError("a broken number"))
+    decode_varint(rest).map_err(|_| EncodeError("malformed varint"))
 }
 
 /// Zero values are written in repeated fields and for the selected field of a oneof.
@@ -207,14 +207,14 @@ fn scalar(kind: Kind, number: u64, out: &mut Vec<u8>) {
 fn text(kind: Kind, bytes: &[u8], out: &mut Vec<u8>) {
     if let Kind::String = kind {
         let text = String::from_utf8_lossy(bytes);
-        serde_json::to_writer(out, &text).expect("a vector takes any text");
+        serde_json::to_writer(out, &text).expect("writing to a Vec cannot fail");
         return;
     }
     out.push(b'"');
     let start = out.len();
-    let length = base64::encoded_len(bytes.len(), true).expect("answers are far below 2^64");
+    let length = base64::encoded_len(bytes.len(), true).expect("response sizes are far below 2^64");
     out.resize(start + length, 0);
-    BASE64_STANDARD.encode_slice(bytes, &mut out[start..]).expect("the room was measured");
+    BASE64_STANDARD.encode_slice(bytes, &mut out[start..]).expect("the buffer was sized for the output");
     out.push(b'"');
 }
 
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_reads_as_etcds() {
+    fn response_json_matches_etcd() {
         let header = ResponseHeader { cluster_id: u64::MAX, revision: 3, ..Default::default() };
         let answer = RangeResponse {
             header: Some(header),
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_of_text_and_messages_stand_beside_each_other() {
+    fn repeated_strings_and_messages_are_encoded_side_by_side() {
         let member = |id, urls: &[&str]| Member {
             id,
             peer_ur_ls: urls.iter().map(|url| (*url).to_owned()).collect(),
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn the_chosen_operation_is_named_even_when_it_is_empty() {
+    fn empty_oneof_field_is_still_written() {
         let put = Response::ResponsePut(PutResponse::default());
         let responses = vec![ResponseOp { response: Some(put) }, ResponseOp { response: None }];
         let answer = TxnResponse { responses, ..Default::default() };
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn enums_have_names_and_strange_ones_numbers() {
+    fn known_enum_values_are_names_and_unknown_ones_are_numbers() {
         let event = |kind| Event { r#type: kind, ..Default::default() };
         let answer =
             WatchResponse { events: vec![event(0), event(1), event(9)], ..Default::default() };
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_answer_comes_in_pieces() {
+    fn large_response_is_encoded_in_chunks() {
         let value = Bytes::from(vec![7; 1000]);
         let kvs = vec![KeyValue { value, ..pair("k", "") }; 500];
         let answer = RangeResponse { kvs, count: 500, ..Default::default() };
@@ -324,19 +324,19 @@ mod tests {
         let mut goes_on = true;
         while goes_on {
             goes_on = encoder.piece(&mut piece).expect("well formed");
-            assert!(piece.len() < PIECE_BYTES + 2000, "a piece is bounded");
+            assert!(piece.len() < PIECE_BYTES + 2000, "chunk size is bounded");
             whole.append(&mut piece);
         }
         let parsed: serde_json::Value = serde_json::from_slice(&whole).expect("JSON");
         assert_eq!(parsed["kvs"].as_array().map(Vec::len), Some(500));
-        assert!(whole.len() > 8 * PIECE_BYTES, "more than a few pieces");
+        assert!(whole.len() > 8 * PIECE_BYTES, "the response spans many chunks");
     }
 
     #[test]
-    fn unknown_fields_are_passed_over_and_broken_ones_refused() {
+    fn unknown_fields_are_skipped_and_malformed_ones_rejected() {
         let status = StatusResponse { version: "3".to_owned(), ..Default::default() };
         let mut unknown = vec![0xf8, 0x07, 0x01];
-        status.encode(&mut unknown).expect("a vector grows");
+        status.encode(&mut unknown).expect("writing to a Vec cannot fail");
         let encode = |bytes: Vec<u8>| {
             let mut out = Vec::new();
             let mut encoder = Encoder::new(&schema::ETCDSERVERPB_STATUSRESPONSE, bytes.into());

@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_tells_of_it_in_a_line_of_its_own() {
+    fn stream_error_is_a_separate_line() {
         let response = of_stream(&Failure::new(Code::Unavailable, "\"x\""));
         assert_eq!(response.status(), StatusCode::SERVICE_UNAVAILABLE);
         let Answer::Full(body) = response.into_body() else { panic!("a full body") };

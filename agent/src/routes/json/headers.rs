@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_meant_for_the_call_gets_there() {
+    fn grpc_metadata_headers_are_forwarded() {
         let request = headers(&[
             ("authorization", "Bearer abc.1"),
             ("grpc-metadata-token", "abc.1"),
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_timeout_is_read_or_refused() {
+    fn timeout_header_is_parsed_or_rejected() {
         assert_eq!(timeout(&headers(&[])), Ok(None));
         let five = timeout(&headers(&[("grpc-timeout", "5S")]));
         assert_eq!(five, Ok(Some(Duration::from_secs(5))));

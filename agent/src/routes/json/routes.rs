@@ -77,8 +77,8 @@ pub fn find(path: &str) -> Option<Route> {
 
 fn route(service: &str, name: &str) -> Route {
     let path = format!("/{service}/{name}");
-    let method = Method::from_path(&path).expect("every call with a path is served");
-    (method, schema::call(service, name).expect("every call that is served has messages"))
+    let method = Method::from_path(&path).expect("every routed method is implemented");
+    (method, schema::call(service, name).expect("every implemented method has a schema"))
 }
 
 #[cfg(test)]
@@ -91,7 +91,7 @@ mod tests {
         &[Method::RangeStream, Method::HealthCheck, Method::HealthWatch, Method::HealthList];
 
     #[test]
-    fn every_call_has_a_path() {
+    fn every_method_has_a_path() {
         for method in ALL.iter().filter(|method| !GRPC_ONLY.contains(method)) {
             let found = PATHS.iter().any(|(path, ..)| {
                 find(&format!("/v3/{path}")).is_some_and(|(it, _)| it == *method)
@@ -101,24 +101,24 @@ mod tests {
     }
 
     #[test]
-    fn every_path_leads_to_a_call() {
+    fn every_path_maps_to_a_method() {
         for (path, service, name) in PATHS {
-            let (method, call) = find(&format!("/v3/{path}")).expect("it is in the table");
+            let (method, call) = find(&format!("/v3/{path}")).expect("the path is in the route table");
             assert_eq!((method.service(), method.name()), (*service, *name));
             assert_eq!((call.service, call.method), (*service, *name));
         }
-        assert_eq!(ROUTES.len(), PATHS.len(), "a path is there twice");
+        assert_eq!(ROUTES.len(), PATHS.len(), "duplicate path");
     }
 
     #[test]
-    fn paths_of_old_lead_to_the_same_calls() {
+    fn legacy_prefixes_map_to_the_same_methods() {
         let method = |path| find(path).map(|(method, _)| method);
         assert_eq!(method("/v3beta/kv/range"), Some(Method::Range));
         assert_eq!(method("/v3beta/watch"), method("/v3/watch"));
     }
 
     #[test]
-    fn other_paths_lead_nowhere() {
+    fn unknown_paths_have_no_route() {
         for path in ["/v3/", "/v3/kv/range/", "/v3/kv", "/v3", "/v3alpha/kv/range", "/V3/kv/range"]
         {
             assert!(find(path).is_none(), "{path}");

@@ -20,13 +20,13 @@ const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 pub fn expected(kind: Kind) -> &'static str {
     match kind {
         Kind::Bool => "true or false",
-        Kind::Int32 => "a whole number of 32 bits",
-        Kind::Int64 => "a whole number of 64 bits",
-        Kind::Uint32 => "a whole number of 32 bits, not negative",
-        Kind::Uint64 => "a whole number of 64 bits, not negative",
+        Kind::Int32 => "a 32-bit integer",
+        Kind::Int64 => "a 64-bit integer",
+        Kind::Uint32 => "an unsigned 32-bit integer",
+        Kind::Uint64 => "an unsigned 64-bit integer",
         Kind::String => "text",
         Kind::Bytes => "base64",
-        Kind::Enum(_) => "one of its names or a number",
+        Kind::Enum(_) => "an enum name or number",
         Kind::Message(_) => "an object",
     }
 }
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_keep_their_bounds() {
+    fn out_of_range_numbers_are_rejected() {
         let cases: &[(Kind, &str, Option<u64>)] = &[
             (Kind::Int64, "-9223372036854775808", Some(1 << 63)),
             (Kind::Int64, "9223372036854775807", Some(i64::MAX as u64)),
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_in_text_are_json_numbers() {
+    fn quoted_numbers_follow_json_number_syntax() {
         for garbage in ["", " 1", "1 ", "+1", "01", "0x1", "1_0", "one", "NaN", "Infinity", "1,"] {
             assert_eq!(number_in_text(Kind::Int64, garbage), Err(Unsuitable), "{garbage:?}");
         }
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn base64_comes_in_several_spellings() {
+    fn all_base64_variants_are_accepted() {
         for (text, expected) in [
             ("", &b""[..]),
             ("Zm9v", b"foo"),

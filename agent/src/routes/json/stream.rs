@@ -234,7 +234,7 @@ impl Lines {
         let Some(length) = announced(&self.unwritten, usize::MAX)? else { return Ok(None) };
         assert!(
             self.unwritten.len() >= PREFIX_BYTES + length,
-            "every frame of an answer ends with a whole message"
+            "every response frame ends at a message boundary"
         );
         self.unwritten.advance(PREFIX_BYTES);
         Ok(Some(self.unwritten.split_to(length)))

@@ -145,7 +145,7 @@ where
         match std::future::poll_fn(|context| Pin::new(&mut *body).poll_frame(context)).await {
             None => Ok(None),
             Some(Ok(frame)) => Ok(Some(frame.into_data().unwrap_or_default())),
-            Some(Err(_)) => Err(Failure::new(Code::Cancelled, "the client went away")),
+            Some(Err(_)) => Err(Failure::new(Code::Cancelled, "the client disconnected")),
         }
     }
 
@@ -160,7 +160,7 @@ where
 }
 
 fn late() -> Failure {
-    Failure::new(Code::DeadlineExceeded, "the request did not arrive")
+    Failure::new(Code::DeadlineExceeded, "timed out waiting for the request")
 }
 
 fn too_long(length: &str, bytes_max: usize) -> Failure {
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn values_are_told_apart_however_they_arrive() {
+    async fn values_are_split_correctly_for_any_chunking() {
         let text = "{\"ID\":1}{\"ID\":\"2\"} \n {\"zz\":\"}\\\"{\\\\\",\"ID\":3}\r\n{}\n";
         for pieces in 1..text.len() {
             assert_eq!(ids(text, pieces).await, (vec![1, 2, 3, 0], None), "{pieces}");
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_no_message_ends_the_requests() {
+    async fn invalid_message_ends_the_request_stream() {
         let invalid = Some(Code::InvalidArgument);
         for broken in
             ["{\"ID\":1}{\"ID\":\"x\"}{}", "{\"ID\":1}{\"ID", "{\"ID\":1} 5", "{\"ID\":1}]"]
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_long_value_is_refused_before_it_is_kept() {
+    async fn oversized_value_is_rejected_before_it_is_buffered() {
         let value = "A".repeat(400);
         let text = format!("{{\"key\":\"YQ==\",\"value\":\"{value}\"}}");
         let requests =
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_client_that_stops_in_the_middle_is_given_up() {
+    async fn client_that_stalls_mid_message_times_out() {
         let start = futures::stream::iter([Ok::<_, io::Error>(http_body::Frame::data("{".into()))]);
         let body = BodyExt::boxed(StreamBody::new(start.chain(futures::stream::pending())));
         let requests = Requests::new(body, &ETCDSERVERPB_PUTREQUEST, 100);
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_client_that_says_nothing_is_given_up_where_something_must_come() {
+    async fn silent_client_times_out_when_a_message_is_required() {
         let silent = futures::stream::pending::<Result<http_body::Frame<Bytes>, io::Error>>();
         let requests =
             Requests::new(BodyExt::boxed(StreamBody::new(silent)), &ETCDSERVERPB_PUTREQUEST, 100);
@@ -301,7 +301,7 @@ mod tests {
 
     /// Regression: a WebSocket that never sent a request held its permit forever.
     #[tokio::test(start_paused = true)]
-    async fn the_first_message_of_an_urgent_stream_comes_soon_and_others_when_they_like() {
+    async fn first_message_timeout_does_not_apply_to_later_messages() {
         const HOUR: Duration = Duration::from_secs(3600);
         let of = |said: &'static [&'static str]| {
             let said =
@@ -314,10 +314,10 @@ mod tests {
         assert!(tokio::time::timeout(HOUR, patient.first()).await.is_err(), "as in etcd");
         let mut silent = of(&[]).urgent();
         let silent = tokio::time::timeout(HOUR, silent.first()).await;
-        assert_eq!(silent.expect("given up").unwrap_err().code, Code::DeadlineExceeded);
+        assert_eq!(silent.expect("timed out").unwrap_err().code, Code::DeadlineExceeded);
         let mut speaking = of(&[r#"{"key":"YQ=="}"#]).urgent();
         assert!(speaking.first().await.expect("readable").is_some());
-        assert!(tokio::time::timeout(HOUR, speaking.next()).await.is_err(), "it waits");
+        assert!(tokio::time::timeout(HOUR, speaking.next()).await.is_err(), "later messages have no timeout");
     }
 
     proptest! {

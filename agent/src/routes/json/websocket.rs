@@ -182,7 +182,7 @@ async fn read(mut reader: Reader<Io>, messages: mpsc::Sender<Bytes>) {
     while let Some(message) = reader.next().await {
         let is_request = message.is_text() || message.is_binary();
         if is_request && messages.send(message.into_data()).await.is_err() {
-            tracing::trace!("a request after the last one that was taken");
+            tracing::trace!("dropped a WebSocket request: the call accepts no more requests");
         }
     }
 }
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handshake_is_told_from_a_request() {
+    fn handshake_is_distinguished_from_a_plain_request() {
         assert!(is_asked_for(&request(&[("upgrade", "WebSocket"), ("connection", "Upgrade")])));
         let firefox = [("upgrade", "websocket"), ("connection", "keep-alive, Upgrade")];
         assert!(is_asked_for(&request(&firefox)));
@@ -225,12 +225,12 @@ mod tests {
     }
 
     #[test]
-    fn the_key_is_answered_as_the_standard_says() {
+    fn accept_key_follows_rfc_6455() {
         // The example of RFC 6455, section 1.3.
         assert_eq!(accept(b"dGhlIHNhbXBsZSBub25jZQ=="), "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=");
         let whole =
             request(&[("sec-websocket-version", "13"), ("sec-websocket-key", "x")]).into_parts().0;
-        let response = handshake(&whole.headers).expect("in order");
+        let response = handshake(&whole.headers).expect("a valid handshake");
         assert_eq!(response.status(), StatusCode::SWITCHING_PROTOCOLS);
         for broken in [("sec-websocket-version", "13"), ("sec-websocket-key", "x")] {
             assert!(handshake(request(&[broken]).headers()).is_err());
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_may_be_a_protocol() {
+    fn token_can_be_sent_as_a_subprotocol() {
         let token = |protocols| token(request(&[("sec-websocket-protocol", protocols)]).headers());
         let (protocol, header) = token("Bearer, abc.1").expect("a token");
         assert_eq!(

@@ -132,7 +132,7 @@ mod tests {
 
     /// Regression: 1024 dead clients held all WebSocket permits forever.
     #[tokio::test(start_paused = true)]
-    async fn a_client_stays_as_long_as_it_answers_pings_and_is_given_up_when_it_does_not() {
+    async fn client_is_disconnected_only_when_it_stops_answering_pings() {
         const ANSWERED: u32 = 10;
         let (writer, reader, mut client) = connected().await;
         let begun = Instant::now();
@@ -146,12 +146,12 @@ mod tests {
         };
         let serving = timeout(HOUR, serve(writer, reader));
         let (served, _client) = tokio::join!(serving, answering);
-        served.expect("it is given up");
+        served.expect("the client is disconnected");
         assert_eq!(begun.elapsed(), PING_INTERVAL * (ANSWERED + 1) + PONG_TIMEOUT);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_client_that_takes_nothing_is_given_up() {
+    async fn client_that_does_not_read_is_disconnected() {
         let (mut writer, _reader, _client) = connected().await;
         let begun = Instant::now();
         let sent = timeout(HOUR, writer.send(Message::text("x".repeat(1000)))).await;
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_waited_for_is_not_lost_over_pings() {
+    async fn pings_do_not_drop_the_awaited_message() {
         let (mut writer, _reader, _client) = connected().await;
         let late = tokio::time::sleep(PING_INTERVAL * 3 / 2);
         assert_eq!(

@@ -101,20 +101,20 @@ mod tests {
     }
 
     #[test]
-    fn the_first_value_counts_and_the_body_comes_first() {
-        let form = form(&["value=a+b&ttl", "value=c&&dir=%74rue&=x"]).expect("it is right");
+    fn first_value_wins_and_body_precedes_query() {
+        let form = form(&["value=a+b&ttl", "value=c&&dir=%74rue&=x"]).expect("a valid form");
         assert_eq!((form.get("value"), form.get("ttl")), (Some("a b"), Some("")));
         assert_eq!((form.get("dir"), form.get("none")), (Some("true"), None));
     }
 
     #[test]
-    fn what_is_wrong_is_told_as_go_tells_it() {
+    fn form_errors_match_go() {
         assert_eq!(form(&["a=1;b=2"]), Err("invalid semicolon separator in query".to_owned()));
         assert_eq!(form(&["a=%q1&b=%w"]), Err("invalid URL escape \"%q1\"".to_owned()));
     }
 
     #[test]
-    fn only_a_form_that_is_sent_to_be_written_is_read() {
+    fn only_form_bodies_of_write_requests_are_parsed() {
         let has = |method: Method, kind: Option<&'static str>| {
             let kind = kind.map(|kind| (CONTENT_TYPE, http::HeaderValue::from_static(kind)));
             has_form(&method, &kind.into_iter().collect())

@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_and_a_password_are_read_as_browsers_write_them() {
+    fn basic_auth_header_is_parsed() {
         for header in ["Basic YTpiOmM=", "basic YTpiOmM="] {
             let BasicLogin::User(name, _) = read(Some(header)) else { panic!("{header}") };
             assert_eq!(name, "a");

@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_api_has_its_paths_and_no_others() {
+    fn only_v2_paths_are_routed() {
         for (path, expected) in [
             ("/v2/keys", Place::Keys),
             ("/v2/keys/", Place::Keys),

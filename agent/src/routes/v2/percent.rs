@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_shown() {
+    fn error_shows_the_invalid_escape() {
         for (encoded, piece) in [("%zz", "%zz"), ("ab%", "%"), ("%q", "%q"), ("a%41%4g1", "%4g")] {
             let expected = format!("invalid URL escape \"{piece}\"");
             assert_eq!(decode(encoded.as_bytes(), Plus::Space), Err(expected));

@@ -113,7 +113,7 @@ fn size(query: &str) -> Result<u32, String> {
         None | Some("") => Ok(SIZE_DEFAULT),
         Some(text) => {
             text.parse().ok().filter(|size| (1..=SIZE_MAX).contains(size)).ok_or_else(|| {
-                format!("size is the number of founders, 1 to {SIZE_MAX}, not {text:?}")
+                format!("size must be the number of initial members, 1 to {SIZE_MAX}, not {text:?}")
             })
         }
     }
@@ -168,7 +168,7 @@ mod tests {
     const TOKEN: &str = "0123456789abcdef0123456789abcdef";
 
     #[test]
-    fn tokens_are_told_from_all_other_paths() {
+    fn token_paths_are_distinguished_from_other_paths() {
         for path in ["/new", &format!("/{TOKEN}"), &format!("/{TOKEN}/_config/size")] {
             assert!(is_asked(path), "{path}");
         }
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_numbers_that_can_be_meant() {
+    fn size_must_be_a_number_in_range() {
         assert_eq!((size(""), size("size=5&x=1"), size("size=")), (Ok(3), Ok(5), Ok(3)));
         for wrong in ["size=0", "size=100", "size=-1", "size=three"] {
             assert!(size(wrong).unwrap_err().contains("1 to 99"), "{wrong}");
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_registration_is_a_key() {
+    fn registration_path_maps_to_a_key() {
         for query in ["", "?prevExist=false"] {
             let uri: Uri = format!("/{TOKEN}/ab{query}").parse().expect("a path");
             let key = as_keys(&uri).expect("a path").to_string();

@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_duration_is_written_as_go_does() {
+    fn duration_is_formatted_as_in_go() {
         for (ms, expected) in [
             (0, "0s"),
             (39_961, "39.961s"),

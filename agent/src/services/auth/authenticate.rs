@@ -57,7 +57,7 @@ async fn compare(member: &Member, user: &str, password: &Password) -> Result<u64
         return Ok(revision);
     }
     // Debug level, because any client can trigger this at will.
-    tracing::debug!(user, "refused a password");
+    tracing::debug!(user, "rejected a login: wrong user name or password");
     Err(Error::AuthFailed)
 }
 

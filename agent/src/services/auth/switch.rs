@@ -15,7 +15,7 @@ use transport::rpc::status::Failure;
 /// `RootUserNotExist`, `RootRoleNotExist`, and those of a proposal.
 pub async fn enable(member: &Member, access: &Access) -> Result<Frame, Failure> {
     let header = change::propose(member, access, AuthOp::Enable).await?;
-    tracing::info!("authentication is on");
+    tracing::info!("authentication is enabled");
     Ok(Frame::encode(&AuthEnableResponse { header }))
 }
 
@@ -25,7 +25,7 @@ pub async fn enable(member: &Member, access: &Access) -> Result<Frame, Failure> 
 /// Those of a proposal.
 pub async fn disable(member: &Member, access: &Access) -> Result<Frame, Failure> {
     let header = change::propose(member, access, AuthOp::Disable).await?;
-    tracing::info!("authentication is off");
+    tracing::info!("authentication is disabled");
     Ok(Frame::encode(&AuthDisableResponse { header }))
 }
 

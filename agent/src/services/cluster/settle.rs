@@ -16,6 +16,6 @@ pub async fn settle(member: &Member) {
     // The change is committed either way, so the client gets a success response.
     let settled = tokio::time::timeout(SETTLE_MAX, member.node.read_index()).await;
     if !matches!(settled, Ok(Ok(()))) {
-        tracing::info!("a membership change was made and is not known to be applied here yet");
+        tracing::info!("a membership change succeeded but may not be applied on this member yet");
     }
 }

@@ -42,6 +42,6 @@ pub async fn update_member(
     };
     member.node.member_update(id, peer_urls).await?;
     settle(member).await;
-    tracing::info!(%id, "changed the peer addresses of a member");
+    tracing::info!(%id, "updated the peer URLs of a member");
     Ok(())
 }

@@ -102,6 +102,6 @@ async fn remove(node: Node, key: Bytes, own_lease: Option<i64>, mut key_state: K
         (None, _) => return,
     };
     if let Err(error) = node.propose_op(removal).await {
-        tracing::debug!(%error, "a place in a line was left to its lease");
+        tracing::debug!(%error, "cannot delete the key of a cancelled lock or campaign request; it expires with its lease");
     }
 }

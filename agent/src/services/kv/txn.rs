@@ -65,7 +65,7 @@ async fn read(
     let question = command.clone();
     let right = access.permit(member, move |store, who| match question.op() {
         Op::Txn(request) => store.check_txn_permitted(who, request),
-        _ => unreachable!("the caller looked"),
+        _ => unreachable!("checked by the caller"),
     })?;
     request_stages::passed(Stage::Checks);
     let reply = match look(member, command).await? {
@@ -85,7 +85,7 @@ async fn look(member: &Member, command: Command) -> Result<store::Reply, Failure
         let _permit = permit;
         match command.op() {
             Op::Txn(request) => store.txn_read_only(request, &header, backlog::whole_bytes()),
-            _ => unreachable!("the caller looked"),
+            _ => unreachable!("checked by the caller"),
         }
     });
     Ok(response.await.map_err(|_| api::Error::Stopped)?.map_err(fault::read)?)
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_but_a_range_goes_through_the_log() {
+    fn transaction_with_a_non_range_operation_goes_through_raft() {
         let put = op(Request::RequestPut(PutRequest::default()));
         let nested = op(Request::RequestTxn(txn(vec![range(true)], vec![])));
         for other in [put, nested, RequestOp::default()] {

@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn short_lives_are_raised_to_the_minimum() {
+    fn short_ttl_is_raised_to_the_minimum() {
         for ttl in [i64::MIN, -1, 0, 1, 2] {
             assert_eq!(settled(ttl, 7), Ok(LeaseGrantRequest { ttl: 2, id: 7 }));
         }
@@ -63,13 +63,13 @@ mod tests {
     }
 
     #[test]
-    fn a_life_of_three_centuries_is_too_long() {
+    fn ttl_of_three_centuries_is_rejected() {
         assert!(settled(LEASE_TTL_S_MAX, 7).is_ok());
         assert_eq!(settled(LEASE_TTL_S_MAX + 1, 7), Err(Error::LeaseTtlTooLarge));
     }
 
     #[test]
-    fn ids_left_open_are_chosen_positive() {
+    fn generated_lease_ids_are_positive() {
         let ids: Vec<i64> = (0..100).map(|_| settled(5, 0).expect("valid").id).collect();
         assert!(ids.iter().all(|id| *id > 0));
         assert!(ids.iter().any(|id| *id != ids[0]));

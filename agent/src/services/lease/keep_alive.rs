@@ -161,7 +161,7 @@ impl KeepAlive {
         match ready!(Pin::new(&mut self.requests).poll_frame(context)) {
             None => self.requests_ended = true,
             Some(Err(_)) => {
-                return Poll::Ready(Err(Failure::new(Code::Cancelled, "the client went away")));
+                return Poll::Ready(Err(Failure::new(Code::Cancelled, "the client disconnected")));
             }
             Some(Ok(frame)) => {
                 if let Ok(data) = frame.into_data() {
@@ -191,7 +191,7 @@ async fn ask_leader(member: Arc<Member>, access: Access, ids: Vec<i64>) -> Resul
     let answer = answer.map_err(|error| for_client(&member, error))?;
     let ttls: Vec<i64> = read_numbers(&answer)?.collect();
     if ttls.len() != ids.len() {
-        return Err(Error::Internal("the leader answered for other leases".to_owned()));
+        return Err(Error::Internal("the leader's response does not match the requested leases".to_owned()));
     }
     Ok(Renewed { access, answers: answers(&member, &ids, ttls) })
 }
@@ -234,7 +234,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_taken_whole_and_in_order() {
+    fn only_complete_requests_are_decoded_and_in_order() {
         let mut sent = BytesMut::new();
         for id in [5, 0, i64::MAX] {
             encode_into(&LeaseKeepAliveRequest { id }, &mut sent);
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_request_ends_the_stream() {
+    fn malformed_request_ends_the_stream() {
         let mut sent = BytesMut::from(&[0, 0, 1, 0, 0][..]);
         assert_eq!(take_ids(&mut sent).unwrap_err().code, Code::ResourceExhausted);
     }

@@ -41,7 +41,7 @@ pub fn time_to_live(
 ) -> Result<Bytes, Error> {
     let store = store.ok_or(Error::NotPrimaryLessor)?;
     let request = LeaseTimeToLiveRequest::decode(payload)
-        .map_err(|error| Error::Internal(format!("malformed question: {error}")))?;
+        .map_err(|error| Error::Internal(format!("malformed peer request: {error}")))?;
     let response = look_up(lessor, store, &request)?;
     Ok(response.encode_to_vec().into())
 }
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_travel() {
+    fn number_list_round_trips() {
         let values = [0, -1, i64::MAX, 7];
         let bytes = numbers(values);
         assert_eq!(read_numbers(&bytes).expect("whole").collect::<Vec<_>>(), values);

@@ -59,7 +59,7 @@ async fn enable(member: &Member, access: &Access, target: &str) -> Result<Versio
     let (cluster, target) = validate(member, target).await?;
     let command = member.command_of(access, Op::Downgrade(Some(target.to_string())))?;
     member.propose(access, command).await?;
-    tracing::warn!(%target, "downgrade enabled: members may be replaced by that release");
+    tracing::warn!(%target, "downgrade enabled: members may now be replaced with the target version");
     Ok(cluster)
 }
 
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_one_minor_version_down_and_only_one_way_at_a_time() {
+    fn downgrade_must_be_one_minor_version_and_not_already_in_progress() {
         let version = |text| Version::parse(text).expect("a version");
         let check = |cluster: &str, under_way: &str, target| {
             check(Version::parse(cluster), Version::parse(under_way), version(target))

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_wrong_is_listed_in_etcds_words() {
+    fn status_errors_use_etcds_texts() {
         let alarm = AlarmMember { member_id: 7, alarm: AlarmType::Nospace.into() };
         assert_eq!(errors(None, &[alarm]), ["etcdserver: no leader", "memberID:7 alarm:NOSPACE "]);
         assert!(errors(Some(MemberId(1)), &[]).is_empty());

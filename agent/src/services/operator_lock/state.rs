@@ -33,7 +33,7 @@ impl LockState {
         let encoded = tokio::task::spawn_blocking(move || store.range(&request, &header));
         let encoded = encoded.await.map_err(|_| Error::Stopped)?.map_err(fault::read)?;
         let found = RangeResponse::decode(encoded)
-            .map_err(|error| Error::Internal(format!("etcdserver: own answer: {error}")))?;
+            .map_err(|error| Error::Internal(format!("etcdserver: cannot decode the lock's range response: {error}")))?;
         Ok(found.kvs.into_iter().next().map_or_else(Self::default, |row| Self {
             holder: Some(String::from_utf8_lossy(&row.value).into_owned()),
             lease: row.lease,
@@ -77,6 +77,6 @@ pub async fn end_lease(member: &Member, lease: i64) {
         return;
     }
     if let Err(error) = member.node.propose_op(Op::LeaseRevoke(vec![LeaseId(lease)])).await {
-        tracing::debug!(%error, "a turn's lease ends by itself");
+        tracing::debug!(%error, "cannot revoke an operator lock's lease; it will expire");
     }
 }

@@ -45,7 +45,7 @@ pub async fn take(member: &Member, name: &str, holder: &str, ttl_s: i64) -> Resu
             }
         }
     }
-    let text = format!("etcdserver: the lock {name} changes hands; try again");
+    let text = format!("etcdserver: the lock {name} is contended; try again");
     Err(Error::Unavailable(text).into())
 }
 

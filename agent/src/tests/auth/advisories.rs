@@ -31,7 +31,7 @@ async fn cve_2026_33343_a_nested_transaction_is_checked_however_deep() {
         }
     }
     let allowed = txn(vec![Request::RequestTxn(txn(vec![Request::RequestPut(put("w/1"))]))]);
-    alice.txn(vec![Request::RequestTxn(allowed)]).await.expect("she may");
+    alice.txn(vec![Request::RequestTxn(allowed)]).await.expect("alice has permission");
     world.stop().await;
 }
 
@@ -59,21 +59,21 @@ async fn ghsa_xg4h_6gfc_h4m8_a_grant_on_one_key_does_not_watch_everything_after_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_keys_on_a_lease_are_not_told_to_who_may_not_read_them() {
+async fn lease_keys_are_hidden_from_users_without_read_permission() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     root.lease(1).await.expect("granted");
     let ask = |keys| LeaseTimeToLiveRequest { id: 1, keys };
     let left: LeaseTimeToLiveResponse =
-        alice.call(Method::LeaseTimeToLive, &ask(true)).await.expect("no key is on it");
+        alice.call(Method::LeaseTimeToLive, &ask(true)).await.expect("the lease has no keys");
     assert_eq!(left.granted_ttl, 600);
     for key in ["r/1", "secret"] {
         let attach = PutRequest { lease: 1, ..put(key) };
-        let _: PutResponse = root.call(Method::Put, &attach).await.expect("root may");
+        let _: PutResponse = root.call(Method::Put, &attach).await.expect("root has permission");
         let answer =
             alice.call::<_, LeaseTimeToLiveResponse>(Method::LeaseTimeToLive, &ask(true)).await;
         match key {
-            "r/1" => assert_eq!(answer.expect("she may read it").keys, ["r/1"]),
+            "r/1" => assert_eq!(answer.expect("alice can read the key").keys, ["r/1"]),
             _ => assert_eq!(answer.unwrap_err().1, DENIED),
         }
     }
@@ -88,7 +88,7 @@ async fn the_keys_on_a_lease_are_not_told_to_who_may_not_read_them() {
     world.stop().await;
 }
 
-/// Everything that is logged, however detailed.
+/// Captures log output at all levels.
 #[derive(Clone, Default)]
 struct Written(Arc<Mutex<Vec<u8>>>);
 
@@ -111,7 +111,7 @@ impl<'a> MakeWriter<'a> for Written {
 }
 
 #[tokio::test]
-async fn cve_2021_28235_a_password_is_neither_logged_nor_stored_nor_in_the_log_of_commands() {
+async fn cve_2021_28235_password_is_not_logged_stored_or_written_to_the_wal() {
     const PASSWORD: &str = "correct horse battery staple";
     let written = Written::default();
     let subscriber = tracing_subscriber::fmt()

@@ -22,7 +22,7 @@ fn apply(world: &World, op: AuthOp) -> Vec<Change> {
 /// Sets the password to its current value, which revokes tokens but lets the user log in again.
 fn change_password(world: &World, user: &str) -> Vec<Change> {
     let hashed_password = world.member.store.read(|store| {
-        let user = store.auth().user(user).expect("is there");
+        let user = store.auth().user(user).expect("the user exists");
         PasswordHash(user.password.0.clone())
     });
     apply(world, AuthOp::UserChangePassword { name: user.to_owned(), hashed_password })
@@ -50,13 +50,13 @@ fn anything(_: &Store, _: Option<&AuthInfo>) -> Result<(), Error> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_void_token_writes_nothing_before_the_member_has_told_that_it_is_void() {
+async fn revoked_token_cannot_write_before_sessions_are_updated() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let access = admitted(&world, "alice").await;
-    alice.put("w/1").await.expect("she may");
+    alice.put("w/1").await.expect("alice has permission");
     let changes = change_password(&world, "alice");
-    assert_eq!(text(alice.put("w/2").await), OLD_REVISION, "as at a member that lags");
+    assert_eq!(text(alice.put("w/2").await), OLD_REVISION, "as on a lagging member");
     let early = world.member.command_of(&access, Op::Put(put("w/2"))).expect("small");
     tell(&world, &changes);
     assert_eq!(text(alice.put("w/2").await), INVALID_TOKEN);
@@ -64,14 +64,14 @@ async fn a_void_token_writes_nothing_before_the_member_has_told_that_it_is_void(
     for command in [early, late] {
         assert_eq!(world.member.propose(&access, command).await, Err(INVALID));
     }
-    assert_eq!(root.get("w/2").await.expect("root may").count, 0);
-    root.put("w/2").await.expect("a token that was not voided goes on");
+    assert_eq!(root.get("w/2").await.expect("root has permission").count, 0);
+    root.put("w/2").await.expect("an unrevoked token still works");
     world.user("alice").await.put("w/2").await.expect("with a new token");
     world.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_read_permitted_before_the_member_has_told_of_a_void_token_is_not_answered() {
+async fn read_admitted_before_sessions_are_updated_is_rejected_afterwards() {
     let world = World::with_users(&[]).await;
     let (alice, root) = (admitted(&world, "alice").await, admitted(&world, "root").await);
     let member = &*world.member;
@@ -79,8 +79,8 @@ async fn a_read_permitted_before_the_member_has_told_of_a_void_token_is_not_answ
     let wanted = range("a", "");
     let question = |store: &Store, who: Option<&AuthInfo>| store.auth().check_range(who, &wanted);
     let rights =
-        [&alice, &root].map(|user| user.permit(member, question).expect("asked too early"));
-    rights[0].confirm(member).expect("nothing is known yet");
+        [&alice, &root].map(|user| user.permit(member, question).expect("admitted before the revocation is known"));
+    rights[0].confirm(member).expect("the revocation is not known yet");
     tell(&world, &changes);
     assert_eq!(rights[0].confirm(member), Err(INVALID));
     rights[1].confirm(member).expect("not root's token");
@@ -88,7 +88,7 @@ async fn a_read_permitted_before_the_member_has_told_of_a_void_token_is_not_answ
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_new_signed_token_begins_does_not_end_with_the_change_before_it() {
+async fn session_of_a_new_jwt_survives_an_earlier_password_change() {
     let world = World::with_users(&[&flag(ES256)]).await;
     let member = &*world.member;
     let before = admitted(&world, "alice").await.lasting(member, anything).expect("logged in");
@@ -98,15 +98,15 @@ async fn what_a_new_signed_token_begins_does_not_end_with_the_change_before_it()
     assert_eq!(refused, Err(INVALID), "this member has to catch up first");
     tell(&world, &changes);
     assert_eq!(before.ask(member, anything), Err(INVALID));
-    let access = auth::identify_now(member, &shown(&token)).expect("it has caught up");
+    let access = auth::identify_now(member, &shown(&token)).expect("the member has caught up");
     let lasting = access.lasting(member, anything).expect("logged in");
     lasting.ask(member, anything).expect("after the change");
     world.stop().await;
 }
 
-/// Whoever has the key may write any revision into a token, as with etcd.
+/// A holder of the signing key can put any revision in a token, as with etcd.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_signed_token_that_stays_ahead_is_waited_for_once() {
+async fn jwt_with_a_future_revision_is_waited_for_only_once() {
     let world = World::with_users(&[&flag(ES256)]).await;
     let member = &*world.member;
     let _never_told = change_password(&world, "alice");
@@ -118,7 +118,7 @@ async fn a_signed_token_that_stays_ahead_is_waited_for_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_ends_logins_only_if_users_have_changed_meanwhile() {
+async fn snapshot_ends_sessions_only_if_users_changed() {
     let world = World::with_users(&[]).await;
     let alice = world.user("alice").await;
     let lasting = admitted(&world, "alice").await;
@@ -130,11 +130,11 @@ async fn a_snapshot_ends_logins_only_if_users_have_changed_meanwhile() {
     alice.put("w/1").await.expect("as before");
     let _in_the_snapshot = change_password(&world, "idle");
     member.authenticator.replaced(Some(now + 1));
-    assert_eq!(lasting.ask(member, anything), Err(INVALID), "nobody says whose password it was");
+    assert_eq!(lasting.ask(member, anything), Err(INVALID), "a snapshot does not identify the changed user");
     assert_eq!(text(alice.put("w/1").await), INVALID_TOKEN);
     world.user("alice").await.put("w/1").await.expect("with a new token");
     let lasting = admitted(&world, "alice").await;
     member.authenticator.replaced(None);
-    assert_eq!(lasting.ask(member, anything), Err(INVALID), "nothing is known of the past");
+    assert_eq!(lasting.ask(member, anything), Err(INVALID), "the earlier auth state is unknown");
     world.stop().await;
 }

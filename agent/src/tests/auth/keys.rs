@@ -1,5 +1,4 @@
-//! What users may do to keys and leases; the whole matrix is the store's, here is a handful of it
-//! through the member's calls.
+//! Key and lease permissions through the member's handlers. The store's tests cover the full permission matrix.
 
 use api::authpb::permission::Type;
 use api::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
@@ -39,7 +38,7 @@ async fn a_user_reads_and_writes_what_its_roles_allow_and_nothing_else() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     for key in ["a", "ab", "r/1", "w/1", "z"] {
-        root.put(key).await.expect("root may everything");
+        root.put(key).await.expect("root has all permissions");
     }
     for (key, end) in [("a", ""), ("r/1", ""), ("r/", "r0"), ("r/5", "r/7")] {
         alice.range(key, end).await.expect(key);
@@ -50,16 +49,16 @@ async fn a_user_reads_and_writes_what_its_roles_allow_and_nothing_else() {
         let stale = RangeRequest { serializable: true, ..range(key, end) };
         assert_eq!(alice.refused(Method::Range, &stale).await, DENIED, "{key} {end}");
     }
-    alice.put("w/1").await.expect("she may");
+    alice.put("w/1").await.expect("alice has permission");
     let seeing = PutRequest { prev_kv: true, ..put("w/1") };
-    assert_eq!(alice.refused(Method::Put, &seeing).await, DENIED, "she may not read it");
+    assert_eq!(alice.refused(Method::Put, &seeing).await, DENIED, "alice cannot read the key");
     for key in ["a", "r/1", "w", "w0"] {
         assert_eq!(text(alice.put(key).await), DENIED, "{key}");
         assert_eq!(alice.refused(Method::DeleteRange, &delete(key, false)).await, DENIED);
     }
     assert_eq!(alice.refused(Method::DeleteRange, &delete("w/1", true)).await, DENIED);
     let gone: DeleteRangeResponse =
-        alice.call(Method::DeleteRange, &delete("w/1", false)).await.expect("she may");
+        alice.call(Method::DeleteRange, &delete("w/1", false)).await.expect("alice has permission");
     assert_eq!(gone.deleted, 1);
     for client in [world.nobody()] {
         assert_eq!(text(client.get("a").await), USER_EMPTY);
@@ -83,7 +82,7 @@ async fn both_branches_and_the_comparisons_of_a_transaction_must_be_allowed() {
     let mut allowed = txn(vec![Request::RequestPut(put("w/1"))]);
     allowed.compare = vec![compare("a")];
     allowed.failure = txn(vec![Request::RequestRange(range("r/1", ""))]).success;
-    let done: TxnResponse = alice.call(Method::Txn, &allowed).await.expect("she may");
+    let done: TxnResponse = alice.call(Method::Txn, &allowed).await.expect("alice has permission");
     assert!(done.succeeded);
     let mut other_key = allowed.clone();
     other_key.compare = vec![compare("z")];
@@ -96,7 +95,7 @@ async fn both_branches_and_the_comparisons_of_a_transaction_must_be_allowed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_of_a_range_is_for_who_may_read_all_of_it() {
+async fn range_stream_requires_read_permission_for_the_whole_range() {
     let world = World::with_users(&[]).await;
     let root = world.user("root").await;
     root.put("r/1").await.expect("put");
@@ -120,7 +119,7 @@ async fn a_stream_of_a_range_is_for_who_may_read_all_of_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_granted_and_revoked_counts_with_the_next_call_of_the_same_token() {
+async fn permission_changes_apply_to_the_next_request_with_the_same_token() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     assert_eq!(text(alice.put("z").await), DENIED);
@@ -141,20 +140,20 @@ async fn what_is_granted_and_revoked_counts_with_the_next_call_of_the_same_token
 /// A client with a simple token writes while users and roles keep changing. etcd would require a new login;
 /// here the command is retried.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_write_that_was_overtaken_by_a_change_of_roles_is_not_refused_for_it() {
+async fn write_concurrent_with_a_role_change_is_not_rejected() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let changing = async {
         for number in 0..50 {
             root.add_role(&format!("role{number}")).await;
-            // A change and then none, so that no write is overtaken for ever.
-            root.put("z").await.expect("root may");
-            root.put("z").await.expect("root may");
+            // Pauses between auth changes, so that every retried write eventually succeeds.
+            root.put("z").await.expect("root has permission");
+            root.put("z").await.expect("root has permission");
         }
     };
     let writing = async {
         for _ in 0..200 {
-            alice.put("w/1").await.expect("she may all the time");
+            alice.put("w/1").await.expect("alice has permission throughout");
         }
     };
     tokio::join!(changing, writing);
@@ -168,27 +167,27 @@ async fn leases_are_as_protected_as_the_keys_on_them() {
         (world.user("root").await, world.user("alice").await, world.user("idle").await);
     root.lease(1).await.expect("granted");
     on_lease(&root, "z", 1).await.expect("put");
-    assert_eq!(text(on_lease(&alice, "w/1", 1).await), DENIED, "z would go with it");
+    assert_eq!(text(on_lease(&alice, "w/1", 1).await), DENIED, "revoking would delete z");
     let revoke = |id| LeaseRevokeRequest { id };
     assert_eq!(alice.refused(Method::LeaseRevoke, &revoke(1)).await, DENIED);
     let list = LeaseLeasesRequest {};
     assert_eq!(alice.refused(Method::LeaseLeases, &list).await, DENIED);
-    alice.lease(2).await.expect("any user may");
+    alice.lease(2).await.expect("any user can grant a lease");
     assert_eq!(text(world.nobody().lease(3).await), USER_EMPTY);
-    on_lease(&alice, "w/1", 2).await.expect("she may");
+    on_lease(&alice, "w/1", 2).await.expect("alice has permission");
     assert_eq!(idle.refused(Method::LeaseRevoke, &revoke(2)).await, DENIED);
     assert_eq!(world.nobody().refused(Method::LeaseRevoke, &revoke(2)).await, USER_EMPTY);
     let _: LeaseRevokeResponse =
-        alice.call(Method::LeaseRevoke, &revoke(2)).await.expect("her own");
+        alice.call(Method::LeaseRevoke, &revoke(2)).await.expect("alice's own lease");
     let _: LeaseRevokeResponse = root.call(Method::LeaseRevoke, &revoke(1)).await.expect("root");
     let listed: LeaseLeasesResponse =
-        alice.call(Method::LeaseLeases, &list).await.expect("nothing to hide");
+        alice.call(Method::LeaseLeases, &list).await.expect("no lease has a protected key");
     assert!(listed.leases.is_empty());
     world.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_may_not_write_a_key_does_not_keep_it_alive() {
+async fn keep_alive_requires_write_permission_for_the_leases_keys() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     root.lease(1).await.expect("granted");

@@ -36,7 +36,7 @@ fn lock_request() -> LockRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_token_voided_before_the_member_has_caught_up_opens_nothing_afterwards() {
+async fn token_revoked_while_the_member_lags_is_rejected_after_catching_up() {
     let world = World::with_users(&[]).await;
     let root = world.user("root").await;
     root.grant("keys", Type::Readwrite, "l/", "l0").await;
@@ -81,15 +81,15 @@ async fn a_token_voided_before_the_member_has_caught_up_opens_nothing_afterwards
 
 /// A waiting client cannot log in again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_for_a_lock_gets_it_although_the_token_has_ended_meanwhile() {
+async fn lock_waiter_gets_the_lock_although_its_token_was_revoked() {
     let world = World::with_users(&[]).await;
     let root = world.user("root").await;
     root.grant("keys", Type::Readwrite, "l/", "l0").await;
     let alice = world.user("alice").await;
     let held: LockResponse = alice.call(Method::Lock, &lock_request()).await.expect("free");
     let freeing = async {
-        eventually("the second in the line", async || {
-            let line = root.range("l/", "l0").await.expect("root may");
+        eventually("the second waiter in the queue", async || {
+            let line = root.range("l/", "l0").await.expect("root has permission");
             (line.count == 2).then_some(())
         })
         .await;

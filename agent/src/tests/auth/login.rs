@@ -1,4 +1,4 @@
-//! Logging in, and what a token is worth afterwards.
+//! Login, and token validity.
 
 use api::etcdserverpb::{
     AuthDisableRequest, AuthDisableResponse, AuthEnableRequest, AuthEnableResponse,
@@ -16,7 +16,7 @@ use transport::rpc::method::Method;
 const WRONG: &str = "etcdserver: authentication failed, invalid user ID or password";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_right_password_gives_a_token_and_every_other_the_same_refusal() {
+async fn correct_password_returns_a_token_and_all_failures_return_the_same_error() {
     let world = World::with_users(&[]).await;
     let token = world.login("alice", "alice").await.expect("the right password");
     let (letters, number) = token.split_once('.').expect("two parts");
@@ -30,12 +30,12 @@ async fn the_right_password_gives_a_token_and_every_other_the_same_refusal() {
         assert_eq!(refused, (3, WRONG.to_owned()), "{name}");
     }
     world.nobody().get("a").await.expect_err("nobody");
-    world.with_token(&token).get("a").await.expect("alice may");
+    world.with_token(&token).get("a").await.expect("alice has permission");
     world.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_logs_in_while_authentication_is_off_and_enabling_it_needs_root() {
+async fn login_fails_while_auth_is_disabled_and_enabling_requires_root() {
     let world = World::start(&[]).await;
     let anybody = world.nobody();
     let not_enabled = (9, "etcdserver: authentication is not enabled".to_owned());
@@ -56,7 +56,7 @@ async fn nobody_logs_in_while_authentication_is_off_and_enabling_it_needs_root()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn everybody_may_ask_whether_authentication_is_on() {
+async fn auth_status_needs_no_credentials() {
     let world = World::start(&[]).await;
     let status = async || -> AuthStatusResponse {
         let asked = world.nobody().call(Method::AuthStatus, &AuthStatusRequest {}).await;
@@ -103,7 +103,7 @@ async fn a_token_is_taken_from_either_header_with_and_without_its_prefix() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_token_is_void_when_its_user_has_another_password_or_is_gone() {
+async fn token_is_revoked_by_password_change_or_user_deletion() {
     let world = World::with_users(&[]).await;
     let (root, alice, idle) =
         (world.user("root").await, world.user("alice").await, world.user("idle").await);
@@ -116,23 +116,23 @@ async fn a_token_is_void_when_its_user_has_another_password_or_is_gone() {
         root.call(Method::UserChangePassword, &change).await.expect("changed");
     assert_eq!(alice.get("a").await.unwrap_err(), (16, INVALID_TOKEN.to_owned()));
     assert_eq!(world.login("alice", "alice").await.unwrap_err().1, WRONG);
-    let alice = world.with_token(&world.login("alice", "other").await.expect("the new one"));
-    alice.get("a").await.expect("she may");
-    assert_eq!(text(idle.get("a").await), DENIED, "still known");
+    let alice = world.with_token(&world.login("alice", "other").await.expect("the new password"));
+    alice.get("a").await.expect("alice has permission");
+    assert_eq!(text(idle.get("a").await), DENIED, "the token is still valid");
     let delete = AuthUserDeleteRequest { name: "idle".to_owned() };
     let _: AuthUserDeleteResponse = root.call(Method::UserDelete, &delete).await.expect("deleted");
     assert_eq!(text(idle.get("a").await), INVALID_TOKEN);
     let _: AuthDisableResponse =
         root.call(Method::AuthDisable, &AuthDisableRequest {}).await.expect("disabled");
-    alice.put("anything").await.expect("nobody is asked");
+    alice.put("anything").await.expect("authentication is disabled");
     let _: AuthEnableResponse =
         alice.call(Method::AuthEnable, &AuthEnableRequest {}).await.expect("enabled");
-    assert_eq!(text(alice.get("a").await), INVALID_TOKEN, "all were forgotten");
+    assert_eq!(text(alice.get("a").await), INVALID_TOKEN, "all tokens were revoked");
     world.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_user_without_password_comes_by_certificate_only() {
+async fn user_without_password_authenticates_only_by_certificate() {
     let world = World::with_users(&[]).await;
     let root = world.user("root").await;
     root.add_user("cert", "").await;
@@ -142,7 +142,7 @@ async fn a_user_without_password_comes_by_certificate_only() {
         "auth: authentication failed, password was given for no password user".to_owned();
     assert_eq!(refused, (2, text_of_etcd));
     let cert = world.with_certificate("cert", Entry::Grpc);
-    cert.get("a").await.expect("it may");
+    cert.get("a").await.expect("the certificate's user has permission");
     assert_eq!(text(cert.put("a").await), DENIED);
     let own = AuthUserGetRequest { name: "cert".to_owned() };
     let found: AuthUserGetResponse = cert.call(Method::UserGet, &own).await.expect("itself");
@@ -151,7 +151,7 @@ async fn a_user_without_password_comes_by_certificate_only() {
     assert_eq!(text(gateway.get("a").await), USER_EMPTY, "never through the gateway");
     let stranger = world.with_certificate("stranger", Entry::Grpc);
     assert_eq!(text(stranger.get("a").await), DENIED);
-    // A bad token is not made good by a certificate.
+    // A valid certificate does not override an invalid token.
     let mut both = world.with_certificate("cert", Entry::Grpc);
     both.headers.insert("token", "x".parse().expect("a value"));
     assert_eq!(text(both.get("a").await), INVALID_TOKEN);
@@ -160,7 +160,7 @@ async fn a_user_without_password_comes_by_certificate_only() {
 
 /// Regression: the error was "user name is empty", where etcd returns "permission denied".
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_certificate_without_a_name_may_touch_no_key_and_is_no_user() {
+async fn certificate_without_common_name_has_no_permissions() {
     let world = World::with_users(&[]).await;
     let nameless = world.with_certificate("", Entry::Grpc);
     assert_eq!(text(nameless.get("a").await), DENIED);
@@ -174,7 +174,7 @@ async fn a_certificate_without_a_name_may_touch_no_key_and_is_no_user() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn passwords_that_bcrypt_would_cut_short_are_refused() {
+async fn passwords_that_bcrypt_would_truncate_are_rejected() {
     let world = World::with_users(&[]).await;
     let root = world.user("root").await;
     let change = |password: String| AuthUserChangePasswordRequest {
@@ -184,7 +184,7 @@ async fn passwords_that_bcrypt_would_cut_short_are_refused() {
     };
     let refused = root.refused(Method::UserChangePassword, &change("x".repeat(73))).await;
     assert_eq!(refused, "bcrypt: password length exceeds 72 bytes");
-    // The client's own hash counts when there is no password; what is none is refused.
+    // A client-supplied hash is used when there is no password; an invalid hash is rejected.
     let hash = bcrypt::hash("mine", 4).expect("hashed");
     let mut own = change(String::new());
     own.hashed_password = base64::Engine::encode(&base64::prelude::BASE64_STANDARD, hash);
@@ -197,11 +197,11 @@ async fn passwords_that_bcrypt_would_cut_short_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lists_are_for_root_and_in_order() {
+async fn user_and_role_lists_are_sorted_and_require_root() {
     let world = World::with_users(&[]).await;
     let root = world.user("root").await;
     let users: AuthUserListResponse =
-        root.call(Method::UserList, &AuthUserListRequest {}).await.expect("root may");
+        root.call(Method::UserList, &AuthUserListRequest {}).await.expect("root has permission");
     assert_eq!(users.users, ["alice", "idle", "root"]);
     let alice = world.user("alice").await;
     assert_eq!(alice.refused(Method::UserList, &AuthUserListRequest {}).await, DENIED);

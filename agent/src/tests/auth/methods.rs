@@ -12,11 +12,11 @@ use api::etcdserverpb::{
 use super::world::{Client, DENIED, Nothing, USER_EMPTY, World};
 use transport::rpc::method::{ALL, Kind, Method};
 
-/// What may be asked by anybody at all.
+/// Methods that need no credentials.
 const OPEN: &[Method] =
     &[Method::Authenticate, Method::AuthStatus, Method::HealthCheck, Method::HealthList];
 
-/// What every user may do, or what its message decides. The rest is root's.
+/// Methods that any user may call, or whose permissions depend on the request. All others require root.
 const FOR_USERS: &[Method] = &[
     Method::Range,
     Method::Put,
@@ -52,7 +52,7 @@ fn unary() -> impl Iterator<Item = Method> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn cve_2026_33413_no_call_is_answered_to_who_has_not_said_who_it_is() {
+async fn cve_2026_33413_anonymous_requests_are_rejected() {
     let world = World::with_users(&[]).await;
     let nobody = world.nobody();
     let mut answered = BTreeSet::new();
@@ -71,7 +71,7 @@ async fn cve_2026_33413_no_call_is_answered_to_who_has_not_said_who_it_is() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn cve_2026_33413_what_is_roots_is_refused_to_every_other_user() {
+async fn cve_2026_33413_root_only_methods_are_denied_to_other_users() {
     let world = World::with_users(&[]).await;
     let idle = world.user("idle").await;
     for method in unary().filter(|method| !OPEN.contains(method) && !FOR_USERS.contains(method)) {
@@ -85,7 +85,7 @@ async fn cve_2026_33413_what_is_roots_is_refused_to_every_other_user() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn any_user_sees_how_the_member_is_and_only_root_clears_its_alarms() {
+async fn any_user_can_read_status_but_only_root_clears_alarms() {
     let world = World::with_users(&[]).await;
     let idle = world.user("idle").await;
     let _: StatusResponse = idle.call(Method::Status, &StatusRequest {}).await.expect("any user");
@@ -113,12 +113,12 @@ async fn any_user_sees_how_the_member_is_and_only_root_clears_its_alarms() {
 
 /// Internal operations and the admin socket bypass authentication.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_member_does_not_ask_itself_who_it_is() {
+async fn internal_requests_bypass_authentication() {
     let world = World::with_users(&[]).await;
     let root = world.user("root").await;
     root.put("z").await.expect("put");
     let request = CompactionRequest { revision: 2, physical: false };
-    crate::services::kv::compact_to(&world.member, request).await.expect("no client");
+    crate::services::kv::compact_to(&world.member, request).await.expect("an internal request");
     root.lease(9).await.expect("granted");
     let revoked =
         world.member.node.propose_op(store::Op::LeaseRevoke(vec![store::LeaseId(9)])).await;
@@ -138,7 +138,7 @@ async fn the_member_does_not_ask_itself_who_it_is() {
 
 /// Regression: a 40,000-byte role name was accepted and then broke all backups, where names are keys.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_name_that_no_backup_can_hold_is_refused() {
+async fn name_too_long_for_a_backup_is_rejected() {
     let world = World::with_users(&[]).await;
     let root = world.user("root").await;
     let role = |bytes: usize| AuthRoleAddRequest { name: "r".repeat(bytes) };

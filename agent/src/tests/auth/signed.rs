@@ -1,4 +1,4 @@
-//! Signed tokens at a member.
+//! JWT authentication on a running member.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use api::etcdserverpb::{AuthUserListRequest, AuthUserListResponse};
 use super::world::{INVALID_TOKEN, OLD_REVISION, World, text};
 use transport::rpc::method::Method;
 
-/// Options by which a member signs and verifies.
+/// `--auth-token` options for signing and verifying with ES256.
 pub(super) const ES256: &str =
     "sign-method=ES256,priv-key=@p256-sec1.pem,pub-key=@p256.pub.pem,ttl=5m";
 
@@ -17,12 +17,12 @@ pub(super) fn flag(options: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_signed_token_holds_until_users_or_roles_change() {
+async fn jwt_is_valid_until_users_or_roles_change() {
     let flag = flag(ES256);
     let world = World::with_users(&[&flag]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
-    alice.put("w/1").await.expect("she may");
-    alice.get("a").await.expect("she may");
+    alice.put("w/1").await.expect("alice has permission");
+    alice.get("a").await.expect("alice has permission");
     let mut stream = alice.watch().await;
     stream.create("r/", "r0").await;
     assert!(!stream.watched().await.canceled);
@@ -33,7 +33,7 @@ async fn a_signed_token_holds_until_users_or_roles_change() {
     stream.create("a", "").await;
     let reason = stream.watched().await.cancel_reason;
     assert_eq!(reason, format!("rpc error: code = InvalidArgument desc = {OLD_REVISION}"));
-    // What root alone may do does not depend on it, and a watcher goes on.
+    // Root-only methods do not depend on the token's auth revision, and existing watchers continue.
     let users: AuthUserListResponse =
         root.call(Method::UserList, &AuthUserListRequest {}).await.expect("still root");
     assert_eq!(users.users.len(), 3);
@@ -47,7 +47,7 @@ async fn a_signed_token_holds_until_users_or_roles_change() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_only_verifies_lets_nobody_log_in() {
+async fn verify_only_member_rejects_logins() {
     let world = World::with_users(&[&flag("sign-method=RS256,pub-key=@rsa.pub.pem")]).await;
     let refused = world.login("alice", "alice").await.unwrap_err();
     assert_eq!(refused, (2, "token signing attempted with verify-only key".to_owned()));

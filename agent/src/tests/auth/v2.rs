@@ -108,7 +108,7 @@ async fn a_v2_watch_ends_when_its_permission_is_revoked() {
 async fn an_upgrade_does_not_open_keys_to_guests() {
     let world = World::start(&[]).await;
     enable_v2(&world, ANONYMOUS).await;
-    // What earlier releases stored.
+    // The format that earlier releases stored.
     let switch = Path::root().child("_\u{1}auth").child("enabled");
     let old = Write::Set(switch, New { value: "true".into(), ..New::default() });
     assert!(v2::write(&world.member, &Principal::Operator, old, false).await.is_ok());

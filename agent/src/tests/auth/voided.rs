@@ -14,7 +14,7 @@ use super::signed::{ES256, flag};
 use super::world::{INVALID_TOKEN, OLD_REVISION, Stream, World, change_password, text};
 use transport::rpc::method::Method;
 
-/// The next thing that the watcher is told, once there would be an event.
+/// Triggers an event and asserts that the watcher is cancelled instead of receiving it.
 async fn ends(world: &World, stream: &mut Stream) {
     world.user("root").await.put("r/1").await.expect("put");
     let response = stream.watched().await;
@@ -25,7 +25,7 @@ async fn ends(world: &World, stream: &mut Stream) {
 
 /// Regression: in 1 of 25 runs, a watcher created on another member right after a password change survived.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_watcher_ends_when_the_token_it_was_made_with_is_void() {
+async fn watcher_is_cancelled_when_its_token_is_revoked() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let (mut stream, mut others) = (alice.watch().await, root.watch().await);
@@ -40,7 +40,7 @@ async fn a_watcher_ends_when_the_token_it_was_made_with_is_void() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_watcher_ends_when_authentication_was_off_meanwhile() {
+async fn watcher_is_cancelled_when_auth_is_disabled_and_enabled_again() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let mut stream = alice.watch().await;
@@ -48,7 +48,7 @@ async fn a_watcher_ends_when_authentication_was_off_meanwhile() {
     assert!(!stream.watched().await.canceled);
     let _: AuthDisableResponse =
         root.call(Method::AuthDisable, &AuthDisableRequest {}).await.expect("disabled");
-    world.nobody().put("r/1").await.expect("nobody is asked");
+    world.nobody().put("r/1").await.expect("authentication is disabled");
     assert_eq!(stream.watched().await.events.len(), 1);
     let _: AuthEnableResponse =
         world.nobody().call(Method::AuthEnable, &AuthEnableRequest {}).await.expect("enabled");
@@ -57,11 +57,11 @@ async fn a_watcher_ends_when_authentication_was_off_meanwhile() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_keep_alive_ends_when_the_token_it_was_opened_with_is_void() {
+async fn keep_alive_stream_ends_when_its_token_is_revoked() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     alice.lease(1).await.expect("granted");
-    let mut stream = alice.stream(Method::LeaseKeepAlive).await.expect("she may");
+    let mut stream = alice.stream(Method::LeaseKeepAlive).await.expect("alice has permission");
     let renew = LeaseKeepAliveRequest { id: 1 };
     stream.send(&renew).await;
     let renewed: LeaseKeepAliveResponse = stream.next().await.expect("renewed");
@@ -74,13 +74,13 @@ async fn a_keep_alive_ends_when_the_token_it_was_opened_with_is_void() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_observer_is_not_told_of_leaders_after_its_token_is_void() {
+async fn observer_gets_no_leaders_after_its_token_is_revoked() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     root.grant("keys", Type::Read, "e/", "e0").await;
     let campaign = CampaignRequest { name: "e".into(), lease: 0, value: "first".into() };
     let _: CampaignResponse = root.call(Method::ElectionCampaign, &campaign).await.expect("leads");
-    let mut stream = alice.observe(&LeaderRequest { name: "e".into() }).await.expect("she may");
+    let mut stream = alice.observe(&LeaderRequest { name: "e".into() }).await.expect("alice has permission");
     let first: LeaderResponse = stream.next().await.expect("a leader");
     let key = first.kv.expect("its key");
     change_password(&root, "alice").await;
@@ -92,21 +92,21 @@ async fn an_observer_is_not_told_of_leaders_after_its_token_is_void() {
 
 /// Regression: streams did not check the auth revision in a JWT.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_old_signed_token_renews_no_lease_and_what_a_valid_one_opened_ends_with_the_password() {
+async fn outdated_jwt_renews_no_lease_and_password_change_ends_open_streams() {
     let world = World::with_users(&[&flag(ES256)]).await;
     let alice = world.user("alice").await;
     let (mut watching, mut renewing) =
-        (alice.watch().await, alice.stream(Method::LeaseKeepAlive).await.expect("she may"));
+        (alice.watch().await, alice.stream(Method::LeaseKeepAlive).await.expect("alice has permission"));
     watching.create("r/", "r0").await;
     assert!(!watching.watched().await.canceled);
     let renew = LeaseKeepAliveRequest { id: 1 };
     for role in ["before", "after"] {
         renewing.send(&renew).await;
-        let unknown: LeaseKeepAliveResponse = renewing.next().await.expect("the stream goes on");
+        let unknown: LeaseKeepAliveResponse = renewing.next().await.expect("the stream stays open");
         assert_eq!(unknown.ttl, 0);
         world.user("root").await.add_role(role).await;
     }
-    let mut late = alice.stream(Method::LeaseKeepAlive).await.expect("a stream is opened to her");
+    let mut late = alice.stream(Method::LeaseKeepAlive).await.expect("the stream opens");
     late.send(&renew).await;
     assert_eq!(text(late.next::<LeaseKeepAliveResponse>().await), OLD_REVISION);
     change_password(&world.user("root").await, "alice").await;
@@ -118,23 +118,23 @@ async fn an_old_signed_token_renews_no_lease_and_what_a_valid_one_opened_ends_wi
 
 /// Runs on one thread, so that only this test's steps happen between the first check and the second.
 #[tokio::test]
-async fn a_keep_alive_outlasts_a_change_of_roles_if_its_first_renewal_had_to_catch_up() {
+async fn keep_alive_survives_a_role_change_if_its_first_renewal_had_to_catch_up() {
     let world = World::with_users(&[&flag(ES256)]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
-    // A member that is the whole cluster never has to catch up.
+    // A single-member cluster never has to catch up, so add a learner.
     let peer_ur_ls = vec!["http://127.0.0.1:1".to_owned()];
     let learner = MemberAddRequest { peer_ur_ls, is_learner: true };
-    let _: MemberAddResponse = root.call(Method::MemberAdd, &learner).await.expect("root may");
+    let _: MemberAddResponse = root.call(Method::MemberAdd, &learner).await.expect("root has permission");
     alice.lease(1).await.expect("granted");
     let put = PutRequest { key: "x".into(), lease: 1, ..Default::default() };
-    let _: PutResponse = root.call(Method::Put, &put).await.expect("root may");
-    let mut stream = alice.stream(Method::LeaseKeepAlive).await.expect("she may");
+    let _: PutResponse = root.call(Method::Put, &put).await.expect("root has permission");
+    let mut stream = alice.stream(Method::LeaseKeepAlive).await.expect("alice has permission");
     let renew = LeaseKeepAliveRequest { id: 1 };
     stream.send(&renew).await;
     let first = stream.next::<LeaseKeepAliveResponse>().now_or_never();
-    assert!(first.is_none(), "a key forbids it, as far as is known: {first:?}");
+    assert!(first.is_none(), "local state denies the renewal, so it must wait: {first:?}");
     let delete = DeleteRangeRequest { key: "x".into(), ..Default::default() };
-    let _: DeleteRangeResponse = root.call(Method::DeleteRange, &delete).await.expect("root may");
+    let _: DeleteRangeResponse = root.call(Method::DeleteRange, &delete).await.expect("root has permission");
     for role in ["one", "another"] {
         let renewed: LeaseKeepAliveResponse = stream.next().await.expect("renewed");
         assert_eq!(renewed.ttl, 600);

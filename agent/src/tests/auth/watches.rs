@@ -25,7 +25,7 @@ async fn revoke_reads(world: &World, key: &str, range_end: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_shows_nothing_or_a_bad_token_is_told_so_for_every_watcher() {
+async fn missing_or_invalid_token_is_reported_for_every_watcher() {
     let world = World::with_users(&[]).await;
     for (client, reason) in [
         (world.nobody(), rendered("InvalidArgument", USER_EMPTY)),
@@ -44,7 +44,7 @@ async fn who_shows_nothing_or_a_bad_token_is_told_so_for_every_watcher() {
 
 /// etcd checks permissions only when a watcher is created; here a revocation also cancels it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_watcher_sees_nothing_that_happens_after_its_permission_is_gone() {
+async fn watcher_gets_no_events_after_its_permission_is_revoked() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let mut stream = alice.watch().await;
@@ -54,7 +54,7 @@ async fn a_watcher_sees_nothing_that_happens_after_its_permission_is_gone() {
     assert_eq!((first.watch_id, second.watch_id), (0, 1));
     root.put("a").await.expect("put");
     assert_eq!(stream.watched().await.events.len(), 1);
-    // This one has happened before, and may be seen or not; nothing after it is.
+    // This write precedes the revocation and may be delivered; later writes must not be.
     root.put("a").await.expect("put");
     revoke_reads(&world, "a", "").await;
     root.put("a").await.expect("put");
@@ -76,7 +76,7 @@ async fn a_watcher_sees_nothing_that_happens_after_its_permission_is_gone() {
             _ => went_on = !response.events.is_empty(),
         }
     }
-    // Granted again, it is watched again, under the same id.
+    // After a new grant, a watcher with the same ID works again.
     root.grant("keys", Type::Read, "a", "").await;
     stream.create("a", "").await;
     assert!(!stream.watched().await.canceled);
@@ -86,7 +86,7 @@ async fn a_watcher_sees_nothing_that_happens_after_its_permission_is_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_change_that_takes_nothing_away_does_not_disturb_a_watcher() {
+async fn auth_change_that_revokes_nothing_does_not_affect_a_watcher() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let mut stream = alice.watch().await;
@@ -101,7 +101,7 @@ async fn a_change_that_takes_nothing_away_does_not_disturb_a_watcher() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_deleted_user_watches_no_more() {
+async fn watchers_of_a_deleted_user_are_cancelled() {
     let world = World::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let mut stream = alice.watch().await;

@@ -1,4 +1,4 @@
-//! A member with users, and clients that call it as one of them.
+//! Test fixture: a member with users, and clients that authenticate as those users.
 
 use std::sync::Arc;
 
@@ -47,12 +47,12 @@ impl World {
     pub async fn start(flags: &[&str]) -> Self {
         let flags: Vec<&str> = ["--bcrypt-cost=4"].iter().chain(flags).copied().collect();
         let test = TestMember::start(&flags).await;
-        let member = test.lifecycle.member().expect("it serves");
+        let member = test.lifecycle.member().expect("the member is serving");
         Self { test, member }
     }
 
-    /// Authentication is on; besides root there are alice, who may read `a` and below `r/` and
-    /// write below `w/`, and idle, who may nothing. Every password is the name.
+    /// Starts a member with authentication enabled and three users: root; alice, who can read `a` and the prefix `r/`
+    /// and write the prefix `w/`; and idle, who has no permissions. Each password equals the user name.
     pub async fn with_users(flags: &[&str]) -> Self {
         let world = Self::start(flags).await;
         let anybody = world.nobody();
@@ -79,7 +79,7 @@ impl World {
         }
     }
 
-    /// A client whose password is its name.
+    /// Logs in as `name`, with the name as the password.
     pub async fn user(&self, name: &str) -> Client<'_> {
         self.with_token(&self.login(name, name).await.expect("the right password"))
     }
@@ -138,11 +138,11 @@ impl Client<'_> {
         Ok(A::decode(frame.copy_to_bytes(frame.remaining())).expect("an answer"))
     }
 
-    /// The text of the refusal; panics when there is none.
+    /// Returns the error text; panics if the request succeeds.
     pub async fn refused<Q: Message>(&self, method: Method, request: &Q) -> String {
         match self.call::<Q, Nothing>(method, request).await {
             Err((_, text)) => text,
-            Ok(_) => panic!("{method:?} was answered"),
+            Ok(_) => panic!("{method:?} was not rejected"),
         }
     }
 
@@ -198,7 +198,7 @@ impl Client<'_> {
             self.call(Method::RoleGrantPermission, &request).await.expect("granted");
     }
 
-    /// Opens a stream of requests and answers.
+    /// Opens a bidirectional stream.
     pub async fn stream(&self, method: Method) -> Result<Stream, Refusal> {
         let (requests, receiver) = mpsc::channel(16);
         self.open(method, requests, receiver).await
@@ -216,23 +216,23 @@ impl Client<'_> {
         Ok(Stream { requests, body, unread: BytesMut::new() })
     }
 
-    /// Opens a stream of the leaders of an election.
+    /// Opens an election Observe stream.
     pub async fn observe(&self, request: &LeaderRequest) -> Result<Stream, Refusal> {
         let (requests, receiver) = mpsc::channel(1);
         let mut frame = Frame::encode(request);
         let bytes = frame.copy_to_bytes(frame.remaining());
-        requests.send(bytes).await.expect("there is room");
-        // The one request ends with its sender.
+        requests.send(bytes).await.expect("the channel has capacity");
+        // Dropping the sender ends the request stream.
         drop(requests);
         self.open(Method::ElectionObserve, mpsc::channel(1).0, receiver).await
     }
 
     pub async fn watch(&self) -> Stream {
-        self.stream(Method::Watch).await.expect("a stream is open to everybody")
+        self.stream(Method::Watch).await.expect("opening a watch stream needs no credentials")
     }
 }
 
-/// A call with many messages.
+/// An open streaming RPC.
 pub struct Stream {
     requests: mpsc::Sender<Bytes>,
     body: Frames,
@@ -256,14 +256,14 @@ impl Stream {
         self.send(&WatchRequest { request_union }).await;
     }
 
-    /// The next message, or code and text of the end.
+    /// Returns the next message, or the code and text that ended the stream.
     pub async fn next<M: Message + Default>(&mut self) -> Result<M, Refusal> {
         loop {
             if let Some(message) = self.take() {
                 return Ok(message);
             }
             let frame = tokio::time::timeout(DEADLINE, self.body.as_mut().frame()).await;
-            let frame = frame.expect("something in time").expect("trailers end a stream");
+            let frame = frame.expect("a frame before the deadline").expect("trailers end a stream");
             match frame.expect("a frame").into_data() {
                 Ok(mut data) => {
                     let bytes = data.copy_to_bytes(data.remaining());
@@ -306,7 +306,7 @@ pub async fn change_password(root: &Client<'_>, user: &str) {
         root.call(Method::UserChangePassword, &change).await.expect("changed");
 }
 
-/// Any message, not looked at.
+/// Decodes any message and ignores its fields.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Nothing {}
 

@@ -1,14 +1,13 @@
-//! Names of etcd that a member does not export, and why: the number would not mean what the name
-//! says.
+//! etcd metrics that a member does not export, because the value would not mean what the name says.
 
-const PHASES: &str = "a transaction of this database has no such phases";
-const FILES: &str = "a snapshot for a follower is a stream, no file is kept";
+const PHASES: &str = "the storage engine's commits have no such phases";
+const FILES: &str = "snapshots for followers are streamed and not saved to a file";
 const NO_V2: &str = "requests for v2 keys are counted in /v2/stats/store";
 const NO_PROXY: &str = "this process is never a proxy";
 const SEND_LOOP: &str =
-    "events are sent by every connection for itself, there is no loop that all of them go through";
+    "each connection sends its own events; there is no shared send loop";
 
-const LOG_WRITES: &str = "a write of the log is followed by its sync, and `etcd_disk_wal_fsync_duration_seconds` has both";
+const LOG_WRITES: &str = "`etcd_disk_wal_fsync_duration_seconds` measures the WAL write and its fsync together";
 
 /// Name and reason.
 pub(super) const ABSENT: [(&str, &str); 37] = [
@@ -43,21 +42,21 @@ pub(super) const ABSENT: [(&str, &str); 37] = [
     ("etcd_http_successful_duration_seconds", NO_V2),
     (
         "etcd_network_server_stream_failures_total",
-        "streams are calls: `grpc_server_handled_total` says how they ended",
+        "`grpc_server_handled_total` reports how streams ended",
     ),
     ("etcd_proxy_dropped_total", NO_PROXY),
     ("etcd_proxy_handled_total", NO_PROXY),
     ("etcd_proxy_handling_duration_seconds", NO_PROXY),
     ("etcd_proxy_requests_total", NO_PROXY),
-    ("etcd_server_go_version", "there is no Go"),
+    ("etcd_server_go_version", "there is no Go runtime"),
     (
         "etcd_server_heartbeat_send_failures_total",
-        "it counts ticks at which the leader's loop was late, and there are no ticks; messages that \
-         could not be sent are in `etcd_network_peer_sent_failures_total`",
+        "etcd counts late leader ticks, and Quorate has no ticks; unsent messages are counted in \
+         `etcd_network_peer_sent_failures_total`",
     ),
     ("etcd_snap_db_fsync_duration_seconds", FILES),
     ("etcd_snap_db_save_total_duration_seconds", FILES),
     ("etcd_snap_fsync_duration_seconds", FILES),
-    ("promhttp_metric_handler_requests_in_flight", "it is about a library that is not used"),
-    ("promhttp_metric_handler_requests_total", "it is about a library that is not used"),
+    ("promhttp_metric_handler_requests_in_flight", "it describes a Go library that Quorate does not use"),
+    ("promhttp_metric_handler_requests_total", "it describes a Go library that Quorate does not use"),
 ];

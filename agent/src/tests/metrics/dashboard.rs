@@ -6,16 +6,16 @@ use serde_json::Value;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/dashboard.json");
 
-/// What panels and variables name as their data source: the one that a person chooses.
+/// The data source of all panels and variables: a variable that the user selects.
 const SOURCE: &str = "${prometheusds}";
 
-/// Kinds of panels that every Grafana since 8 has.
+/// Panel types available since Grafana 8.
 const KINDS: [&str; 3] = ["row", "stat", "timeseries"];
 
-/// Columns of a dashboard.
+/// The width of Grafana's dashboard grid.
 const COLUMNS: u64 = 24;
 
-/// Longest id of a dashboard that Grafana takes.
+/// Grafana's length limit for a dashboard UID.
 const ID_BYTES_MAX: usize = 40;
 
 fn dashboard() -> Value {
@@ -31,7 +31,7 @@ fn text<'a>(value: &'a Value, key: &str) -> &'a str {
     value[key].as_str().unwrap_or_else(|| panic!("no text {key} in {value}"))
 }
 
-/// Every query of it: those of panels, and those that variables take their values from.
+/// All queries of the dashboard's panels and variables.
 pub(super) fn queries() -> Vec<String> {
     let dashboard = dashboard();
     let variables = list(&dashboard["templating"], "list").iter();
@@ -42,13 +42,13 @@ pub(super) fn queries() -> Vec<String> {
 }
 
 #[test]
-fn the_dashboard_is_one_that_can_be_imported() {
+fn dashboard_can_be_imported() {
     let dashboard = dashboard();
-    assert!(dashboard["id"].is_null(), "the number is the server's to give");
+    assert!(dashboard["id"].is_null(), "Grafana assigns the ID");
     assert!((1..=ID_BYTES_MAX).contains(&text(&dashboard, "uid").len()));
     assert!(!text(&dashboard, "title").is_empty());
     assert!(dashboard["schemaVersion"].as_u64().is_some_and(|version| version >= 36));
-    // Then nothing asks for the name of somebody else's data source.
+    // Without `__inputs`, the import does not prompt for a data source.
     assert!(dashboard.get("__inputs").is_none());
     let variables = list(&dashboard["templating"], "list");
     let sources = variables.iter().filter(|variable| variable["type"] == "datasource");
@@ -60,18 +60,18 @@ fn the_dashboard_is_one_that_can_be_imported() {
 }
 
 #[test]
-fn panels_have_ids_and_places_of_their_own() {
+fn panels_have_unique_ids_and_do_not_overlap() {
     let dashboard = dashboard();
     let (mut ids, mut cells) = (BTreeSet::new(), BTreeSet::new());
     for panel in list(&dashboard, "panels") {
         let title = text(panel, "title");
-        assert!(ids.insert(panel["id"].as_u64().expect("a number")), "{title}: its id is taken");
+        assert!(ids.insert(panel["id"].as_u64().expect("a number")), "{title}: duplicate panel ID");
         assert!(KINDS.contains(&text(panel, "type")), "{title}");
         let [x, y, w, h] = ["x", "y", "w", "h"]
             .map(|key| panel["gridPos"][key].as_u64().unwrap_or_else(|| panic!("{title}: {key}")));
         assert!(w > 0 && h > 0 && x + w <= COLUMNS, "{title}");
         for cell in (x..x + w).flat_map(|x| (y..y + h).map(move |y| (x, y))) {
-            assert!(cells.insert(cell), "{title} lies on another panel at {cell:?}");
+            assert!(cells.insert(cell), "{title} overlaps another panel at {cell:?}");
         }
         if panel["type"] == "row" {
             continue;
@@ -81,9 +81,9 @@ fn panels_have_ids_and_places_of_their_own() {
         let mut letters = BTreeSet::new();
         for target in list(panel, "targets") {
             assert_eq!(target["datasource"]["uid"], SOURCE, "{title}");
-            assert!(letters.insert(text(target, "refId")), "{title}: two queries of one name");
+            assert!(letters.insert(text(target, "refId")), "{title}: duplicate refId");
         }
-        assert!(!letters.is_empty(), "{title} asks for nothing");
+        assert!(!letters.is_empty(), "{title} has no query");
     }
     assert!(ids.len() > 20, "only {} panels were found", ids.len());
 }

@@ -1,4 +1,4 @@
-//! docs/metrics.md against the page a member serves, and both against etcd's names.
+//! Checks docs/metrics.md against a member's `/metrics`, and both against etcd's metric names.
 
 mod absent;
 mod dashboard;
@@ -20,12 +20,12 @@ use crate::routes::http::metrics::PeerCollector;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/metrics.md");
 
-/// What the rows of the table begin with.
+/// The prefix of each table row.
 const ROW: &str = "| `";
 
 /// With `QUORATE_DOCS=write` in the environment this writes the table: `cargo xtask docs`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_metrics_page_says_what_a_member_exports() {
+async fn metrics_doc_matches_the_exported_metrics() {
     let expected = table(page().await);
     let document = std::fs::read_to_string(PATH).expect("the document");
     if std::env::var_os("QUORATE_DOCS").is_some_and(|mode| mode == "write") {
@@ -37,7 +37,7 @@ async fn the_metrics_page_says_what_a_member_exports() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_name_of_etcd_is_exported_as_its_kind_or_has_a_reason_not_to_be() {
+async fn every_etcd_metric_is_exported_with_its_type_or_listed_as_absent() {
     let exported: BTreeMap<_, _> = page().await.lines().filter_map(declared).collect();
     let absent: BTreeSet<_> = ABSENT.iter().map(|(name, _)| *name).collect();
     assert_eq!(absent.len(), ABSENT.len(), "a name is in the list twice");
@@ -45,7 +45,7 @@ async fn every_name_of_etcd_is_exported_as_its_kind_or_has_a_reason_not_to_be() 
         match exported.get(name) {
             Some(here) => {
                 assert_eq!(*here, kind, "{name}");
-                assert!(!absent.contains(name), "{name} is exported and said not to be");
+                assert!(!absent.contains(name), "{name} is exported but listed as absent");
             }
             None => assert!(absent.contains(name), "{name} is neither exported nor explained"),
         }
@@ -53,18 +53,18 @@ async fn every_name_of_etcd_is_exported_as_its_kind_or_has_a_reason_not_to_be() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_exported_name_is_etcds_or_begins_as_our_own() {
+async fn every_exported_metric_is_etcds_or_has_our_prefix() {
     let etcds: BTreeSet<_> = reference::all().map(|(name, _)| name).collect();
     for (name, _) in page().await.lines().filter_map(declared) {
         assert!(etcds.contains(name) || name.starts_with("quorate_"), "{name}");
     }
     for (name, _) in ABSENT {
-        assert!(etcds.contains(name), "{name} is no name of etcd");
+        assert!(etcds.contains(name), "{name} is not an etcd metric");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_stock_alerts_and_dashboards_find_all_they_ask_for() {
+async fn all_metrics_of_etcds_mixin_are_exported() {
     let exported: BTreeSet<_> =
         page().await.lines().filter_map(declared).map(|(name, _)| name).collect();
     for name in reference::MIXIN.split_whitespace() {
@@ -73,7 +73,7 @@ async fn the_stock_alerts_and_dashboards_find_all_they_ask_for() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn alerts_and_dashboard_ask_for_what_is_exported() {
+async fn alerts_and_dashboard_use_only_exported_metrics() {
     const ALERTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/alerts.yml");
     let exported: BTreeMap<_, _> = page().await.lines().filter_map(declared).collect();
     let alerts = std::fs::read_to_string(ALERTS).expect("the document");
@@ -97,7 +97,7 @@ fn metrics_in(query: &str) -> impl Iterator<Item = &str> {
     words.filter(move |word| beginnings.iter().any(|beginning| word.starts_with(beginning)))
 }
 
-/// What a member exports that has done a little of everything; made once for all tests of a process.
+/// The `/metrics` output of a member that has served each kind of request; computed once per process.
 async fn page() -> &'static str {
     static PAGE: OnceCell<String> = OnceCell::const_new();
     PAGE.get_or_init(async || {
@@ -115,7 +115,7 @@ async fn page() -> &'static str {
         })
         .await;
         member.running.stop().await;
-        // A lone member has no peer to show the labels with.
+        // A single member has no peer metrics, so add synthetic ones to show their labels.
         page + &samples_of_a_peer()
     })
     .await
@@ -132,8 +132,7 @@ fn with_table(document: &str, table: &str) -> String {
     format!("{head}{}{tail}", table.trim_end())
 }
 
-/// A row for each metric of a page in the text format, in its order, then one for each that is not
-/// there.
+/// Builds the table: a row for each metric in `page`, in order, then a row for each absent metric.
 fn table(page: &str) -> String {
     let etcds: BTreeSet<_> = reference::all().map(|(name, _)| name).collect();
     let mut rows = String::new();
@@ -146,21 +145,21 @@ fn table(page: &str) -> String {
         let labels = labels.into_iter().collect::<Vec<_>>().join(", ");
         let source = if etcds.contains(name) { "etcd" } else { "own" };
         writeln!(rows, "{ROW}{name}` | {labels} | {kind} | {source} | {help} |")
-            .expect("a String grows");
+            .expect("writing to a String cannot fail");
     }
     for (name, reason) in ABSENT {
         writeln!(rows, "{ROW}{name}` |  |  | etcd | no meaning here: {reason} |")
-            .expect("a String grows");
+            .expect("writing to a String cannot fail");
     }
     rows
 }
 
-/// Name and kind.
+/// Parses a `# TYPE` line into name and type.
 fn declared(line: &str) -> Option<(&str, &str)> {
     line.strip_prefix("# TYPE ")?.split_once(' ')
 }
 
-/// Names of the labels of a sample, if it is one of this metric.
+/// The label names of a sample line, if it belongs to metric `name`.
 fn labels<'a>(line: &'a str, name: &str, kind: &str) -> Vec<&'a str> {
     let sample = line.split_once('{').filter(|(found, _)| match found.strip_prefix(name) {
         Some("") => true,
@@ -207,7 +206,7 @@ fn samples_of_a_peer() -> String {
     let collector = PeerCollector { own: MemberId(0xcd), known, peers: vec![stats] };
     registry.register_collector(Box::new(collector));
     let mut page = String::new();
-    prometheus_client::encoding::text::encode(&mut page, &registry).expect("a String grows");
+    prometheus_client::encoding::text::encode(&mut page, &registry).expect("writing to a String cannot fail");
     for sample in [
         "etcd_network_peer_sent_bytes_total{To=\"ab\"} 1",
         "etcd_network_peer_received_bytes_total{From=\"ab\"} 2",

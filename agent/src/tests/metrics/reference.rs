@@ -1,5 +1,5 @@
-//! The names of etcd's metrics: the pages of 3.4.23 and 3.5.1 with every option on, the labelled ones
-//! that a lone member does not show, and what 3.6 and 3.7 added. Go's own are left out.
+//! etcd's metric names: the output of 3.4.23 and 3.5.1 with every option enabled, the labelled metrics that a single
+//! member does not show, and additions of 3.6 and 3.7. Go runtime metrics are omitted.
 
 /// In alphabetical order.
 pub(super) const COUNTERS: &str = "\
@@ -145,7 +145,7 @@ pub(super) const HISTOGRAMS: &str = "\
     etcd_snap_fsync_duration_seconds \
     grpc_server_handling_seconds";
 
-/// What the stock alerts and dashboards (the mixin) ask for.
+/// Metrics used by etcd's stock alerts and dashboards (the mixin).
 pub(super) const MIXIN: &str = "\
     etcd_server_has_leader etcd_server_leader_changes_seen_total \
     etcd_server_proposals_committed_total etcd_server_proposals_applied_total \
@@ -161,7 +161,7 @@ pub(super) const MIXIN: &str = "\
     grpc_server_msg_sent_total process_resident_memory_bytes process_open_fds process_max_fds \
     process_cpu_seconds_total process_start_time_seconds";
 
-/// Every name with its kind.
+/// Every metric name with its type.
 pub(super) fn all() -> impl Iterator<Item = (&'static str, &'static str)> {
     [(COUNTERS, "counter"), (GAUGES, "gauge"), (HISTOGRAMS, "histogram")]
         .into_iter()

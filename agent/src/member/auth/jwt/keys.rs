@@ -44,10 +44,10 @@ pub enum KeyError {
         reason: String,
     },
     /// No key is configured.
-    #[error("no key: name priv-key=<file>, or pub-key=<file> to verify only")]
+    #[error("no key configured: set priv-key=<file>, or pub-key=<file> to verify only")]
     Missing,
     /// The signing key matches none of the public keys.
-    #[error("the key in priv-key belongs to none of the keys in pub-key")]
+    #[error("the key in priv-key matches none of the keys in pub-key")]
     Mismatch,
 }
 
@@ -74,7 +74,7 @@ const PRIVATE: &str = "priv-key";
 fn read(option: &'static str, path: &Path) -> Result<Vec<u8>, KeyError> {
     bounded::read_file(path, FILE_BYTES_MAX).map_err(|error| match bounded::is_too_large(&error) {
         true => {
-            let reason = format!("is too long for a file of keys: {error}");
+            let reason = format!("is too large for a key file: {error}");
             KeyError::Unusable { option, path: path.to_owned(), reason }
         }
         false => KeyError::Unreadable { option, path: path.to_owned(), error },
@@ -143,7 +143,7 @@ fn private_keys(algorithm: Algorithm, text: &[u8]) -> Result<Vec<Private>, Strin
     let keys = read_blocks(text)?.into_iter().filter(|block| block.label.ends_with("PRIVATE KEY"));
     let keys: Vec<_> = keys.map(|block| private_key(algorithm, block)).collect::<Result<_, _>>()?;
     if keys.is_empty() {
-        return Err("holds no private key in PEM form".to_owned());
+        return Err("contains no private key in PEM format".to_owned());
     }
     bounded(keys)
 }
@@ -152,11 +152,11 @@ fn private_key(algorithm: Algorithm, block: Block) -> Result<Private, String> {
     let line = block.line;
     if block.is_encrypted || block.label == "ENCRYPTED PRIVATE KEY" {
         return Err(format!(
-            "holds an encrypted key in line {line}: write it without a passphrase (openssl pkey)"
+            "contains an encrypted key at line {line}: remove the passphrase (openssl pkey)"
         ));
     }
     pair(algorithm, block)
-        .ok_or_else(|| format!("holds no private key for {algorithm:?} in line {line}"))
+        .ok_or_else(|| format!("contains no private key for {algorithm:?} at line {line}"))
 }
 
 fn pair(algorithm: Algorithm, block: Block) -> Option<Private> {
@@ -187,7 +187,7 @@ fn public_keys(algorithm: Algorithm, text: &[u8]) -> Result<Vec<Vec<u8>>, String
     let keys = blocks.filter_map(|block| public_key(algorithm, block).transpose());
     let keys: Vec<_> = keys.collect::<Result<_, _>>()?;
     if keys.is_empty() {
-        return Err("holds no public key in PEM form".to_owned());
+        return Err("contains no public key in PEM format".to_owned());
     }
     bounded(keys)
 }
@@ -201,22 +201,22 @@ fn public_key(algorithm: Algorithm, block: Block) -> Result<Option<Vec<u8>>, Str
         _ if label.ends_with("PRIVATE KEY") || label.ends_with("PARAMETERS") => return Ok(None),
         _ => {
             return Err(format!(
-                "holds {label} in line {line}, which is no public key: take it out"
+                "contains {label} at line {line}, which is not a public key: remove it"
             ));
         }
     };
     let key =
-        key.ok_or_else(|| format!("holds a public key that does not parse in line {line}"))?;
+        key.ok_or_else(|| format!("contains a malformed public key at line {line}"))?;
     match is_for(algorithm, &key) {
         true => Ok(Some(key)),
-        false => Err(format!("holds a public key that is not for {algorithm:?} in line {line}")),
+        false => Err(format!("contains a public key that is not for {algorithm:?} at line {line}")),
     }
 }
 
 fn bounded<T>(keys: Vec<T>) -> Result<Vec<T>, String> {
     match keys.len() {
         count if count > VERIFYING_MAX => {
-            Err(format!("holds {count} keys, more than {VERIFYING_MAX}"))
+            Err(format!("contains {count} keys; the limit is {VERIFYING_MAX}"))
         }
         _ => Ok(keys),
     }

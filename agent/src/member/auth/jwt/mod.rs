@@ -205,10 +205,10 @@ impl JwtTokens {
                 let (verifying, signs) =
                     (generation.keys.verifying.len(), generation.keys.signing.is_some());
                 *self.generation.write() = Arc::new(generation);
-                tracing::info!(verifying, signs, "took new keys for tokens");
+                tracing::info!(verifying, signs, "reloaded the JWT keys");
             }
             Err(error) => {
-                tracing::warn!(%error, "keys of tokens cannot be used; those before stay in use");
+                tracing::warn!(%error, "cannot reload the JWT keys; the previous keys stay in use");
             }
         }
     }

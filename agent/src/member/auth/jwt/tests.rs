@@ -37,7 +37,7 @@ fn refusal(algorithm: Algorithm, public: &str, private: &str) -> KeyError {
 }
 
 #[tokio::test]
-async fn a_token_of_every_kind_is_read_where_only_the_public_key_is() {
+async fn public_key_alone_verifies_tokens_of_every_algorithm() {
     let rsa = [
         Algorithm::RS256,
         Algorithm::RS384,
@@ -88,7 +88,7 @@ async fn a_member_with_a_public_key_only_verifies() {
 }
 
 #[tokio::test]
-async fn what_somebody_else_signed_or_signed_otherwise_is_not_read() {
+async fn token_signed_with_another_key_or_algorithm_is_rejected() {
     let tokens_of = tokens;
     let tokens = tokens_of(Algorithm::RS256, "rsa.pub.pem", "rsa.pem");
     let token = tokens.issue("alice", 1).expect("signed");
@@ -109,11 +109,11 @@ async fn what_somebody_else_signed_or_signed_otherwise_is_not_read() {
 }
 
 #[tokio::test]
-async fn a_token_ends() {
+async fn token_expires() {
     let tokens = tokens(Algorithm::EdDSA, "", "ed25519.pem");
     let sign = |claims: serde_json::Value| {
         let header = jsonwebtoken::Header::new(Algorithm::EdDSA);
-        let key = tokens.generation.read().keys.signing.clone().expect("it signs");
+        let key = tokens.generation.read().keys.signing.clone().expect("a signing key");
         jsonwebtoken::encode(&header, &claims, &key).expect("signed")
     };
     let past = sign(serde_json::json!({"username": "a", "revision": 1, "exp": super::now_s() - 1}));
@@ -139,7 +139,7 @@ async fn a_token_ends() {
 }
 
 #[test]
-fn tokens_remembered_are_bounded() {
+fn verified_token_cache_is_bounded() {
     let tokens = tokens(Algorithm::EdDSA, "", "ed25519.pem");
     let generation = tokens.generation.read().clone();
     let claims = |ends_s| super::VerifiedClaims {
@@ -152,7 +152,7 @@ fn tokens_remembered_are_bounded() {
         generation.remember(&number.to_string(), &claims(if number == 0 { 99 } else { 5 }), 1);
     }
     generation.remember("next", &claims(99), 10);
-    assert_eq!(generation.verified.read().len(), 2, "only what has not ended stays");
+    assert_eq!(generation.verified.read().len(), 2, "only unexpired tokens stay cached");
     for number in 0..super::VERIFIED_MAX {
         generation.remember(&format!("more {number}"), &claims(99), 10);
     }
@@ -160,17 +160,17 @@ fn tokens_remembered_are_bounded() {
 }
 
 #[test]
-fn what_is_wrong_with_a_file_is_said_with_its_path() {
+fn key_file_errors_name_the_path() {
     for (error, part) in [
         (refusal(Algorithm::RS256, "", "none.pem"), "none.pem"),
-        (refusal(Algorithm::RS256, "rsa.pub.pem", "other-rsa.pem"), "belongs to none"),
+        (refusal(Algorithm::RS256, "rsa.pub.pem", "other-rsa.pem"), "matches none"),
         (refusal(Algorithm::RS256, "p256.pub.pem", ""), "not for RS256"),
         (refusal(Algorithm::ES256, "p384.pub.pem", ""), "not for ES256"),
         (refusal(Algorithm::ES256, "", "p384.pem"), "no private key for ES256"),
         (refusal(Algorithm::EdDSA, "rsa.pub.pem", ""), "not for EdDSA"),
-        (refusal(Algorithm::RS256, "", "rsa.pub.pem"), "no private key in PEM form"),
-        (refusal(Algorithm::RS256, "rsa.pem", ""), "no public key in PEM form"),
-        (refusal(Algorithm::RS256, "p256.pub.pem", ""), "in line 1"),
+        (refusal(Algorithm::RS256, "", "rsa.pub.pem"), "no private key in PEM format"),
+        (refusal(Algorithm::RS256, "rsa.pem", ""), "no public key in PEM format"),
+        (refusal(Algorithm::RS256, "p256.pub.pem", ""), "at line 1"),
     ] {
         let text = error.to_string();
         assert!(text.contains(part) && !text.contains('\n'), "{text}");
@@ -210,7 +210,7 @@ impl Rotating {
 }
 
 #[tokio::test]
-async fn keys_are_changed_while_tokens_of_the_old_and_the_new_one_are_around() {
+async fn key_rotation_accepts_tokens_of_old_and_new_key() {
     let member = Rotating::start();
     let old = member.tokens.issue("alice", 1).expect("signed");
     member.write(&["rsa.pub.pem", "other-rsa.pub.pem"], "rsa.pem");
@@ -219,14 +219,14 @@ async fn keys_are_changed_while_tokens_of_the_old_and_the_new_one_are_around() {
     assert_eq!(member.tokens.read(&old).await.expect("still verifies").revision, 1);
     assert_eq!(member.tokens.read(&new).await.expect("verifies").revision, 2);
     member.write(&["other-rsa.pub.pem"], "other-rsa.pem");
-    assert_eq!(member.tokens.read(&old).await, None, "also what was remembered is forgotten");
+    assert_eq!(member.tokens.read(&old).await, None, "cached tokens are dropped too");
     assert_eq!(member.tokens.read(&new).await.expect("verifies").revision, 2);
 }
 
 /// Regression: the second key was silently lost if the first file lacked a final newline or the second
 /// began with a byte-order mark.
 #[tokio::test]
-async fn keys_of_files_put_together_all_verify() {
+async fn all_keys_in_a_concatenated_file_verify() {
     let theirs = tokens(Algorithm::RS256, "", "other-rsa.pem").issue("alice", 1).expect("signed");
     let (one, other) = (text("rsa.pub.pem"), text("other-rsa.pub.pem"));
     for public in [format!("{}{other}", one.trim_end()), format!("{one}\u{feff}{other}")] {
@@ -240,7 +240,7 @@ async fn keys_of_files_put_together_all_verify() {
 
 /// Without a file of public keys they follow from the private ones.
 #[tokio::test]
-async fn the_private_key_before_still_verifies_and_no_longer_signs() {
+async fn previous_private_key_still_verifies_but_no_longer_signs() {
     let directory = TempDir::new().expect("a directory");
     let both = directory.path().join("priv");
     std::fs::write(&both, text("rsa.pem") + &text("other-rsa.pem")).expect("written");
@@ -253,7 +253,7 @@ async fn the_private_key_before_still_verifies_and_no_longer_signs() {
 }
 
 #[tokio::test]
-async fn files_that_make_no_sense_leave_the_keys_as_they_were() {
+async fn invalid_key_files_leave_the_loaded_keys_unchanged() {
     let member = Rotating::start();
     let token = member.tokens.issue("alice", 1).expect("signed");
     std::fs::write(member.directory.path().join("pub"), "half a file").expect("written");
@@ -265,7 +265,7 @@ async fn files_that_make_no_sense_leave_the_keys_as_they_were() {
 }
 
 #[tokio::test]
-async fn a_token_that_does_not_verify_makes_the_member_look_at_its_files_but_not_all_the_time() {
+async fn failed_verification_triggers_a_rate_limited_key_reload() {
     let member = Rotating::start();
     let theirs = tokens(Algorithm::RS256, "", "other-rsa.pem").issue("alice", 1).expect("signed");
     let changed = std::fs::read(data("other-rsa.pub.pem")).expect("readable");
@@ -276,7 +276,7 @@ async fn a_token_that_does_not_verify_makes_the_member_look_at_its_files_but_not
     assert_eq!(member.tokens.read(&theirs).await, None);
     let waited = std::time::Instant::now();
     while member.tokens.read(&theirs).await.is_none() {
-        assert!(waited.elapsed() < Duration::from_secs(20), "the files are looked at again");
+        assert!(waited.elapsed() < Duration::from_secs(20), "the key files are reloaded");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }

@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_same_password_under_the_same_hash_is_known() {
+    fn cache_hit_requires_same_password_and_same_hash() {
         let mut verified = PasswordCache::default();
         verified.remember("u", "hash", &password("secret"));
         assert!(verified.knows("u", "hash", &password("secret")));
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn users_remembered_are_bounded() {
+    fn password_cache_is_bounded() {
         let mut verified = PasswordCache::default();
         for number in 0..=USERS_MAX {
             verified.remember(&number.to_string(), "hash", &password("secret"));

@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_right_password_is_right_and_every_other_is_wrong() {
+    async fn only_the_correct_password_is_accepted() {
         let passwords = Passwords::new(COST);
         let hash = passwords.hash(password("secret")).await.expect("hashed");
         assert!(hash.starts_with("$2a$04$"), "{hash}");
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hash_that_go_wrote_is_understood() {
+    async fn hash_from_go_bcrypt_is_accepted() {
         // golang.org/x/crypto/bcrypt's own test vector.
         let hash = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga";
         let passwords = Passwords::new(COST);
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_has_no_password() {
+    async fn missing_or_invalid_hash_accepts_no_password() {
         let passwords = Passwords::new(COST);
         for text in ["", "secret", "\0"] {
             assert_eq!(passwords.is_right("nobody", None, password(text)).await, Ok(false));
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn another_hash_makes_the_old_password_wrong_at_once() {
+    async fn changed_hash_invalidates_the_old_password_immediately() {
         let passwords = Passwords::new(COST);
         let old = passwords.hash(password("old")).await.expect("hashed");
         assert_eq!(passwords.is_right("u", Some(&old), password("old")).await, Ok(true));
@@ -200,11 +200,11 @@ mod tests {
         let permits = u32::try_from(passwords.places.available_permits()).expect("few");
         let _all = passwords.places.clone().acquire_many_owned(permits).await.expect("open");
         let unknown = passwords.is_right("u", None, password("wrong"));
-        assert!(futures::FutureExt::now_or_never(unknown).is_none(), "waits for a place to hash");
+        assert!(futures::FutureExt::now_or_never(unknown).is_none(), "waits for a hashing slot");
     }
 
     #[tokio::test]
-    async fn a_password_that_was_right_is_recognized_without_hashing() {
+    async fn cached_password_is_accepted_without_hashing() {
         let passwords = Passwords::new(10);
         let hash = passwords.hash(password("secret")).await.expect("hashed");
         assert_eq!(passwords.is_right("u", Some(&hash), password("secret")).await, Ok(true));
@@ -216,11 +216,11 @@ mod tests {
             .await;
         assert_eq!(passwords.is_right("u", Some(&hash), password("secret")).await, Ok(true));
         let wrong = passwords.is_right("u", Some(&hash), password("wrong"));
-        assert!(futures::future::FutureExt::now_or_never(wrong).is_none(), "waits for a place");
+        assert!(futures::future::FutureExt::now_or_never(wrong).is_none(), "waits for a hashing slot");
     }
 
     #[tokio::test]
-    async fn those_who_wait_are_bounded_and_those_who_go_away_are_forgotten() {
+    async fn hashing_queue_is_bounded_and_drops_cancelled_requests() {
         let passwords = Arc::new(Passwords::new(COST));
         let permits = u32::try_from(passwords.places.available_permits()).expect("few");
         let all = passwords.places.clone().acquire_many_owned(permits).await.expect("open");
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_password_that_would_be_cut_short_is_refused_in_gos_words() {
+    async fn too_long_password_is_rejected_with_gos_error_text() {
         let passwords = Passwords::new(COST);
         let long = passwords.hash(password(&"x".repeat(73))).await;
         assert_eq!(long, Err(Error::Unknown(TOO_LONG.to_owned())));

@@ -48,7 +48,7 @@ async fn write_size(token: &Token, size: usize) {
     let mut pause = PAUSE_MIN;
     while let Err(error) = write().await {
         if pause == PAUSE_MAX {
-            tracing::warn!(error, "cannot make the discovery token yet");
+            tracing::warn!(error, "cannot create the discovery token yet");
         }
         sleep(pause).await;
         pause = (2 * pause).min(PAUSE_MAX);

@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_several_addresses_the_one_towards_the_gateway_is_taken() {
+    fn address_on_the_route_to_the_gateway_is_preferred() {
         let leaf = |address| format!("  |-- {address}\n     /32 host LOCAL\n");
         let trie = ["10.0.0.7", "127.0.0.1", "172.17.0.2"].map(leaf).concat()
             + "  |-- 172.17.0.0\n     /16 link UNICAST\n";
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_of_the_link_is_no_address_for_peers() {
+    fn link_local_address_is_not_used_for_peers() {
         let table = "fe800000000000000000000000000001 02 40 20 80 eth0\n\
                      fd000000000000000000000000000005 02 40 00 80 eth0\n";
         assert_eq!(version_6(table).unwrap().to_string(), "fd00::5");

@@ -25,13 +25,13 @@ fn urls_are_expanded_and_passwords_are_not() {
 }
 
 #[test]
-fn a_variable_without_a_value_is_named() {
+fn unset_variable_is_named_in_the_error() {
     let line = prepared(Entry::Boot, "--listen-peer-urls=http://$MYIP:1", "MYIP=").unwrap_err();
     assert!(line.contains("the variable MYIP is not set"), "{line}");
 }
 
 #[test]
-fn a_pod_of_deis_gets_its_name_ports_and_token() {
+fn deis_pod_gets_its_name_ports_and_token() {
     let expected = [
         "--quorum-loss-policy=manual",
         "ETCD_ADVERTISE_CLIENT_URLS=http://10.0.0.5:4100",
@@ -46,13 +46,13 @@ fn a_pod_of_deis_gets_its_name_ports_and_token() {
 }
 
 #[test]
-fn another_cluster_in_the_namespace_of_deis_keeps_its_settings() {
+fn another_cluster_in_the_deis_namespace_keeps_its_settings() {
     let words = prepared(Entry::Boot, "--kubernetes-statefulset=q", DEIS).unwrap();
     assert_eq!(words, ["--kubernetes-statefulset=q", "ETCD_NAME=deis1"]);
 }
 
 #[test]
-fn a_pod_of_deis_with_wrong_variables_does_not_start_a_cluster_of_its_own() {
+fn deis_pod_with_invalid_variables_does_not_bootstrap_its_own_cluster() {
     for (variable, expected) in [
         ("DEIS_ETCD_DISCOVERY_SERVICE_HOST=", "create the Service deis-etcd-discovery"),
         ("DEIS_ETCD_CLUSTER_SIZE=five", "not a number of members"),
@@ -64,7 +64,7 @@ fn a_pod_of_deis_with_wrong_variables_does_not_start_a_cluster_of_its_own() {
 }
 
 #[test]
-fn the_discovery_pod_of_deis_listens_at_the_port_it_is_given() {
+fn deis_discovery_pod_listens_on_the_configured_port() {
     let variables =
         format!("{DEIS} DEIS_ETCD_CLIENT_PORT=9 ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2381");
     let words = prepared(Entry::Discovery, "", &variables).unwrap();

@@ -47,7 +47,7 @@ impl Api {
     /// Outside a pod, or in one without a service account.
     pub fn in_cluster(variables: &Variables, account: Option<&Path>) -> Result<Self, String> {
         let host = variables.get("KUBERNETES_SERVICE_HOST");
-        let host = host.ok_or("KUBERNETES_SERVICE_HOST is not set: this works in a pod only")?;
+        let host = host.ok_or("KUBERNETES_SERVICE_HOST is not set: this works only inside a pod")?;
         let port = variables.get("KUBERNETES_SERVICE_PORT").unwrap_or("443");
         let account = account.unwrap_or(Path::new(SERVICE_ACCOUNT)).to_owned();
         let namespace = match variables.get("POD_NAMESPACE") {
@@ -125,22 +125,22 @@ impl Api {
         body: &str,
     ) -> Result<Page, String> {
         let url = format!("{}{}{rest}", self.server, self.path(resource));
-        let url: Uri = url.parse().map_err(|_| format!("{url:?} is no URL"))?;
+        let url: Uri = url.parse().map_err(|_| format!("{url:?} is not a valid URL"))?;
         let account = self.account.clone();
         let opened = tokio::task::spawn_blocking(move || credentials(&account)).await;
         let (client, headers) = opened.map_err(|error| error.to_string())??;
         let sent = timeout(ANSWER_MAX, client.send(method, &url, headers, body)).await;
         let sent = sent.unwrap_or_else(|_| Err("timed out".to_owned()));
-        sent.map_err(|error| format!("Kubernetes at {} does not answer ({error})", self.server))
+        sent.map_err(|error| format!("Kubernetes at {} is unreachable ({error})", self.server))
     }
 
     fn decode<T: DeserializeOwned>(&self, page: &Page) -> Result<T, String> {
         let server = &self.server;
         if page.status.is_success() {
             return serde_json::from_slice(&page.body)
-                .map_err(|error| format!("Kubernetes at {server} gives an odd answer: {error}"));
+                .map_err(|error| format!("Kubernetes at {server} returned an invalid response: {error}"));
         }
-        let mut line = format!("Kubernetes at {server} answers {}", page.status);
+        let mut line = format!("Kubernetes at {server} returned {}", page.status);
         if let Some(message) = status(page)["message"].as_str() {
             line += &format!(": {}", message.replace('\n', " "));
         }
@@ -160,7 +160,7 @@ fn status(page: &Page) -> Value {
 /// changes.
 fn credentials(account: &Path) -> Result<(WebClient, HeaderMap), String> {
     let bearer = HeaderValue::try_from(format!("Bearer {}", read(account, "token")?));
-    let mut bearer = bearer.map_err(|_| format!("{}/token holds no token", account.display()))?;
+    let mut bearer = bearer.map_err(|_| format!("{}/token does not contain a valid token", account.display()))?;
     bearer.set_sensitive(true);
     let files = ClientFiles { ca: Some(account.join("ca.crt")), ..ClientFiles::default() };
     let client = WebClient::new(files, None).map_err(|error| format!("{error:#}"))?;

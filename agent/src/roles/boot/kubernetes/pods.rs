@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_pod_that_serves_and_stays_is_ready() {
+    fn pod_is_ready_only_if_serving_and_not_terminating() {
         for (phase, ready, deleted, expected) in [
             ("Running", "True", None, (true, false)),
             ("Running", "Unknown", None, (false, false)),

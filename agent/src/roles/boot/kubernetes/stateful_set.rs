@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_set_that_is_stopped_or_deleted_sends_nobody_away() {
+    fn stopped_or_deleted_stateful_set_removes_no_members() {
         assert_eq!(desired(json!({"replicas": 0}), None), None);
         assert_eq!(desired(json!({"replicas": 3000}), None), None);
         assert_eq!(desired(json!({"replicas": 3}), Some("2026-01-01T00:00:00Z")), None);

@@ -115,13 +115,13 @@ impl Workload {
         has_witness: bool,
     ) -> Result<Vec<FoundingMember>, String> {
         let mut names =
-            observed.desired_names().ok_or("the StatefulSet does not ask for 1 to 99 replicas")?;
+            observed.desired_names().ok_or("the StatefulSet must have 1 to 99 replicas")?;
         if names.len() > 1 && !observed.set.iter().all(StatefulSet::starts_in_parallel) {
             // The other pods start only once the first is ready, so it bootstraps alone. Without a witness
             // it cannot tell a first start from a lost disk.
             if !has_witness {
                 return Err(
-                    "founding needs --witness, or podManagementPolicy: Parallel in the StatefulSet"
+                    "bootstrap needs --witness, or podManagementPolicy: Parallel in the StatefulSet"
                         .to_owned(),
                 );
             }
@@ -146,12 +146,12 @@ impl Workload {
         let sibling = |url: &Url| {
             let host = if url.host().parse::<IpAddr>().is_ok() {
                 let address = observed.pod(name).and_then(|pod| pod.status.pod_ip.as_deref());
-                as_host(address.ok_or_else(|| format!("waits for pod {name} to get an address"))?)
+                as_host(address.ok_or_else(|| format!("waiting for pod {name} to get an IP address"))?)
             } else if url.host().contains(&self.own.name) {
                 url.host().replacen(&self.own.name, name, 1)
             } else {
                 return Err(format!(
-                    "{url} has neither the pod's name nor its address: give --initial-cluster"
+                    "{url} contains neither the pod's name nor its IP address: set --initial-cluster"
                 ));
             };
             Url::parse(&url.as_str().replacen(
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn siblings_have_our_urls_with_their_name_or_address() {
+    fn other_pods_get_this_pods_urls_with_their_own_name_or_address() {
         let founders = |own| workload(own)?.founders(&observed("Parallel"), false);
         for (own, other) in [
             ("q-0=https://q-0.q-0s.svc:1", "q-1=https://q-1.q-0s.svc:1"),
@@ -207,8 +207,8 @@ mod tests {
             assert_eq!(founders(own), Ok(members(&format!("{own},{other}"))));
         }
         for (own, expected) in [
-            ("q-1=http://[fd00::2]:1", "waits for pod q-0"),
-            ("q-0=http://localhost:1", "give --initial-cluster"),
+            ("q-1=http://[fd00::2]:1", "waiting for pod q-0"),
+            ("q-0=http://localhost:1", "set --initial-cluster"),
             ("default=http://q-0:1", "such as q-0"),
         ] {
             assert!(founders(own).unwrap_err().contains(expected), "{own}");
@@ -216,14 +216,14 @@ mod tests {
     }
 
     #[test]
-    fn the_first_pod_founds_alone_only_with_a_witness() {
+    fn first_pod_bootstraps_alone_only_with_a_witness() {
         let (second, ordered) = (workload("q-1=http://q-1:1").unwrap(), observed("OrderedReady"));
         assert_eq!(second.founders(&ordered, true), Ok(members("q-0=http://q-0:1")));
         assert!(second.founders(&ordered, false).is_err());
     }
 
     #[test]
-    fn a_list_without_the_own_pod_proves_nobody_gone() {
+    fn pod_list_without_this_pod_does_not_prove_any_pod_deleted() {
         let existing = |own| workload(own).unwrap().facts(&observed("")).existing_names;
         assert_eq!(existing("q-0=http://q-0:1"), None);
         assert_eq!(existing("q-1=http://q-1:1"), Some(["q-1".to_owned()].into()));

@@ -25,7 +25,7 @@ impl ConfigMapWitness {
             && matches!(object["data"], Value::Null | Value::Object(_))
         {
             true => Ok(object),
-            false => Err(format!("Kubernetes at {} answers with no ConfigMap", self.api.server())),
+            false => Err(format!("Kubernetes at {} did not return a ConfigMap", self.api.server())),
         }
     }
 }

@@ -70,7 +70,7 @@ fn read(path: &Path) -> io::Result<Option<String>> {
         Ok(text) => Ok(Some(text).filter(|text| !text.trim().is_empty())),
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
         Err(_) if directory(path).is_dir() && !path.is_symlink() => Ok(None),
-        Err(_) => Err(io::Error::other("its directory is not there; mount the shared volume")),
+        Err(_) => Err(io::Error::other("the directory does not exist; mount the shared volume")),
     }
 }
 
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn of_writers_that_saw_the_same_one_wins() {
+    async fn only_one_concurrent_compare_and_swap_succeeds() {
         let volume = tempfile::tempdir().unwrap();
         let open = || FileWitness::new(&volume.path().join("formed"));
         for round in 0..3 {
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_cannot_be_read_is_not_absent() {
+    async fn unreadable_file_is_an_error_not_absent() {
         let volume = tempfile::tempdir().unwrap();
         let unmounted = FileWitness::new(&volume.path().join("shared/formed"));
         assert!(unmounted.read().await.unwrap_err().contains("mount the shared volume"));
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_file_that_a_person_has_emptied_is_absent() {
+    async fn emptied_file_counts_as_absent() {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, "\u{feff}\r\n").unwrap();
         assert_eq!(FileWitness::new(file.path()).read().await.unwrap().text, None);

@@ -16,8 +16,8 @@ pub struct Entry {
 /// The error for a token whose initial members have all registered, without this member.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error(
-    "the cluster of {place} is complete with {members}: to join it, start this member with \
-     --join-seeds={} and --initial-cluster-state=existing; for a new cluster take a new token",
+    "the cluster at {place} already has all its initial members ({members}): to join it, start this member \
+     with --join-seeds={} and --initial-cluster-state=existing; for a new cluster, use a new token",
     .seeds.join(",")
 )]
 pub struct CompleteCluster {
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_ones_found_the_cluster() {
+    fn first_registrations_become_the_initial_members() {
         let texts = vec!["a=http://a:1".to_owned(), "b=http://b:1".to_owned()];
         for (ids, own, expected) in [
             (&[][..], "a", Standing::Free { missing: 2 }),
@@ -101,10 +101,10 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_too_late_is_told_whose_cluster_it_is() {
+    fn late_member_gets_an_error_that_lists_the_initial_members() {
         let texts = ["a=http://a:1,a=http://a:2", "b=http://b:1"].map(str::to_owned);
         let line = CompleteCluster::new("http://x/t", &texts).to_string();
-        assert!(line.contains("complete with a=http://a:1,a=http://a:2,b=http://b:1"), "{line}");
+        assert!(line.contains("initial members (a=http://a:1,a=http://a:2,b=http://b:1"), "{line}");
         assert!(line.contains("--join-seeds=http://a:1,http://a:2,http://b:1 "), "{line}");
     }
 }

@@ -53,7 +53,7 @@ async fn find(registry: &Registry, own: Option<&Own>) -> anyhow::Result<Vec<Foun
             (Standing::Free { missing } | Standing::Early { missing }, _) => {
                 registry
                     .progress
-                    .waits(format!("waits for {missing} of {size} members of {place}"));
+                    .waits(format!("waiting for {missing} of {size} members at {place}"));
                 sleep(PAUSE).await;
             }
             (Standing::Closed(texts), Some(_)) => {
@@ -86,7 +86,7 @@ async fn credentials(keys: &DiscoveryKeys) -> anyhow::Result<Credentials> {
         }
     }
     let error = last.map(|error| error.to_string()).unwrap_or_default();
-    anyhow::bail!("--discovery-user: no token from --discovery-endpoints: {error}")
+    anyhow::bail!("--discovery-user: cannot authenticate to --discovery-endpoints: {error}")
 }
 
 struct Registry {
@@ -106,8 +106,7 @@ impl Registry {
         let found: RangeResponse = self.ask(Method::Range, &request).await?;
         let Some(size) = found.kvs.first() else {
             anyhow::bail!(
-                "--discovery-token: nobody knows {:?}: write the number of members first \
-                 (etcdctl put {place} 3)",
+                "--discovery-token: unknown token {:?}: write the cluster size first (etcdctl put {place} 3)",
                 self.keys.token
             );
         };
@@ -152,8 +151,8 @@ impl Registry {
         let outcome: TxnResponse = self.ask(Method::Txn, &txn).await?;
         if !outcome.succeeded && !own.may_resume {
             anyhow::bail!(
-                "this member has registered with token {:?} before, and its data directory has no data: it \
-                 may have lost them; add it anew (etcdctl member remove, member add), or take a new token \
+                "this member has registered with token {:?} before, but its data directory is empty, so it \
+                 may have lost its data; replace it (etcdctl member remove, member add), or use a new token \
                  for a new cluster",
                 self.keys.token
             );
@@ -179,10 +178,10 @@ impl Registry {
                         anyhow::bail!("--discovery-endpoints: {endpoint}: {error}")
                     }
                     Ok(Err(error)) => reason = error.to_string(),
-                    Err(_) => reason = format!("{endpoint} does not answer"),
+                    Err(_) => reason = format!("{endpoint} timed out"),
                 }
             }
-            self.progress.waits(format!("none of --discovery-endpoints answers: {reason}"));
+            self.progress.waits(format!("none of --discovery-endpoints is reachable: {reason}"));
             sleep(PAUSE).await;
         }
     }

@@ -74,7 +74,7 @@ pub async fn find_founders(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> a
     if applies && !has_data(config)? {
         discover(config, lifecycle).await?;
         let names: Vec<&str> = config.founding_members.iter().map(|it| it.name.as_str()).collect();
-        tracing::info!(members = names.join(","), "found the founders of the cluster");
+        tracing::info!(members = names.join(","), "discovered the initial members");
     }
     Ok(())
 }
@@ -149,12 +149,12 @@ fn members(texts: &[String], place: &str) -> anyhow::Result<Vec<FoundingMember>>
     for text in texts {
         let read = FoundingMember::parse_list(text);
         let read =
-            read.map_err(|error| anyhow::anyhow!("a member registered at {place}: {error}"))?;
+            read.map_err(|error| anyhow::anyhow!("invalid member registration at {place}: {error}"))?;
         for member in read {
             if let Some(other) = members.iter().find(|other| other.name == member.name) {
                 anyhow::bail!(
-                    "two members registered at {place} are called {}, with {} and {}: take a new token, \
-                     and give each its own --name",
+                    "two members registered at {place} are named {}, with {} and {}: use a new token, and \
+                     give each member its own --name",
                     member.name,
                     join(&other.peer_urls),
                     join(&member.peer_urls)
@@ -176,9 +176,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_has_registered_becomes_the_initial_cluster() {
+    fn registrations_become_the_initial_cluster() {
         let texts = ["b=http://b:1,b=http://b:2", "a=http://a:1"].map(str::to_owned);
-        let found = members(&texts, "x").expect("they are right");
+        let found = members(&texts, "x").expect("valid registrations");
         let shown: Vec<String> = found
             .iter()
             .map(|member| format!("{} {}", member.name, join(&member.peer_urls)))
@@ -186,7 +186,7 @@ mod tests {
         assert_eq!(shown, ["a http://a:1", "b http://b:1,http://b:2"]);
         let twice = ["a=http://a:1", "a=http://b:1"].map(str::to_owned);
         let error = members(&twice, "x").unwrap_err().to_string();
-        assert!(error.contains("are called a, with http://a:1 and http://b:1"), "{error}");
+        assert!(error.contains("are named a, with http://a:1 and http://b:1"), "{error}");
         assert!(members(&["a".to_owned()], "x").is_err());
     }
 }

@@ -69,12 +69,12 @@ fn check(found: &[FoundingMember], config: &Config, domain: &str) -> anyhow::Res
     match found.iter().filter(|member| member.name == config.name).count() {
         1 => Ok(()),
         0 => anyhow::bail!(
-            "--discovery-srv: no record of {domain} is the address of this member, \
+            "--discovery-srv: no SRV record of {domain} matches this member's \
              --initial-advertise-peer-urls={}",
             super::join(&config.urls.advertise_peer)
         ),
         _ => anyhow::bail!(
-            "--discovery-srv: {domain} has several records for the address of this member: keep one"
+            "--discovery-srv: {domain} has several SRV records for this member's address: keep only one"
         ),
     }
 }

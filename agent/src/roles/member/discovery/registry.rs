@@ -32,7 +32,7 @@ pub async fn founders(
         match (judge(size, entries, own.map_or("", |own| &own.id)), own) {
             (Standing::Free { .. }, Some(own)) => registry.register(own).await?,
             (Standing::Free { missing } | Standing::Early { missing }, _) => {
-                progress.waits(format!("waits for {missing} of {size} members at {url}"));
+                progress.waits(format!("waiting for {missing} of {size} members at {url}"));
                 registry.wait(index + 1).await;
             }
             (Standing::Closed(texts), Some(_)) => {
@@ -87,8 +87,8 @@ impl Registry<'_> {
             // The key may be from our own request, whose response was lost; the next read shows that.
             KEY_EXISTS if own.may_resume => Ok(()),
             KEY_EXISTS => anyhow::bail!(
-                "this member has registered at {} before, and its data directory has no data: it may have \
-                 lost them; add it anew (etcdctl member remove, member add), or take a new token for a new \
+                "this member has registered at {} before, but its data directory is empty, so it may have \
+                 lost its data; replace it (etcdctl member remove, member add), or use a new token for a new \
                  cluster",
                 self.url
             ),

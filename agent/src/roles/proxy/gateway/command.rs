@@ -52,20 +52,17 @@ enum Verb {
 struct Flags {
     #[command(flatten)]
     ends: Ends,
-    /// How long a member that has failed is left alone
+    /// How long to skip a failed member before retrying it
     #[arg(long, value_name = "duration", default_value = "1m0s", value_parser = read_duration)]
     retry_delay: Duration,
-    /// Authorities of the members that are found; only matters with --discovery-srv
+    /// CA certificates that verify the discovered members; used only with --discovery-srv
     #[arg(long, value_name = "path", default_value = "", hide_default_value = true)]
     trusted_ca_file: String,
 }
 
-const AFTER: &str = "\
-It passes on bytes and looks at none: TLS is between clients and members, whose certificates must have
-the gateway's name.
-
-  quorate gateway start --endpoints=10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
-  etcdctl --endpoints=127.0.0.1:23790 get greeting";
+const AFTER: &str = "The gateway forwards bytes without inspecting them. TLS is between clients and members, so \
+ member\ncertificates need the gateway's name as a SAN.\n\n  quorate gateway start \
+ --endpoints=10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379\n  etcdctl --endpoints=127.0.0.1:23790 get greeting";
 
 /// The clap definition, used to generate documentation.
 #[cfg(test)]
@@ -106,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn the_flags_are_etcds_with_its_defaults() {
+    fn flags_and_defaults_match_etcd() {
         definition().debug_assert();
         let options = started("start");
         assert_eq!(options.listen, "127.0.0.1:23790");
@@ -121,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_gets_one_line() {
+    fn each_usage_error_is_one_line() {
         for (line, expected) in [
             ("start --endpoints=foo", "flag --endpoints: expected host:port or a URL, not \"foo\""),
             ("start --endpoints=", "flag --endpoints: expected at least one member"),
@@ -136,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_word_it_says_what_there_is() {
+    fn help_is_printed_without_arguments() {
         for line in ["", "--help", "start --help", "start -h"] {
             let Ok(Parsed::Help(text)) = parsed(line) else { panic!("{line}") };
             assert!(text.contains("Usage: quorate gateway"), "{text}");

@@ -49,7 +49,7 @@ async fn refuse_itself(listener: &TcpListener, endpoints: &[String]) -> anyhow::
             address.port() == own.port() && (address.ip() == own.ip() || is_here)
         });
         if is_own {
-            bail!("--endpoints: {endpoint} is where this gateway listens itself: name the members");
+            bail!("--endpoints: {endpoint} is this gateway's own listen address: list the members instead");
         }
     }
     Ok(())

@@ -113,7 +113,7 @@ pub struct ListenerTls {
 #[command(
     name = PROGRAM,
     bin_name = PROGRAM,
-    about = "Passes calls on to the members of a cluster; the same watches and reads are made once.",
+    about = "Forwards gRPC requests to the members of a cluster, and coalesces identical watches and reads.",
     disable_version_flag = true,
     disable_help_subcommand = true,
     args_override_self = true,
@@ -332,9 +332,9 @@ fn directory(prefix: String, ttl_s: u32) -> Result<Option<Directory>, ConfigErro
     match (prefix.is_empty(), ttl_s) {
         (true, 0) => Ok(None),
         (false, 1..) => Ok(Some(Directory { prefix, ttl_s })),
-        (false, 0) => Err(invalid("resolver-ttl", "at least 1 with --resolver-prefix".to_owned())),
+        (false, 0) => Err(invalid("resolver-ttl", "must be at least 1 with --resolver-prefix".to_owned())),
         (true, _) => {
-            Err(invalid("resolver-prefix", "it belongs to --resolver-ttl: give both".to_owned()))
+            Err(invalid("resolver-prefix", "required with --resolver-ttl: set both".to_owned()))
         }
     }
 }
@@ -351,7 +351,7 @@ fn pair(
     match (cert, key) {
         (Some(cert), Some(key)) => Ok(Some((cert, key))),
         (None, None) => Ok(None),
-        _ => Err(invalid(cert_flag, format!("it belongs to --{key_flag}: give both"))),
+        _ => Err(invalid(cert_flag, format!("must be used with --{key_flag}: set both"))),
     }
 }
 
@@ -364,14 +364,14 @@ mod tests {
     }
 
     #[test]
-    fn the_flags_are_etcds_with_its_defaults() {
+    fn flags_and_defaults_match_etcd() {
         definition().debug_assert();
-        let Ok(Parsed::Start(options)) = parsed("start") else { panic!("it is right") };
+        let Ok(Parsed::Start(options)) = parsed("start") else { panic!("the flags are valid") };
         assert_eq!(options.listen, "127.0.0.1:23790");
         assert_eq!(options.endpoints, ["127.0.0.1:2379"]);
         assert!(options.tls.is_none() && !options.speaks_tls);
         let line = "start --endpoints=https://a:1,b:2 --cacert /ca --cert-file /c --key-file /k";
-        let Ok(Parsed::Start(options)) = parsed(line) else { panic!("it is right") };
+        let Ok(Parsed::Start(options)) = parsed(line) else { panic!("the flags are valid") };
         assert_eq!(options.endpoints, ["https://a:1", "b:2"]);
         assert!(options.speaks_tls && options.tls.is_some());
     }
@@ -380,13 +380,13 @@ mod tests {
     fn zero_disables_pings_and_limits_and_an_empty_path_is_none() {
         let line = "start --grpc-keepalive-timeout=0 --dial-keepalive-time=0 --max-send-bytes=0 \
                     --max-concurrent-streams=0 --trusted-ca-file= --listen-cipher-suites=";
-        let Ok(Parsed::Start(options)) = parsed(line) else { panic!("it is right") };
+        let Ok(Parsed::Start(options)) = parsed(line) else { panic!("the flags are valid") };
         assert_eq!((options.http2.keepalive_interval, options.http2.streams_max), (None, u32::MAX));
         assert_eq!((options.dial_keepalive.interval, options.send_bytes_max), (None, None));
     }
 
     #[test]
-    fn each_mistake_gets_one_line() {
+    fn each_usage_error_is_one_line() {
         for (line, expected) in [
             ("start --endpoints=foo", "flag --endpoints: expected host:port or a URL, not \"foo\""),
             (
@@ -405,14 +405,14 @@ mod tests {
                 "start --metrics-addr=https://a:1",
                 "flag --metrics-addr: https:// needs --cert-file and --key-file, or --auto-tls",
             ),
-            ("start --cert=/c", "flag --cert: it belongs to --key: give both"),
+            ("start --cert=/c", "flag --cert: must be used with --key: set both"),
             (
                 "start --resolver-prefix=/a",
-                "flag --resolver-ttl: at least 1 with --resolver-prefix",
+                "flag --resolver-ttl: must be at least 1 with --resolver-prefix",
             ),
             (
                 "start --resolver-ttl=5",
-                "flag --resolver-prefix: it belongs to --resolver-ttl: give both",
+                "flag --resolver-prefix: required with --resolver-ttl: set both",
             ),
         ] {
             assert_eq!(parsed(line).unwrap_err().to_string(), expected, "{line}");

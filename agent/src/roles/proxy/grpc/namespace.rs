@@ -195,7 +195,7 @@ fn end<B>(messages: &Messages<B>) -> Option<Failure> {
     match Status::from_header_map(&messages.trailers) {
         Some(status) if status.code() == Code::Ok => None,
         Some(status) => Some(Failure::new(status.code(), status.message().to_owned())),
-        None => Some(Failure::new(Code::Unavailable, "the member went away in its answer")),
+        None => Some(Failure::new(Code::Unavailable, "lost the connection to the member during its response")),
     }
 }
 
@@ -393,7 +393,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_range_ends_with_the_namespace() {
+    fn range_is_limited_to_the_namespace() {
         for (prefix, key, end, expected) in [
             ("/n/", "a", "", ("/n/a", "")),
             ("/n/", "a", "b", ("/n/a", "/n/b")),
@@ -415,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_tells_of_the_keys_of_the_namespace_alone() {
+    fn lease_lists_only_keys_in_the_namespace() {
         let keys = ["/n/a", "/m/b", "/n/"].map(Bytes::from).to_vec();
         let mut answer = LeaseTimeToLiveResponse { keys, ..LeaseTimeToLiveResponse::default() };
         answer.rewrite(&Namespace::new("/n/").expect("a prefix"));

@@ -55,7 +55,7 @@ impl RevisionFloor {
             }
         }
         self.0.fetch_max(reply.revision().unwrap_or(0), Ordering::AcqRel);
-        reply.answer().expect("nobody else has this reply")
+        reply.answer().expect("the reply is not shared")
     }
 }
 

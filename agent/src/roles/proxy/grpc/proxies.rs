@@ -125,7 +125,7 @@ impl Proxies {
             if std::mem::take(&mut is_noted) {
                 tracing::warn!(
                     reason = %failure.text,
-                    "other proxies cannot be told of this one; trying again"
+                    "cannot register this proxy under --resolver-prefix; retrying"
                 );
             }
             sleep(RETRY_PAUSE).await;
@@ -159,7 +159,7 @@ impl Proxies {
             let renewed: LeaseKeepAliveResponse =
                 self.say("/etcdserverpb.Lease/LeaseKeepAlive", &renew).await?;
             if renewed.ttl <= 0 {
-                return Err(Failure::new(tonic::Code::NotFound, "its lease has ended"));
+                return Err(Failure::new(tonic::Code::NotFound, "the registration's lease has expired"));
             }
         }
     }

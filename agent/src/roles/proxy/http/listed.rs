@@ -102,13 +102,13 @@ impl Listed {
             }
         };
         if !page.status.is_success() {
-            return Err(format!("{url} answers {}", page.status));
+            return Err(format!("{url} returned {}", page.status));
         }
         let members: Vec<Member> =
             serde_json::from_slice(&page.body).map_err(|error| format!("{url}: {error}"))?;
         match members.iter().any(|member| !member.client_urls.is_empty()) {
             true => Ok(members),
-            false => Err(format!("{url} knows no member that serves clients")),
+            false => Err(format!("{url} lists no member with a client URL")),
         }
     }
 }

@@ -131,11 +131,11 @@ impl Proxy {
         }
         let reached = urls.iter().filter_map(|url| {
             let upstream = Upstream::new(url, &self.security, false);
-            upstream.inspect_err(|error| tracing::warn!(url, error, "cannot be a member")).ok()
+            upstream.inspect_err(|error| tracing::warn!(url, error, "ignoring an unusable member URL")).ok()
         });
         let members = Members::new(reached.collect::<Vec<_>>(), self.settings.failure_wait);
         *self.members.lock() = members;
-        tracing::info!(endpoints = urls.join(","), "knows the members");
+        tracing::info!(endpoints = urls.join(","), "updated the member list");
         *self.urls.lock() = urls;
     }
 }
@@ -156,7 +156,7 @@ impl Service for Front {
         let only_reads = proxy.settings.mode == ProxyMode::ReadOnly;
         if is_call(&request) {
             return match only_reads && !READS.contains(&request.uri().path()) {
-                true => status::failure(Code::Unimplemented, "this proxy only reads"),
+                true => status::failure(Code::Unimplemented, "this proxy is read-only"),
                 false => forward::call(&members, request.map(RequestBody::Network)).await,
             };
         }
@@ -165,7 +165,7 @@ impl Service for Front {
             return Response::new(Answer::Full(body.into()));
         }
         if only_reads && request.method() != Method::GET {
-            return forward::refusal(StatusCode::NOT_IMPLEMENTED, "this proxy only reads");
+            return forward::refusal(StatusCode::NOT_IMPLEMENTED, "this proxy is read-only");
         }
         forward::fetch(&members, request).await
     }

@@ -90,7 +90,7 @@ impl Calls {
             .handshake(stream.clone())
             .await?;
         let state = Arc::<State>::default();
-        let pings = connection.ping_pong().expect("nobody has taken them");
+        let pings = connection.ping_pong().expect("the ping handle is taken only once");
         tokio::spawn(drive(stream, connection, pings, keepalive, state.clone()));
         Ok(Self { requests, state, masking: Masking::Unneeded })
     }
@@ -273,7 +273,7 @@ mod tests {
             tokio::spawn(async move {
                 let (mut body, mut heard) = (request.into_body(), Vec::new());
                 while let Some(data) = body.data().await {
-                    heard.extend_from_slice(&data.expect("it comes"));
+                    heard.extend_from_slice(&data.expect("request data"));
                 }
                 let mut answer = respond.send_response(Response::new(()), false).expect("open");
                 answer.send_data(heard.into(), true).expect("open");
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn all_that_a_client_says_arrives_with_its_end_whenever_it_says_it() {
+    async fn request_body_and_its_end_are_forwarded_regardless_of_timing() {
         let (near, far) = tokio::io::duplex(64 << 10);
         tokio::spawn(echo(far));
         let calls = Calls::open(near, KeepAlive::default()).await.expect("HTTP/2");
@@ -290,7 +290,7 @@ mod tests {
             let (sender, body) = mpsc::channel(4);
             let say = |count: usize| {
                 for _ in 0..count {
-                    sender.try_send(Bytes::from_static(b"word ")).expect("there is room");
+                    sender.try_send(Bytes::from_static(b"word ")).expect("the channel has capacity");
                 }
             };
             say(before);
@@ -301,7 +301,7 @@ mod tests {
             drop(sender);
             let answer = timeout(LIMIT, answer).await.expect("in time").expect("no panic");
             let Ok(answer) = answer else { panic!("{before} and {after}: no answer") };
-            let heard = answer.into_body().collect().await.expect("all of it").to_bytes();
+            let heard = answer.into_body().collect().await.expect("the whole body").to_bytes();
             assert_eq!(heard, "word ".repeat(before + after), "{before} and {after}");
         }
     }

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_without_a_token_gets_one_that_is_never_valid() {
+    fn request_without_token_gets_an_invalid_placeholder_token() {
         let headers = masked(Masking::MarkerAndToken, RANGE, &[]);
         assert!(headers.contains_key(FORWARDED) && headers[AUTHORIZATION] == NO_CREDENTIALS);
         let headers = masked(Masking::MarkerAndToken, RANGE, &[("token", "a.1")]);
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_v2_request_with_the_content_type_of_a_call_is_masked_as_v2() {
+    fn v2_request_with_grpc_content_type_is_masked_as_v2() {
         let sent = [("token", "a.1"), ("authorization", " "), ("authorization", "b")];
         let headers = masked(Masking::Marker, "/v2/keys/a", &sent);
         assert_eq!(Vec::from_iter(headers.get_all(AUTHORIZATION)), [NO_CREDENTIALS]);

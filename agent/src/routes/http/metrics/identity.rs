@@ -43,11 +43,11 @@ fn label(
 
 fn identity(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let id = format!("{:x}", member.id());
-    label(e, "etcd_server_id", "Id of this member", ("server_id", &id))?;
-    let help = "etcd release whose behaviour this member has";
+    label(e, "etcd_server_id", "ID of this member", ("server_id", &id))?;
+    let help = "etcd version that this member is compatible with";
     label(e, "etcd_server_version", help, ("server_version", ETCD_VERSION))?;
     let own = env!("CARGO_PKG_VERSION");
-    label(e, "quorate_build", "Release of this member", ("version", own))?;
+    label(e, "quorate_build", "Quorate version of this member", ("version", own))?;
     match member.store.read(|store| store.cluster_version().map(str::to_owned)) {
         None => Ok(()),
         Some(version) => {
@@ -59,7 +59,7 @@ fn identity(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
 }
 
 fn feature_gates(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
-    let help = "Whether a feature gate of etcd is on";
+    let help = "Whether an etcd feature gate is enabled";
     let name = "etcd_server_feature_enabled";
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
     for gate in &member.metrics.feature_gates {
@@ -71,7 +71,7 @@ fn feature_gates(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::R
 }
 
 fn alarms(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
-    let help = "Alarms that are on, with the member that raised them";
+    let help = "Active alarms, by the member that raised them";
     let name = "etcd_debugging_server_alarms";
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
     for alarm in member.store.read(|store| store.alarms()) {

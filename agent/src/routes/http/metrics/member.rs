@@ -49,11 +49,11 @@ fn consensus(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Resul
     let status = member.node.status();
     let metrics = &member.metrics;
     let e = encoder;
-    gauge(e, "etcd_server_has_leader", "A leader is known", flag(status.leader.is_some()))?;
-    gauge(e, "etcd_server_is_leader", "This member leads", flag(status.is_leader))?;
-    gauge(e, "etcd_server_is_learner", "This member has no vote", flag(status.is_learner()))?;
+    gauge(e, "etcd_server_has_leader", "Whether a leader exists", flag(status.leader.is_some()))?;
+    gauge(e, "etcd_server_is_leader", "Whether this member is the leader", flag(status.is_leader))?;
+    gauge(e, "etcd_server_is_learner", "Whether this member is a learner", flag(status.is_learner()))?;
     let changes = metrics.leader_changes() as f64;
-    counter(e, "etcd_server_leader_changes_seen", "Changes of the leader seen", changes)?;
+    counter(e, "etcd_server_leader_changes_seen", "Leader changes seen", changes)?;
     // Gauges in spite of their names, as in etcd.
     let committed = status.committed_index as f64;
     gauge(e, "etcd_server_proposals_committed_total", "Last index committed", committed)?;
@@ -62,12 +62,12 @@ fn consensus(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Resul
     let pending = member.node.proposals_pending() as f64;
     gauge(e, "etcd_server_proposals_pending", "Proposals waiting for their outcome", pending)?;
     let stalls = member.node.disk_stalls() as f64;
-    let help = "Times leadership was given away because the disk of the log did not answer";
+    let help = "Leadership transfers caused by a stalled WAL disk";
     counter(e, "quorate_disk_stalls", help, stalls)?;
     gauge(e, WAITS, WAITS_HELP, member.node.waits().list().len() as f64)?;
     let receiving: u64 =
         member.node.peer_stats().iter().map(|stats| stats.snapshots_received.under_way).sum();
-    let help = "A snapshot is being received and taken over";
+    let help = "Whether a snapshot is being received or installed";
     let receiving = flag(receiving > 0);
     gauge(e, "etcd_server_snapshot_apply_in_progress_total", help, receiving)
 }
@@ -79,20 +79,20 @@ fn database(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     for name in ["etcd_mvcc_db_total_size_in_bytes", "etcd_debugging_mvcc_db_total_size_in_bytes"] {
         gauge(e, name, "Size of the database on disk", size)?;
     }
-    let help = "Bytes of all versions that compaction has left";
+    let help = "Size of all key versions that have not been compacted, in bytes";
     gauge(e, "etcd_mvcc_db_total_size_in_use_in_bytes", help, in_use as f64)?;
     let quota = member.quota.gauge();
-    gauge(e, "etcd_server_quota_backend_bytes", "Quota of bytes in use, -1 for none", quota)?;
+    gauge(e, "etcd_server_quota_backend_bytes", "Database quota in bytes, -1 for none", quota)?;
     let is_low = flag(member.quota.is_low(member.applied.bytes_in_use()));
-    gauge(e, "quorate_quota_low", "Little room is left before writes are refused", is_low)?;
+    gauge(e, "quorate_quota_low", "Whether the database is close to its quota", is_low)?;
     let reads = member.long_reads_under_way() as f64;
-    let help = "Reads that work through many rows or through the database now";
+    let help = "Large or disk-backed reads in progress";
     gauge(e, "etcd_mvcc_db_open_read_transactions", help, reads)?;
     let rows = member.node.backend().pending_rows() as f64;
     gauge(
         e,
         "quorate_database_pending_rows",
-        "Rows applied that the database has yet to take",
+        "Applied rows not yet written to the database",
         rows,
     )
 }
@@ -102,5 +102,5 @@ fn process(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let help = "Requests that took longer than --warning-unary-request-duration";
     counter(e, "quorate_slow_requests", help, slow)?;
     let dropped = logging::dropped_total() as f64;
-    counter(e, "quorate_log_lines_dropped", "Log lines whose output did not keep up", dropped)
+    counter(e, "quorate_log_lines_dropped", "Log lines dropped because the log output was too slow", dropped)
 }

@@ -34,7 +34,7 @@ fn encode(collectors: Vec<Box<dyn Collector>>, openmetrics: bool) -> String {
     }
     let mut page = String::new();
     prometheus_client::encoding::text::encode(&mut page, &registry)
-        .expect("a String takes everything");
+        .expect("writing to a String cannot fail");
     if openmetrics { page } else { text::prometheus(&page) }
 }
 

@@ -35,7 +35,7 @@ impl Collector for PeerCollector {
         }
         let mut family = encoder.encode_descriptor(
             "etcd_network_peer_round_trip_time_seconds",
-            "Seconds from a heartbeat to its answer; counted by the leader",
+            "Heartbeat round-trip time in seconds, measured by the leader",
             None,
             MetricType::Histogram,
         )?;
@@ -62,7 +62,7 @@ impl PeerCollector {
         let own = self.own.to_string();
         let mut family = encoder.encode_descriptor(
             "etcd_network_disconnected_peers",
-            "Connections with another member that ended",
+            "Peer connections that were closed",
             None,
             MetricType::Counter,
         )?;
@@ -110,7 +110,7 @@ impl PeerCollector {
             }
         }
         let name = format!("etcd_network_snapshot_{direction}_total_duration_seconds");
-        let help = "Seconds a snapshot took that arrived and was taken over";
+        let help = "Duration of successful snapshot transfers in seconds, including installation";
         let mut family = encoder.encode_descriptor(&name, help, None, MetricType::Histogram)?;
         for stats in &self.peers {
             let peer = stats.peer.to_string();
@@ -133,13 +133,13 @@ const COUNTERS: &[(&str, &str, &str, Value)] = &[
     }),
     (
         "etcd_network_peer_sent_failures",
-        "Messages to a peer that found no connection, and connections that broke while writing",
+        "Messages dropped for lack of a peer connection, and connections that failed while writing",
         "To",
         |stats| stats.send_failures,
     ),
     (
         "etcd_network_peer_received_failures",
-        "Connections with a peer that broke while reading",
+        "Peer connections that failed while reading",
         "From",
         |stats| stats.receive_failures,
     ),
@@ -149,7 +149,7 @@ type TransferValue = fn(&TransferStats) -> u64;
 
 /// End of the name, help and value.
 const TRANSFERS: [(&str, &str, TransferValue); 3] = [
-    ("success", "Snapshots that arrived and were taken over", |stats| stats.succeeded),
-    ("failures", "Snapshots that ended before", |stats| stats.failed),
-    ("inflights_total", "Snapshots under way", |stats| stats.under_way),
+    ("success", "Snapshots transferred and installed", |stats| stats.succeeded),
+    ("failures", "Snapshot transfers that failed", |stats| stats.failed),
+    ("inflights_total", "Snapshot transfers in progress", |stats| stats.under_way),
 ];

@@ -17,10 +17,10 @@ impl Collector for ProcessCollector {
         let encoder = &mut encoder;
         if let Some(stat) = Stat::read() {
             counter(encoder, "process_cpu_seconds", "User and system CPU time", stat.cpu_s)?;
-            gauge(encoder, "process_resident_memory_bytes", "Memory resident", stat.resident)?;
-            gauge(encoder, "process_virtual_memory_bytes", "Memory mapped", stat.mapped)?;
+            gauge(encoder, "process_resident_memory_bytes", "Resident memory in bytes", stat.resident)?;
+            gauge(encoder, "process_virtual_memory_bytes", "Virtual memory in bytes", stat.mapped)?;
             if let Some(start) = stat.start_s {
-                let help = "Start of the process since the epoch";
+                let help = "Process start as a Unix time in seconds";
                 gauge(encoder, "process_start_time_seconds", help, start)?;
             }
         }
@@ -32,7 +32,7 @@ impl Collector for ProcessCollector {
             gauge(encoder, "process_max_fds", "Limit of open file descriptors", limit)?;
             gauge(encoder, "os_fd_limit", "Limit of open file descriptors", limit)?;
         }
-        let help = "Limit of mapped memory; -1 when there is none";
+        let help = "Virtual memory limit in bytes; -1 for none";
         gauge(encoder, "process_virtual_memory_max_bytes", help, mapped_max())?;
         Ok(())
     }
@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_are_found_behind_a_strange_name() {
+    fn stat_is_parsed_when_the_process_name_contains_parentheses() {
         let stat = "7 (a) b) S 1 2 3 4 5 6 7 8 9 10 150 50 13 14 15 16 17 18 1000 4096 2 19";
         let stat = Stat::parse(stat, Some("cpu 1\nbtime 100\n")).expect("well formed");
         assert_eq!((stat.cpu_s, stat.mapped, stat.start_s), (2.0, 4096.0, Some(110.0)));

@@ -35,8 +35,8 @@ fn operations(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     for (name, help, value) in [
         ("put", "Keys written", &store.puts),
         ("delete", "Keys deleted", &store.deletes),
-        ("range", "Ranges answered", &store.ranges),
-        ("txn", "Transactions answered", &store.txns),
+        ("range", "Range requests served", &store.ranges),
+        ("txn", "Transactions served", &store.txns),
     ] {
         for family in ["etcd_mvcc", "etcd_debugging_mvcc"] {
             counter(e, &format!("{family}_{name}"), help, value.load(Relaxed) as f64)?;
@@ -66,12 +66,12 @@ fn leases(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     for (name, help, value) in [
         ("etcd_debugging_lease_granted", "Leases granted", counts.granted),
         ("etcd_debugging_lease_revoked", "Leases revoked", counts.revoked),
-        ("etcd_debugging_lease_renewed", "Keep-alives answered by this leader", counts.renewed),
-        ("etcd_debugging_server_lease_expired", "Leases found expired", counts.expired),
+        ("etcd_debugging_lease_renewed", "Lease renewals served by this leader", counts.renewed),
+        ("etcd_debugging_server_lease_expired", "Leases expired", counts.expired),
     ] {
         counter(e, name, help, value as f64)?;
     }
-    let help = "Seconds that leases were granted for";
+    let help = "TTL of granted leases in seconds";
     member.metrics.store.lease_ttls.describe(e, "etcd_debugging_lease_ttl_total", help)
 }
 

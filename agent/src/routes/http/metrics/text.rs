@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_counter_is_one_whatever_its_name() {
+    fn counter_without_total_suffix_is_typed_as_counter() {
         let page = "# HELP etcd_server_health_success Good.\n# TYPE etcd_server_health_success gauge\n\
                     etcd_server_health_success 2.0\n# EOF\n";
         let expected = "# HELP etcd_server_health_success Good.\n\
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn whole_numbers_have_no_point() {
+    fn whole_numbers_have_no_decimal_point() {
         assert_eq!(
             prometheus("a 1.0\nb{x=\"y\"} 0.0\nc 1.05\nd 10\n"),
             "a 1\nb{x=\"y\"} 0\nc 1.05\nd 10\n"
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_are_spelt_as_go_spells_them() {
+    fn bucket_bounds_are_formatted_as_in_go() {
         let page =
             "a_bucket{le=\"1.0\"} 1\na_bucket{le=\"+Inf\",x=\"1.0\",y=\"\"} 2\nb{x=\"1.0\"} 3\n";
         let expected =

@@ -15,7 +15,7 @@ impl Html {
 
     /// Adds text, within an element or within the quotes of an attribute.
     pub fn text(&mut self, text: impl Display) -> &mut Self {
-        write!(Escaped(&mut self.0), "{text}").expect("a String grows");
+        write!(Escaped(&mut self.0), "{text}").expect("writing to a String cannot fail");
         self
     }
 

@@ -12,18 +12,18 @@ pub type Kind = fn(&Sample) -> &Latency;
 
 /// The plots: title, description and selector.
 const KINDS: [(&str, &str, Kind); 3] = [
-    ("Writes", "puts, deletions, transactions that write", |sample| &sample.writes),
-    ("Reads", "ranges, transactions that only read", |sample| &sample.reads),
-    ("Syncs of the log", "what every write waits for", |sample| &sample.log_syncs),
+    ("Writes", "puts, deletes, write transactions", |sample| &sample.writes),
+    ("Reads", "ranges, read-only transactions", |sample| &sample.reads),
+    ("WAL fsyncs", "every write waits for one", |sample| &sample.log_syncs),
 ];
 
 /// A figure for each kind, below what the lines mean.
 pub fn section(page: &mut Html, samples: &[Sample]) {
-    page.markup("<section><h2>Latency at this member, last hour</h2><p class=\"soft\">");
+    page.markup("<section><h2>Latency on this member, last hour</h2><p class=\"soft\">");
     page.markup("<svg class=\"key\" viewBox=\"0 0 26 12\" aria-hidden=\"true\">");
     page.markup("<path class=\"median\" d=\"M2 6H24\"/></svg> median, ");
     page.markup("<svg class=\"key\" viewBox=\"0 0 26 12\" aria-hidden=\"true\">");
-    page.markup("<path class=\"p99\" d=\"M2 6H24\"/></svg> p99: 99 of 100 took no longer</p>");
+    page.markup("<path class=\"p99\" d=\"M2 6H24\"/></svg> p99 (99th percentile)</p>");
     page.markup("<div class=\"plots\">");
     for (name, meaning, kind) in KINDS {
         page.markup("<figure><figcaption><strong>").text(name).markup("</strong>");
@@ -53,7 +53,7 @@ fn caption(page: &mut Html, samples: &[Sample], kind: Kind) {
             page.text(words::latency(latency.median_us)).markup(", p99 ");
             page.text(words::latency(latency.p99_us));
         }
-        None => drop(page.markup("None just now")),
+        None => drop(page.markup("None in the latest sample")),
     }
     page.markup("; highest p99 ").text(words::latency(peak_us));
 }

@@ -26,22 +26,22 @@ fn state(page: &mut Html, member: &MemberFacts) {
     page.markup("<p>").markup(match (member.is_leader, member.votes) {
         (true, _) => "Leader, ",
         (false, true) => "Follower, ",
-        (false, false) => "Learner without a vote, ",
+        (false, false) => "Learner (non-voting), ",
     });
     page.markup(match &member.answer {
-        Answer::Silent => "<span class=\"state bad\">does not answer</span></p>",
+        Answer::Silent => "<span class=\"state bad\">unreachable</span></p>",
         Answer::NotKnown => {
-            "<span class=\"state good\">answers</span>; its release tells no more</p>"
+            "<span class=\"state good\">reachable</span>; its version reports no details</p>"
         }
-        Answer::Told(_) if member.is_own => "<span class=\"state good\">this one</span></p>",
-        Answer::Told(_) => "<span class=\"state good\">answers</span></p>",
+        Answer::Told(_) if member.is_own => "<span class=\"state good\">this member</span></p>",
+        Answer::Told(_) => "<span class=\"state good\">reachable</span></p>",
     });
 }
 
 fn told(page: &mut Html, member: &MemberFacts, report: &Report, now_s: i64) {
-    page.markup("<dt>Behind</dt><dd>");
+    page.markup("<dt>Lag</dt><dd>");
     match member.behind {
-        0 => page.markup("nothing"),
+        0 => page.markup("none"),
         1 => page.markup("1 entry"),
         count => page.text(count).markup(" entries"),
     };
@@ -52,8 +52,8 @@ fn told(page: &mut Html, member: &MemberFacts, report: &Report, now_s: i64) {
     if let Some(end) = report.certificate_ends_s {
         page.markup("<dt>Certificate</dt><dd>").text(page::until(end, now_s)).markup("</dd>");
     }
-    page.markup("<dt>Release</dt><dd>").text(&report.version);
-    page.markup(", as etcd ").text(&report.etcd_version).markup("</dd>");
+    page.markup("<dt>Version</dt><dd>").text(&report.version);
+    page.markup(", compatible with etcd ").text(&report.etcd_version).markup("</dd>");
 }
 
 /// Shows quota usage as numbers and as a bar. The bar is hidden from screen readers as redundant.
@@ -72,7 +72,7 @@ fn quota(page: &mut Html, report: &Report) {
 /// Renders the client URL, linked to that member's own status page.
 fn address(page: &mut Html, member: &MemberFacts) {
     let Some(url) = &member.client_url else {
-        page.markup("<dt>Address</dt><dd>not told yet</dd>");
+        page.markup("<dt>Address</dt><dd>not published yet</dd>");
         return;
     };
     page.markup("<dt>Address</dt><dd>");

@@ -3,11 +3,11 @@
 //! One document that needs no script and loads nothing. A member knows itself; the others are asked over
 //! the connections between members, all at once and for a second at most.
 //!
-//! - [`facts`]: what is known, gathered once
-//! - [`verdict`]: whether all is well, and if not, what to do
+//! - [`facts`]: the data for one page load
+//! - [`verdict`]: the health verdict and advice
 //! - [`page`], [`members`], [`latencies`], [`plot`]: the document and its parts
-//! - [`html`]: the only way text gets into it, and there it is escaped
-//! - [`words`]: times and sizes as a person says them
+//! - [`html`]: the HTML builder, which escapes all text
+//! - [`words`]: human-readable times and sizes
 
 mod facts;
 mod html;
@@ -38,7 +38,7 @@ pub const PATH: &str = "/status/";
 /// The path as people type it.
 pub const SHORT_PATH: &str = "/status";
 
-/// With `?live` a browser asks again this often, seconds.
+/// The refresh interval with `?live`, in seconds.
 const REFRESH_S: &str = "10";
 
 /// Headers of every response: disable caching, and allow nothing but the page's inline style.

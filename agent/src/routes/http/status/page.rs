@@ -24,7 +24,7 @@ pub fn render(facts: &Facts, is_live: bool) -> String {
 }
 
 fn own_name(facts: &Facts) -> &str {
-    facts.own().map_or("a member that was removed", |own| &own.name)
+    facts.own().map_or("a removed member", |own| &own.name)
 }
 
 fn head(page: &mut Html, facts: &Facts, verdict: &Verdict) {
@@ -44,11 +44,11 @@ fn show_verdict(page: &mut Html, facts: &Facts, verdict: &Verdict) {
     page.text(verdict.title).markup("</h2>");
     if verdict.advice.is_empty() {
         let (count, answer) = match facts.members.len() {
-            1 => ("The only member".to_owned(), "answers"),
-            count => (format!("All {count} members"), "answer"),
+            1 => ("The only member".to_owned(), "is reachable"),
+            count => (format!("All {count} members"), "are reachable"),
         };
         page.markup("<p>").text(count).markup(" ").text(answer);
-        page.markup(", and every request is served.</p></section>");
+        page.markup(", and all requests are being served.</p></section>");
         return;
     }
     page.markup("<ul>");
@@ -65,7 +65,7 @@ fn cluster(page: &mut Html, facts: &Facts) {
             let since = words::span(facts.now_s.saturating_sub(facts.leader_since_s));
             page.markup("<bdi>").text(&leader.name).markup("</bdi>, for ").text(since);
         }
-        None => drop(page.markup("none is known")),
+        None => drop(page.markup("no leader")),
     }
     page.markup("</dd><dt>Term</dt><dd>").text(facts.term).markup("</dd><dt>Alarms</dt><dd>");
     if facts.alarms.is_empty() {
@@ -73,7 +73,7 @@ fn cluster(page: &mut Html, facts: &Facts) {
     }
     for (at, (member, alarm)) in facts.alarms.iter().enumerate() {
         page.markup(if at > 0 { ", " } else { "" }).text(alarm);
-        page.markup(" of <bdi>").text(member).markup("</bdi>");
+        page.markup(" on <bdi>").text(member).markup("</bdi>");
     }
     page.markup("</dd><dt>Keys</dt><dd>").text(facts.keys);
     page.markup("</dd><dt>Revision</dt><dd>").text(facts.revision);
@@ -85,15 +85,15 @@ fn cluster(page: &mut Html, facts: &Facts) {
 fn certificates(page: &mut Html, facts: &Facts) {
     page.markup("<section><h2>Certificates of this member</h2>");
     if facts.certificates.is_empty() {
-        page.markup("<p>None: it has no TLS.</p></section>");
+        page.markup("<p>None: TLS is not enabled.</p></section>");
         return;
     }
     page.markup("<dl class=\"card\">");
     for expiry in &facts.certificates {
         let whom = match expiry.used.by {
             "clients" => "for clients",
-            "peers" => "for members",
-            _ => "for calls to members",
+            "peers" => "for incoming peer connections",
+            _ => "for outgoing peer connections",
         };
         page.markup("<dt>").text(expiry.used.as_what).markup(" ").text(whom);
         page.markup("</dt><dd>").text(until(expiry.not_after_s, facts.now_s)).markup("</dd>");
@@ -105,16 +105,16 @@ fn certificates(page: &mut Html, facts: &Facts) {
 pub fn until(end_s: i64, now_s: i64) -> String {
     match end_s.saturating_sub(now_s) {
         left if left > 0 => format!("{}, in {}", words::day(end_s), words::span(left)),
-        _ => format!("ended on {}", words::day(end_s)),
+        _ => format!("expired on {}", words::day(end_s)),
     }
 }
 
 fn footer(page: &mut Html, facts: &Facts, is_live: bool) {
-    page.markup("<footer><p>As <bdi>").text(own_name(facts)).markup("</bdi> saw it at ");
+    page.markup("<footer><p>As seen by <bdi>").text(own_name(facts)).markup("</bdi> at ");
     page.text(words::moment(facts.now_s)).markup(". ");
     page.markup(match is_live {
-        true => "Renewed every 10 seconds. <a href=\"?\">Stop that</a>",
-        false => "<a href=\"?live\">Renew it every 10 seconds</a>",
+        true => "Refreshing every 10 seconds. <a href=\"?\">Stop refreshing</a>",
+        false => "<a href=\"?live\">Refresh every 10 seconds</a>",
     });
     page.markup("</p></footer>");
 }

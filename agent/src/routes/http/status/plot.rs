@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn the_scale_holds_all_there_is() {
+    fn scale_covers_all_samples() {
         let scale = |median_us, p99_us| {
             let scale = Scale::of(&[sample(1, 1, median_us, p99_us)], |sample| &sample.writes);
             scale.map(|scale| (scale.lowest, scale.highest))
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pause_is_a_gap_and_the_newest_sample_is_at_the_right() {
+    fn idle_period_is_a_gap_and_the_newest_sample_is_on_the_right() {
         let samples = [
             sample(30, 1, 100, 1000),
             sample(60, 1, 100, 1000),
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_drawn_of_nothing() {
+    fn no_plot_is_drawn_without_data() {
         assert_eq!(drawn(&[]), "");
         assert_eq!(drawn(&[sample(30, 0, 0, 0)]), "");
     }

@@ -38,7 +38,7 @@ fn member(name: &str, answer: Answer) -> MemberFacts {
     }
 }
 
-/// Three members that are well.
+/// Three healthy members.
 fn facts() -> Facts {
     let latency = Latency { count: 300, median_us: 410, p99_us: 2300 };
     let sample = |at: u32| Sample {
@@ -86,22 +86,22 @@ fn is_harmless(node: Node<'_, '_>) {
         assert!(!key.starts_with("on") && !["src", "style"].contains(&key), "{name} {key}");
         if key == "href" {
             let is_link = name == "a" && (value.starts_with("http") || value.starts_with('?'));
-            assert!(is_link || value == "data:,", "{name} leads to {value}");
+            assert!(is_link || value == "data:,", "{name} links to {value}");
         }
     }
 }
 
 #[test]
-fn a_healthy_cluster_is_told_in_a_line() {
+fn healthy_cluster_is_summarized_in_one_line() {
     let text = text_of(&facts());
     for expected in [
-        "All is well|All 3 members answer, and every request is served.|",
-        "Leader, |this one|",
-        "Follower, |answers|",
-        "|Behind|nothing|",
+        "Healthy|All 3 members are reachable, and all requests are being served.|",
+        "Leader, |this member|",
+        "Follower, |reachable|",
+        "|Lag|none|",
         "|1 MiB of 4 MiB (25 %)|",
         "|a|, for 2 hours|",
-        "|10 a second: median 410 µs, p99 2.3 ms; highest p99 2.3 ms|",
+        "|10 per second: median 410 µs, p99 2.3 ms; highest p99 2.3 ms|",
         "None in the last hour",
         "2027-",
     ] {
@@ -110,44 +110,44 @@ fn a_healthy_cluster_is_told_in_a_line() {
 }
 
 #[test]
-fn what_is_wrong_comes_first_with_who_and_what_to_do() {
+fn problems_come_first_with_member_and_remedy() {
     let mut facts = facts();
     facts.members[2].answer = Answer::Silent;
     facts.view.silent = vec!["c".to_owned()];
     let text = text_of(&facts);
-    assert!(text.contains("|Degraded|member c does not answer: start it, or"), "{text}");
-    assert!(text.contains("|Follower, |does not answer|"), "{text}");
+    assert!(text.contains("|Degraded|member c is unreachable: start it, or"), "{text}");
+    assert!(text.contains("|Follower, |unreachable|"), "{text}");
 
     facts.view.is_ready = false;
     facts.members[0].is_leader = false;
     let text = text_of(&facts);
     assert!(text.contains("|Down|no quorum: start the members"), "{text}");
-    assert!(text.contains("|Leader|none is known|"), "{text}");
+    assert!(text.contains("|Leader|no leader|"), "{text}");
 }
 
 #[test]
-fn what_will_be_wrong_is_told_while_all_is_served() {
+fn warnings_are_shown_while_the_cluster_is_healthy() {
     let ended = Report { certificate_ends_s: Some(NOW_S - DAY_S), ..report() };
     let ending = Report { certificate_ends_s: Some(NOW_S + 3 * DAY_S), ..report() };
     let full = Report { is_disk_full: true, ..report() };
     for (report, line) in [
-        (ended, "a certificate of member b ended on 2026-"),
-        (ending, "a certificate of member b ends in 3 days: renew it"),
+        (ended, "a certificate of member b expired on 2026-"),
+        (ending, "a certificate of member b expires in 3 days: renew it"),
         (full, "the disk of member b is full"),
     ] {
         let mut facts = facts();
         facts.members[1].answer = Answer::Told(report);
         let text = text_of(&facts);
-        assert!(text.contains("Healthy, with something to see to|"), "{text}");
+        assert!(text.contains("Healthy, with warnings|"), "{text}");
         assert!(text.contains(line), "{line}\nin\n{text}");
     }
     let mut facts = facts();
     (facts.is_quota_low, facts.view.in_use_bytes) = (true, 3_600_000);
-    assert!(text_of(&facts).contains("85 % of the quota are in use: delete keys"));
+    assert!(text_of(&facts).contains("database is at 85% of its quota: delete keys"));
 }
 
 #[test]
-fn whatever_a_user_names_stays_text() {
+fn user_supplied_text_is_escaped() {
     let hostile = "</bdi><script>alert('x')</script>\" onload=\"y\0\u{202e}&amp;";
     let mut facts = facts();
     for member in &mut facts.members {
@@ -166,7 +166,7 @@ fn whatever_a_user_names_stays_text() {
 }
 
 #[test]
-fn numbers_beyond_all_measure_break_nothing() {
+fn extreme_numbers_do_not_break_the_page() {
     let odd = |number: i64| Report {
         applied_index: u64::MAX,
         size_bytes: u64::MAX,

@@ -35,8 +35,8 @@ impl Verdict {
         let (health, mut advice) = health::judge(&facts.view);
         advice.extend(notices(facts));
         let (mood, title) = match health {
-            Health::Healthy if advice.is_empty() => (Mood::Good, "All is well"),
-            Health::Healthy => (Mood::Warning, "Healthy, with something to see to"),
+            Health::Healthy if advice.is_empty() => (Mood::Good, "Healthy"),
+            Health::Healthy => (Mood::Warning, "Healthy, with warnings"),
             Health::Degraded => (Mood::Warning, "Degraded"),
             Health::Down => (Mood::Bad, "Down"),
         };
@@ -51,8 +51,7 @@ fn notices(facts: &Facts) -> Vec<String> {
     if facts.is_quota_low && view.full.is_empty() && view.in_use_bytes < view.quota_bytes {
         let percent = view.in_use_bytes.saturating_mul(100) / view.quota_bytes.max(1);
         notices.push(format!(
-            "{percent} % of the quota are in use: delete keys and compact, or raise \
-             --quota-backend-bytes"
+            "database is at {percent}% of its quota: delete keys and compact, or raise --quota-backend-bytes"
         ));
     }
     for member in &facts.members {
@@ -60,7 +59,7 @@ fn notices(facts: &Facts) -> Vec<String> {
         let name = &member.name;
         if report.is_disk_full {
             notices.push(format!(
-                "the disk of member {name} is full, and it refuses writes: free space or enlarge \
+                "the disk of member {name} is full, so the member refuses writes: free disk space or enlarge \
                  the disk"
             ));
         }
@@ -71,8 +70,8 @@ fn notices(facts: &Facts) -> Vec<String> {
     }
     if facts.has_certificate_problem {
         notices.push(
-            "a certificate could not be read again, and the one before stays in use: the log of \
-             this member names the file"
+            "cannot reload a certificate, so the previous one stays in use: see this member's log for the \
+             file"
                 .to_owned(),
         );
     }
@@ -82,10 +81,10 @@ fn notices(facts: &Facts) -> Vec<String> {
 fn expiry(name: &str, end: i64, now_s: i64) -> Option<String> {
     match Standing::at(end, now_s) {
         Standing::Expired => {
-            Some(format!("a certificate of member {name} ended on {}: replace it", words::day(end)))
+            Some(format!("a certificate of member {name} expired on {}: replace it", words::day(end)))
         }
         Standing::Week => Some(format!(
-            "a certificate of member {name} ends in {}: renew it",
+            "a certificate of member {name} expires in {}: renew it",
             words::span(end.saturating_sub(now_s))
         )),
         Standing::Month | Standing::Fine => None,

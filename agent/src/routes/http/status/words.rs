@@ -30,7 +30,7 @@ pub fn latency(us: u32) -> String {
 
 /// How often something happens.
 pub fn rate(each_s: f64) -> String {
-    if each_s < 1.0 { "Less than 1 a second".to_owned() } else { format!("{each_s:.0} a second") }
+    if each_s < 1.0 { "Less than 1 per second".to_owned() } else { format!("{each_s:.0} per second") }
 }
 
 /// A longer time in its largest unit: `3 days`. One below zero counts as none.
@@ -73,14 +73,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_as_long_as_they_are_worth() {
+    fn sizes_latencies_rates_and_durations_are_rounded() {
         let sizes = [0, 1023, 1024, 1536, 2 << 30, u64::MAX].map(size);
         assert_eq!(sizes, ["0 B", "1023 B", "1 KiB", "1.5 KiB", "2 GiB", "16777216 TiB"]);
         let latencies = [0, 410, 1000, 2340, 23_400, 1_000_000, 8_192_000].map(latency);
         assert_eq!(latencies, ["0 µs", "410 µs", "1 ms", "2.3 ms", "23 ms", "1 s", "8.2 s"]);
         assert_eq!(
             [0.99, 1.0, 12.4].map(rate),
-            ["Less than 1 a second", "1 a second", "12 a second"]
+            ["Less than 1 per second", "1 per second", "12 per second"]
         );
         let spans = [-5, 0, 1, 59, 60, 7200, 86_400, 30 * 86_400].map(span);
         let expected = "0 seconds,0 seconds,1 second,59 seconds,1 minute,2 hours,1 day,30 days";
@@ -88,9 +88,9 @@ mod tests {
     }
 
     #[test]
-    fn moments_are_of_one_time_zone() {
+    fn times_are_formatted_in_utc() {
         assert_eq!(moment(951_782_405), "2000-02-29 00:00:05 UTC");
         assert_eq!(day(1_735_689_600), "2025-01-01");
-        assert_eq!(day(i64::MAX), "1970-01-01", "no certificate's clock breaks the page");
+        assert_eq!(day(i64::MAX), "1970-01-01", "an out-of-range expiry must not break the page");
     }
 }

@@ -28,7 +28,7 @@ fn refusal(message: &'static Message, json: &[u8]) -> String {
 }
 
 #[test]
-fn both_spellings_and_every_kind_of_number_are_read() {
+fn both_field_spellings_and_all_number_forms_are_decoded() {
     let expected = RangeRequest {
         key: "foo".into(),
         range_end: "fop".into(),
@@ -50,7 +50,7 @@ fn both_spellings_and_every_kind_of_number_are_read() {
 }
 
 #[test]
-fn what_is_unknown_is_ignored_however_it_looks() {
+fn unknown_fields_of_any_type_are_ignored() {
     let deep = format!("{}{}", "[".repeat(100_000), "]".repeat(100_000));
     for unknown in ["1", "\"x\"", "{\"key\":{}}", "[1,[2]]", "null", "1e400", deep.as_str()] {
         let json = format!(r#"{{"zz":{unknown},"key":"Zm9v"}}"#);
@@ -60,7 +60,7 @@ fn what_is_unknown_is_ignored_however_it_looks() {
 
 /// A client of a later release gets an answer, as with etcd.
 #[test]
-fn an_unknown_name_of_an_enum_is_ignored_alone_and_in_a_list() {
+fn unknown_enum_name_is_ignored_alone_and_in_a_list() {
     let json = r#"{"key":"Zm9v","sort_order":"UP","sort_target":"VALUE"}"#;
     assert_eq!(
         range(json),
@@ -72,14 +72,14 @@ fn an_unknown_name_of_an_enum_is_ignored_alone_and_in_a_list() {
 }
 
 #[test]
-fn nothing_at_all_is_an_empty_message() {
+fn empty_input_is_an_empty_message() {
     for empty in ["", "  \n", "{}"] {
         assert_eq!(range(empty), RangeRequest::default());
     }
 }
 
 #[test]
-fn a_transaction_is_read_with_its_alternatives() {
+fn transaction_is_decoded_with_its_oneof_fields() {
     let put = PutRequest { key: "a".into(), ..Default::default() };
     let nested = TxnRequest {
         success: vec![RequestOp { request: Some(Request::RequestPut(put)) }],
@@ -102,7 +102,7 @@ fn a_transaction_is_read_with_its_alternatives() {
 }
 
 #[test]
-fn refusals_say_what_is_wrong_and_where() {
+fn decode_errors_give_cause_and_position() {
     let message = &schema::ETCDSERVERPB_RANGEREQUEST;
     for (json, expected) in [
         ("{", "EOF while parsing an object at line 1 column 1"),
@@ -110,14 +110,14 @@ fn refusals_say_what_is_wrong_and_where() {
         (r#"{"key":5}"#, "invalid value for field key: expected base64"),
         (r#"{"key":"!"}"#, "invalid value for field key: expected base64"),
         (r#"{"key":{}}"#, "invalid type: map, expected base64 for field key"),
-        (r#"{"limit":"x"}"#, "invalid value for field limit: expected a whole number of 64 bits"),
-        (r#"{"limit":1.5}"#, "invalid value for field limit: expected a whole number of 64 bits"),
-        (r#"{"limit":true}"#, "invalid value for field limit: expected a whole number of 64 bits"),
+        (r#"{"limit":"x"}"#, "invalid value for field limit: expected a 64-bit integer"),
+        (r#"{"limit":1.5}"#, "invalid value for field limit: expected a 64-bit integer"),
+        (r#"{"limit":true}"#, "invalid value for field limit: expected a 64-bit integer"),
         (r#"{"serializable":"true"}"#, "invalid value for field serializable: expected true or"),
-        (r#"{"sort_order":true}"#, "invalid value for field sort_order: expected one of its names"),
+        (r#"{"sort_order":true}"#, "invalid value for field sort_order: expected an enum name"),
         (r#"{"key":"YQ==","key":"Yg=="}"#, "field key is given twice"),
         (r#"{"range_end":"YQ==","rangeEnd":"Yg=="}"#, "field range_end is given twice"),
-        ("[]", "invalid type: sequence, expected an object, as etcdserverpb.RangeRequest is one"),
+        ("[]", "invalid type: sequence, expected an object of type etcdserverpb.RangeRequest"),
         ("null", "invalid type: null, expected an object"),
         (r#""x""#, "invalid type: string \"x\", expected an object"),
     ] {
@@ -131,10 +131,10 @@ fn refusals_say_what_is_wrong_and_where() {
 }
 
 #[test]
-fn an_alternative_given_twice_and_a_hole_in_a_list_are_refused() {
+fn duplicate_oneof_and_null_list_element_are_rejected() {
     let message = &schema::ETCDSERVERPB_TXNREQUEST;
     let two = br#"{"success":[{"requestPut":{"key":"YQ=="},"requestRange":{"key":"YQ=="}}]}"#;
-    assert!(refusal(message, two).starts_with("field request_range is given beside its"));
+    assert!(refusal(message, two).starts_with("field request_range conflicts with another"));
     for json in [&br#"{"success":[null]}"#[..], br#"{"success":{}}"#, br#"{"success":[[]]}"#] {
         refusal(message, json);
     }
@@ -156,7 +156,7 @@ fn nesting_is_bounded() {
 
 /// The bits of [`Seen`].
 #[test]
-fn no_message_has_more_fields_than_are_counted() {
+fn every_message_fits_the_seen_fields_bitmask() {
     for call in schema::CALLS {
         for message in [call.request, call.response] {
             assert!(message.fields.len() <= 64, "{}", message.name);

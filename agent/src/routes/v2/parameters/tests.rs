@@ -8,14 +8,14 @@ fn read(method: &Method, text: &str) -> Result<Parameters, (ErrorCode, String)> 
     let mut form = Form::default();
     form.add(text.as_bytes()).expect("a form");
     Parameters::read(&form, method).map_err(|error| {
-        assert_eq!(error.index, Index(0), "nobody has asked the tree");
+        assert_eq!(error.index, Index(0), "parameter errors have no store index");
         (error.code, error.cause)
     })
 }
 
 /// What etcd 3.4 answered.
 #[test]
-fn what_cannot_be_read_is_refused_with_its_code() {
+fn invalid_parameter_is_rejected_with_its_error_code() {
     use ErrorCode::{
         IndexNotANumber, InvalidField, PrevValueRequired, TtlNotANumber, TtlRequiredOnRefresh,
         ValueOnRefresh,
@@ -46,7 +46,7 @@ fn what_cannot_be_read_is_refused_with_its_code() {
 
 /// The order in which etcd 3.4 reported these errors as they were fixed one by one.
 #[test]
-fn the_first_of_several_mistakes_is_told() {
+fn first_of_several_errors_is_reported() {
     let mut wrong = vec![
         "prevIndex",
         "waitIndex",
@@ -63,18 +63,18 @@ fn the_first_of_several_mistakes_is_told() {
     ];
     while let Some(first) = wrong.first().copied() {
         let text = wrong.iter().rev().map(|name| format!("{name}=x")).collect::<Vec<_>>().join("&");
-        let (_, cause) = read(&Method::GET, &text).expect_err("all of them are wrong");
+        let (_, cause) = read(&Method::GET, &text).expect_err("all parameters are invalid");
         assert_eq!(cause.replace('"', ""), format!("invalid value for {first}"));
         wrong.remove(0);
     }
 }
 
 #[test]
-fn a_method_takes_what_it_knows() {
+fn each_method_uses_only_its_own_parameters() {
     let path = || Path::parse("/a").expect("a path");
     let all = "value=1&prevValue=2&prevIndex=3&prevExist=true&ttl=4&dir=false&recursive=T";
     let write = |method: Method, text: &str| {
-        read(&method, text).expect("all of it is right").into_write(&method, path(), NOW)
+        read(&method, text).expect("all parameters are valid").into_write(&method, path(), NOW)
     };
     let expected = || Expected::from_parameters("2", 3);
     let new = || New { value: "1".into(), expires: NOW.after_s(4), ..New::default() };
@@ -86,8 +86,8 @@ fn a_method_takes_what_it_knows() {
 }
 
 #[test]
-fn a_quorum_comes_before_a_watch_and_a_head_asks_for_none() {
-    let parameters = read(&Method::GET, "wait=true&quorum=true").expect("it is right");
+fn quorum_overrides_wait_and_head_ignores_quorum() {
+    let parameters = read(&Method::GET, "wait=true&quorum=true").expect("valid parameters");
     assert!(!parameters.waits());
     let reads = |method| parameters.to_read(&method, Path::root()).quorum;
     assert!(reads(Method::GET) && !reads(Method::HEAD));

@@ -56,7 +56,7 @@ fn read(file: &mut File, length: u64) -> io::Result<Bytes> {
     let mut block = Vec::with_capacity(BLOCK_BYTES);
     file.take(length).read_to_end(&mut block)?;
     if block.len() as u64 != length {
-        return Err(io::Error::other("the file of the snapshot became shorter"));
+        return Err(io::Error::other("the snapshot file was truncated"));
     }
     Ok(block.into())
 }
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_are_of_32_kib_and_say_what_remains() {
+    fn blocks_are_32_kib_and_carry_the_remaining_size() {
         let blocks = collect(3 * BLOCK_BYTES + 4096);
         let remaining: Vec<u64> = blocks
             .iter()
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn the_digest_is_that_of_all_pieces() {
+    fn digest_covers_all_blocks() {
         let mut blocks = collect(100_000);
         let Some(Block::Digest(digest)) = blocks.pop() else { panic!("the digest is the last") };
         let mut content = Vec::new();
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_block_that_is_not_taken_is_the_last() {
+    fn sending_stops_when_a_block_is_not_accepted() {
         let mut taken = 0;
         let take = |_| {
             taken += 1;

@@ -11,10 +11,10 @@ use tonic::Code;
 #[derive(Debug, Error)]
 pub(super) enum SnapshotError {
     /// The file would use disk space that the WAL and the database need.
-    #[error("not enough room on the disk for the file, free some or ask another member")]
+    #[error("not enough disk space for the temporary snapshot file; free disk space or use another member")]
     NoRoom,
     /// The client disconnected; this error is not reported.
-    #[error("the client has gone")]
+    #[error("the client disconnected")]
     Unwanted,
     /// The database cannot be read.
     #[error(transparent)]

@@ -112,12 +112,12 @@ impl Stream {
             }
             Some(Ok(Block::Digest(digest))) => (0, digest, Stage::Complete),
             Some(Err(error)) => {
-                tracing::warn!(%error, "a snapshot for a client came to nothing");
+                tracing::warn!(%error, "cannot send a snapshot to a client");
                 return Err(Failure::new(error.code(), format!("etcdserver: snapshot: {error}")));
             }
             None => {
                 let limit = TAKING_TIMEOUT.as_secs();
-                let text = format!("etcdserver: snapshot: nothing was taken for {limit} s");
+                let text = format!("etcdserver: snapshot: the client read nothing for {limit} s");
                 return Err(Failure::new(Code::DeadlineExceeded, text));
             }
         };

@@ -86,7 +86,7 @@ mod tests {
     static BLOCK: [u8; 64 << 10] = [7; 64 << 10];
 
     #[test]
-    fn a_quarter_of_what_was_free_stays_free() {
+    fn scratch_file_leaves_a_quarter_of_the_free_disk_space() {
         let free = Cell::new(80_u64 << 20);
         let file = tempfile::tempfile().expect("a file");
         let mut scratch = Scratch::new(file, || true, |_: &File| Ok(free.get())).expect("made");
@@ -102,21 +102,21 @@ mod tests {
     }
 
     #[test]
-    fn nothing_more_is_written_for_nobody() {
+    fn writing_stops_after_the_client_disconnects() {
         let wanted = Cell::new(true);
         let file = tempfile::tempfile().expect("a file");
         let mut scratch =
             Scratch::new(file, || wanted.get(), |_: &File| Ok(u64::MAX)).expect("made");
-        scratch.write_all(&BLOCK).expect("it is wanted");
+        scratch.write_all(&BLOCK).expect("the client is connected");
         wanted.set(false);
-        let refusal = scratch.write_all(&BLOCK).expect_err("it is not wanted");
+        let refusal = scratch.write_all(&BLOCK).expect_err("the client has disconnected");
         assert_eq!(refusal.kind(), ErrorKind::BrokenPipe);
         let length = scratch.into_file().metadata().expect("a file").len();
         assert_eq!(length, BLOCK.len() as u64);
     }
 
     #[test]
-    fn the_disk_of_a_file_says_what_it_has_free() {
+    fn free_disk_space_is_reported_for_a_file() {
         let file = tempfile::tempfile().expect("a file");
         assert!(bytes_free(&file).expect("a disk") > 0);
     }

@@ -32,7 +32,7 @@ async fn ask(member: &Arc<Member>) -> Frames {
     let (headers, connection) = (http::HeaderMap::new(), Connection::default());
     let (sender, receiver) = mpsc::channel(1);
     let mut frame = Frame::encode(&SnapshotRequest {});
-    sender.try_send(frame.copy_to_bytes(frame.remaining())).expect("there is room");
+    sender.try_send(frame.copy_to_bytes(frame.remaining())).expect("the channel has capacity");
     drop(sender);
     let caller = Caller::grpc(&connection, &headers);
     let opened = grpc::open(member, Method::Snapshot, &caller, RequestBody::Made(receiver)).await;
@@ -56,10 +56,10 @@ async fn next(answer: &mut Frames) -> Result<SnapshotResponse, (i32, String)> {
 
 /// Regression: a client that stopped reading kept its permit, and two such clients blocked all snapshots.
 #[test]
-fn a_snapshot_that_is_taken_slowly_goes_on_and_one_that_nobody_takes_gives_its_place_back() {
+fn slow_snapshot_download_continues_and_stalled_one_releases_its_slot() {
     let runtime = Runtime::new().expect("a runtime for the member");
     let test = runtime.block_on(filled());
-    let member = test.lifecycle.member().expect("it serves");
+    let member = test.lifecycle.member().expect("the member is serving");
     // The read timeout runs on the client connection's runtime, which has a paused clock here.
     let client = Builder::new_current_thread().enable_all().start_paused(true).build();
     client.expect("a runtime for the client").block_on(async {
@@ -69,20 +69,20 @@ fn a_snapshot_that_is_taken_slowly_goes_on_and_one_that_nobody_takes_gives_its_p
             assert_eq!(member.snapshots.available_permits(), SNAPSHOTS_MAX - 1);
             advance(TAKING_TIMEOUT - STEP).await;
         }
-        next(&mut answer).await.expect("a block, although the whole takes longer than the limit");
+        next(&mut answer).await.expect("a block, although the whole download exceeds the timeout");
 
         let (left_at, begin) = (Moment::now(), Instant::now());
         while member.snapshots.available_permits() < SNAPSHOTS_MAX {
-            assert!(begin.elapsed() < DEADLINE, "it still has its place");
+            assert!(begin.elapsed() < DEADLINE, "the snapshot slot was not released");
             advance(STEP).await;
             // The thread that makes the snapshot runs in real time.
             std::thread::yield_now();
         }
         assert!(left_at.elapsed() >= TAKING_TIMEOUT, "after {:?}", left_at.elapsed());
         for _ in 0..BLOCKS_AHEAD {
-            next(&mut answer).await.expect("a block that was made before");
+            next(&mut answer).await.expect("an already buffered block");
         }
-        let text = "etcdserver: snapshot: nothing was taken for 120 s".to_owned();
+        let text = "etcdserver: snapshot: the client read nothing for 120 s".to_owned();
         assert_eq!(next(&mut answer).await, Err((Code::DeadlineExceeded as i32, text)));
     });
     drop(member);

@@ -31,8 +31,8 @@ impl BasicLogin {
                 // v3 may have a user of the same name, with another password.
                 let known_as = format!("v2 {name}");
                 let passwords = &member.authenticator.passwords;
-                let is_right = passwords.is_right(&known_as, hash, password.clone()).await;
-                user.filter(|_| is_right == Ok(true))
+                let is_valid = passwords.is_right(&known_as, hash, password.clone()).await;
+                user.filter(|_| is_valid == Ok(true))
             }
         }
     }

@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn patterns_are_beginnings_or_keys() {
+    fn patterns_match_prefixes_or_exact_keys() {
         let role = role(r#"{"role":"w","permissions":{"kv":{"read":["/a/*","/b"],"write":[]}}}"#);
         for (key, recursive, expected) in [
             ("/a/b", false, true),
@@ -144,17 +144,17 @@ mod tests {
             ("/bc", false, false),
         ] {
             assert_eq!(role.may_touch(key, false, recursive), expected, "{key} {recursive}");
-            assert!(!role.may_touch(key, true, recursive), "it only reads");
+            assert!(!role.may_touch(key, true, recursive), "the role is read-only");
         }
         assert!(Role { role: ROOT.to_owned(), ..Role::default() }.may_touch("/x", true, true));
     }
 
     /// As etcd 3.4 answers the same.
     #[test]
-    fn changes_are_made_once() {
+    fn duplicate_permission_change_is_rejected() {
         let old = role(r#"{"role":"w","permissions":{"kv":{"read":["/a/*"],"write":null}}}"#);
         let grant = role(r#"{"role":"w","grant":{"kv":{"read":["/b"],"write":[]}}}"#);
-        let new = old.changed(&grant).expect("it is new");
+        let new = old.changed(&grant).expect("a new permission");
         let json = serde_json::to_string(&new).expect("JSON");
         assert_eq!(json, r#"{"role":"w","permissions":{"kv":{"read":["/a/*","/b"],"write":[]}}}"#);
         let twice = new.changed(&grant).unwrap_err();

@@ -103,7 +103,7 @@ mod tests {
 
     /// As etcd 3.4 answers the same.
     #[test]
-    fn users_are_made_and_changed() {
+    fn users_are_created_and_updated() {
         let root = user(r#"{"user":"root","password":"r"}"#).created("hash".to_owned());
         let json = serde_json::to_string(&root.shown()).expect("JSON");
         assert_eq!(json, r#"{"user":"root","roles":["root"]}"#);
@@ -113,10 +113,10 @@ mod tests {
         let text = "auth: Granting duplicate role w for user a";
         assert_eq!((twice.status, &*twice.text), (409, text));
         let both = user(r#"{"user":"a","grant":["b"],"revoke":["w","x"]}"#);
-        assert_eq!(old.changed(&both, None).expect("it is new").roles, Some(vec!["b".to_owned()]));
+        assert_eq!(old.changed(&both, None).expect("a valid change").roles, Some(vec!["b".to_owned()]));
         assert_eq!(old.changed(&user("{}"), None).unwrap_err().status, 400);
         assert_eq!(
-            old.changed(&user("{}"), Some("h2".to_owned())).expect("it is new").password,
+            old.changed(&user("{}"), Some("h2".to_owned())).expect("a valid change").password,
             "h2"
         );
     }

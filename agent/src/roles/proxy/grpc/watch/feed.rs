@@ -174,7 +174,7 @@ impl Feed {
             [&messages.trailers, &head.headers].into_iter().find_map(Status::from_header_map);
         Err(match status {
             Some(status) => Failure::new(status.code(), status.message().to_owned()),
-            None => lost("the stream broke off".to_owned()),
+            None => lost("the watch stream was interrupted".to_owned()),
         })
     }
 
