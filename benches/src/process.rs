@@ -77,9 +77,9 @@ fn read(process: &str, file: &str) -> Result<String> {
 /// Adds fields 14 and 15 of proc(5)'s stat. Fields are counted after the name, which may contain spaces and
 /// parentheses.
 fn cpu_ticks(stat: &str) -> Result<u64> {
-    let (_, rest) = stat.rsplit_once(')').context("stat without a process name")?;
+    let (_, rest) = stat.rsplit_once(')').context("/proc/PID/stat has no process name")?;
     let mut fields = rest.split_ascii_whitespace().skip(11);
-    let mut next = || -> Result<u64> { Ok(fields.next().context("stat is short")?.parse()?) };
+    let mut next = || -> Result<u64> { Ok(fields.next().context("/proc/PID/stat has too few fields")?.parse()?) };
     Ok(next()? + next()?)
 }
 
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn processor_time_is_found_behind_a_hostile_name() {
+    fn cpu_time_is_parsed_when_the_process_name_contains_parentheses() {
         let stat = "4211 (a) R (b 9) S 1 4211 4211 0 -1 4194560 1 2 3 4 150 25 7 8 20 0 9 0 5 6";
         assert_eq!(cpu_ticks(stat).unwrap(), 175);
         assert!(cpu_ticks("4211 (etcd) S 1 2").is_err());
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn this_process_has_memory_and_time() {
+    fn memory_and_cpu_time_of_this_process_are_readable() {
         let memory = memory("self").unwrap();
         assert!(memory.resident_bytes > 0 && memory.peak_bytes >= memory.resident_bytes);
         let before = usage("self").unwrap();
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn members_add_up() {
+    fn usage_is_summed_over_members() {
         let one = Usage { cpu: Duration::from_millis(20) };
         assert_eq!(one + one, Usage { cpu: Duration::from_millis(40) });
         assert_eq!(Usage::default() - one, Usage::default());

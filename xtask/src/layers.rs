@@ -34,7 +34,7 @@ enum Mates {
 pub(crate) fn check() -> Result<()> {
     let source = root().join("agent/src");
     let mut wrong = Vec::new();
-    for entry in fs::read_dir(&source).context("agent/src is not there")? {
+    for entry in fs::read_dir(&source).context("cannot read agent/src")? {
         let path = entry?.path();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         if !["lib", "main", "tests"].contains(&name.as_str()) {
@@ -44,7 +44,7 @@ pub(crate) fn check() -> Result<()> {
     wrong.sort();
     ensure!(
         wrong.is_empty(),
-        "a layer of the member uses only those below it (agent/src/lib.rs):\n{}",
+        "a module of the member may import only from lower layers (see agent/src/lib.rs):\n{}",
         wrong.join("\n")
     );
     Ok(())
@@ -135,21 +135,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_member_is_in_order() {
+    fn the_member_follows_the_layering_rules() {
         check().unwrap();
     }
 
     #[test]
-    fn arrows_point_down() {
+    fn a_layer_may_import_only_from_lower_layers() {
         assert!(may_use("services", "member") && may_use("roles", "config"));
         assert!(may_use("logging", "config") && may_use("admin", "process"));
         assert!(!may_use("member", "services") && !may_use("metrics", "member"));
-        assert!(!may_use("services", "background"), "they stand side by side");
+        assert!(!may_use("services", "background"), "they are in the same layer");
         assert!(!may_use("member", "utils") && !may_use("utils", "member"));
     }
 
     #[test]
-    fn every_way_to_name_a_module_is_seen() {
+    fn every_import_syntax_is_detected() {
         let text = "use crate::member::Member;\n\
                     use crate::{http, rpc::{frame, status}, watch};\n\
                     // crate::nothing\n\

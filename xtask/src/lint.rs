@@ -22,7 +22,7 @@ pub(crate) fn sources() -> Result<()> {
     layers::check()?;
     if_installed("fmt", &["--all", "--check"], "rustup component add rustfmt")?;
     if std::env::var_os(WRAPPER).is_some_and(|name| name == "clippy-driver") {
-        eprintln!("cargo clippy is left to the build");
+        eprintln!("skipping cargo clippy: the build runs clippy");
         return Ok(());
     }
     let args = ["--workspace", "--all-targets", "--locked", "--", "-D", "warnings"];

@@ -22,10 +22,10 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-/// Tests, checks, benchmarks, the charm and generated pages of Quorate.
+/// Test, lint, benchmark and package Quorate, and regenerate its generated files.
 ///
-/// On a fresh machine `cargo xtask test` is all there is to type: it fetches what the tests need
-/// where it may, and says by name what it had to leave out.
+/// On a fresh machine, run `cargo xtask test`. It installs the tools that the tests need if it can, and lists the tests
+/// that it had to skip.
 #[derive(Parser)]
 #[command(name = "cargo xtask", bin_name = "cargo xtask", disable_help_subcommand = true)]
 struct Line {
@@ -53,12 +53,13 @@ enum Command {
     Check(check::Options),
     /// Run all failure scenarios, and write their results into docs/scenarios.md (needs root).
     Scenarios(scenarios::Options),
-    /// Check the layers of the member, formatting, clippy's lints and, where cargo-deny is installed, the dependencies.
+    /// Check the member's module layering, formatting, clippy's lints and, if cargo-deny is installed, the
+    /// dependencies.
     Lint,
     /// Compare this build with etcd on this machine (built as it is shipped; takes a while).
-    #[command(after_help = "What the compare program takes: cargo xtask bench -- --help")]
+    #[command(after_help = "Options of the compare program: cargo xtask bench -- --help")]
     Bench {
-        /// Handed to the compare program as they are.
+        /// Arguments passed unchanged to the compare program.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "ARGS")]
         args: Vec<String>,
     },
@@ -71,9 +72,9 @@ enum Command {
                             cargo xtask charm --profile dev --unpacked /tmp/charm\n  \
                             juju deploy ./target/charm/quorate_amd64.charm etcd")]
     Charm(charm::Options),
-    /// Build the release archive, its sums and a Debian package: target/release-archive/.
+    /// Build the release archive, its checksums and a Debian package: target/release-archive/.
     ///
-    /// The archive and a sum are what the charm's options bin-source and source-sum take.
+    /// Use the archive and a checksum for the charm's options bin-source and source-sum.
     Release(release::Options),
     /// Build the container image: an OCI archive in target/image/.
     ///
@@ -81,16 +82,15 @@ enum Command {
     /// is made from the same files. Refused: archives above 25 MB.
     #[command(after_help = "Example:\n  docker load --input \"$(cargo xtask image)\"")]
     Image(image::Options),
-    /// Deploy the charm on this machine in a stand-in for Juju, and talk to it.
-    #[command(after_help = "What the stand-in takes: cargo xtask model -- --help\n\nExamples:\n  \
-                            cargo xtask model\n  cargo xtask model up -n 1\n  \
-                            cargo xtask model --profile dist")]
+    /// Deploy the charm on this machine in the Juju simulator, or send a command to the running simulator.
+    #[command(after_help = "Commands of the Juju simulator: cargo xtask model -- --help\n\nExamples:\n  cargo xtask model\n  cargo \
+     xtask model up -n 1\n  cargo xtask model --profile dist")]
     Model(model::Options),
     /// Print the licence notices of the linked crates, which every artefact includes.
     Notices,
-    /// Rewrite the pages that are made from data: flags, metrics, man page, completions.
+    /// Regenerate the flags page, metrics page, man page and shell completions.
     Docs,
-    /// Rewrite the code that is made from the .proto files: crates/api/src/generated.
+    /// Regenerate crates/api/src/generated from the .proto files.
     Proto,
 }
 

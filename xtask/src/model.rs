@@ -15,10 +15,10 @@ const UP: &str = "up";
 /// What `cargo xtask model` takes.
 #[derive(Args)]
 pub(crate) struct Options {
-    /// How to build what is deployed; `dev` is quicker to build and slower to run.
+    /// Build profile of the deployed charm; `dev` builds faster and runs slower.
     #[arg(long, value_enum, default_value_t = Profile::Dev)]
     profile: Profile,
-    /// Command of the stand-in and its arguments; without any: `up`.
+    /// A quorate-model command and its arguments. Default: `up`.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "ARGS")]
     args: Vec<String>,
 }
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_new_model_is_built_for() {
+    fn only_starting_a_new_model_triggers_a_build() {
         let is_for_running = |args: &[&str]| {
             let args: Vec<_> = args.iter().map(|&arg| arg.to_owned()).collect();
             super::is_for_running(&args)
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn other_commands_are_handed_on() {
+    fn other_commands_are_passed_through() {
         assert_eq!(given(&["--dir", "D", "status"]), "--dir D status");
         assert_eq!(given(&["run", "etcd/0", "health"]), "run etcd/0 health");
     }

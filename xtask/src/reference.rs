@@ -117,12 +117,12 @@ pub(crate) fn provide() {
     for tool in missing {
         let reason = match tool.install() {
             Ok(()) if tool.is_there() => continue,
-            Ok(()) => "the package was installed without it".to_owned(),
+            Ok(()) => "the installed package does not contain it".to_owned(),
             Err(error) => format!("{error:#}"),
         };
         eprintln!("skipped: {}: no {} ({reason})", tool.skipped, tool.package);
         if let Some(variable) = tool.variable {
-            eprintln!("         an executable of your own can be named in {variable}");
+            eprintln!("         set {variable} to use your own executable");
         }
     }
 }
@@ -161,7 +161,7 @@ impl Tool {
                 ("python3", "-m pip install --quiet --only-binary=:all: --upgrade --target", place)
             }
         };
-        let program = on_path(program).with_context(|| format!("there is no {program}"))?;
+        let program = on_path(program).with_context(|| format!("{program} not found"))?;
         let mut command = Command::new(program);
         command.args(args.split(' ')).arg(target_dir().join(place)).arg(self.package);
         must(command.stdin(Stdio::null()))

@@ -51,7 +51,7 @@ impl Workspace {
     pub(crate) fn with_dependencies() -> Result<Self> {
         let version = output(&mut cargo(["--version", "--verbose"]))?;
         let host = version.lines().find_map(|line| line.strip_prefix("host: "));
-        Self::read(&["--filter-platform", host.context("cargo --version names no host")?])
+        Self::read(&["--filter-platform", host.context("cargo --version printed no host triple")?])
     }
 
     fn read(options: &[&str]) -> Result<Self> {

@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bar_is_met_when_touched() {
+    fn a_limit_is_met_by_an_equal_value() {
         assert!(Better::Lower.meets(0.6, 0.6) && Better::Higher.meets(1.5, 1.5));
         assert!(!Better::Lower.meets(0.61, 0.6) && !Better::Higher.meets(1.49, 1.5));
     }

@@ -242,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_case_makes_a_valid_load() {
+    fn every_case_builds_a_valid_workload() {
         let options = Options::parse_from(["compare"]);
         for spec in selected(&options) {
             let workload = spec.workload(&options, vec!["127.0.0.1:1".into()]);

@@ -58,7 +58,7 @@ pub fn leader(endpoints: &[String]) -> Result<usize> {
             }
             tokio::time::sleep(POLL).await;
         }
-        bail!("no member of {endpoints:?} says that it leads")
+        bail!("none of the members {endpoints:?} reports being the leader")
     })?
 }
 
@@ -83,7 +83,7 @@ pub fn snapshot(endpoint: &str, sink: &mut dyn std::io::Write) -> Result<u64> {
         Ok(bytes)
     };
     block_on(async { timeout(SNAPSHOT_MAX, stream).await })?
-        .context("the snapshot took too long")?
+        .context("the snapshot timed out")?
 }
 
 /// Compacts the history up to the current revision.
@@ -99,7 +99,7 @@ pub fn compact(endpoint: &str) -> Result<()> {
         Ok(())
     };
     block_on(async { timeout(SNAPSHOT_MAX, calls).await })?
-        .context("the compaction took too long")?
+        .context("the compaction timed out")?
 }
 
 async fn answers(channel: &Channel) -> bool {

@@ -165,7 +165,7 @@ impl Cluster {
 
     fn wait_healthy(&self) -> Result<()> {
         client::wait_healthy(&self.all_endpoints(), HEALTHY_MAX, &|| self.check_alive())
-            .with_context(|| format!("{} does not come up", self.server.kind.label()))
+            .with_context(|| format!("{} did not become healthy", self.server.kind.label()))
     }
 
     fn check_alive(&self) -> Result<()> {
@@ -174,7 +174,7 @@ impl Cluster {
                 let log = fs::read_to_string(member.log()).unwrap_or_default();
                 let last: Vec<&str> = log.lines().rev().take(5).collect();
                 bail!(
-                    "{} ended; its last lines, newest first:\n{}",
+                    "{} exited; its last log lines, newest first:\n{}",
                     member.arguments[1],
                     last.join("\n")
                 );
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn disk_use_counts_folders_below_but_no_holes() {
+    fn disk_usage_includes_subdirectories_and_excludes_sparse_holes() {
         let directory = tempfile::tempdir().unwrap();
         let below = directory.path().join("wal");
         fs::create_dir(&below).unwrap();

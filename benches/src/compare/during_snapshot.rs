@@ -68,7 +68,7 @@ fn p99_us_during_snapshots(puts: &Workload) -> Result<f64> {
         });
         let p99_us = p99_us(puts);
         is_over.store(true, Ordering::Relaxed);
-        snapshots.join().expect("it returns its errors")?;
+        snapshots.join().expect("the thread returns errors and does not panic")?;
         p99_us
     })
 }

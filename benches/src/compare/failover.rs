@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn last_words_of_the_dying_are_no_recovery() {
+    fn responses_in_flight_at_the_kill_do_not_count_as_recovery() {
         let start = Instant::now().checked_sub(Duration::from_secs(10)).unwrap();
         let killed = Some(start);
         assert!(!recovered(killed, &at(start, &[5])));

@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn without_ours_there_is_no_verdict() {
+    fn there_is_no_verdict_without_a_quorate_result() {
         let mut cpu = figure(Better::Lower, 0.0, [42.8, 48.7], Bar::new(0.6, 0.4));
         assert_eq!(cpu.verdict(), None);
         cpu.values.remove(&ServerKind::Ours);

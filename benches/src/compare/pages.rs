@@ -33,7 +33,7 @@ pub fn list(endpoint: &str, keyspace: &Keyspace) -> Result<()> {
             let limit = PAGE_KEYS as i64;
             let request = RangeRequest { key, range_end, limit, revision, ..Default::default() };
             let call = channel.call(Method::Range, encode(&request), Keep::Whole);
-            let reply = timeout(PAGE_MAX, call).await.context("a page took too long")??;
+            let reply = timeout(PAGE_MAX, call).await.context("a page request timed out")??;
             let left = keyspace.count - first;
             check(&reply.message, left).with_context(|| format!("page {page}"))?;
             if revision == 0 {
@@ -56,8 +56,8 @@ fn check(message: &[u8], left: u64) -> Result<()> {
     const COUNT: u64 = 4;
     let keys = Fields::new(message).filter(|(tag, _)| *tag == KVS).count() as u64;
     let count = Fields::number(message, COUNT).unwrap_or(0);
-    ensure!(keys == left.min(PAGE_KEYS), "{keys} keys where {left} are left");
-    ensure!(count == left, "a count of {count} where {left} are left");
+    ensure!(keys == left.min(PAGE_KEYS), "the page has {keys} keys, but {left} keys remain");
+    ensure!(count == left, "the response's count is {count}, but {left} keys remain");
     Ok(())
 }
 

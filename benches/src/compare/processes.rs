@@ -76,7 +76,7 @@ impl Processes {
         while self.alive(pid) {
             if Instant::now() > deadline {
                 self.kill(pid);
-                bail!("process {pid} did not end within {END_MAX:?} of SIGTERM");
+                bail!("process {pid} did not exit within {END_MAX:?} of SIGTERM");
             }
             std::thread::sleep(Duration::from_millis(5));
         }
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_outlives_the_end_not_even_the_stopped() {
+    fn cleanup_kills_all_processes_including_paused_ones() {
         let processes = Processes::default();
         let pid = processes.spawn(Command::new("sleep").arg("600")).unwrap();
         processes.pause(pid);
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_polite_end_is_waited_for() {
+    fn terminate_waits_for_a_graceful_exit() {
         let processes = Processes::default();
         let pid = processes.spawn(Command::new("sleep").arg("600")).unwrap();
         processes.terminate(pid).unwrap();

@@ -64,7 +64,7 @@ pub fn load_keys(cluster: &Cluster, workload: &Workload) -> Result<load::Report>
     let (label, expected) = (cluster.server.kind.label(), workload.keyspace.count);
     ensure!(
         report.operations == expected,
-        "{label} took {} of {expected} keys: {:?}",
+        "{label} stored only {} of {expected} keys: {:?}",
         report.operations,
         report.error_texts
     );
@@ -78,7 +78,7 @@ fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<Turn> {
         let beside = spec.beside(&workload);
         let beside = beside.map(|beside| scope.spawn(move || load::run(&beside, &mut |_| {})));
         let measured = measure(cluster, &workload);
-        beside.map(|beside| beside.join().expect("it returns its errors")).transpose()?;
+        beside.map(|beside| beside.join().expect("the thread returns errors and does not panic")).transpose()?;
         measured
     })?;
     cluster.pause();
@@ -92,7 +92,7 @@ fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<Turn> {
 /// # Errors
 /// When the load cannot run or a member has exited.
 pub fn measure(cluster: &Cluster, workload: &Workload) -> Result<(load::Report, Usage)> {
-    let mut at: [Result<Usage>; 2] = [Err(anyhow!("no window")), Err(anyhow!("no window"))];
+    let mut at: [Result<Usage>; 2] = [Err(anyhow!("the measurement window was not recorded")), Err(anyhow!("the measurement window was not recorded"))];
     let report = load::run(workload, &mut |edge| match edge {
         Edge::Start => at[0] = cluster.usage(),
         Edge::End => at[1] = cluster.usage(),

@@ -77,7 +77,7 @@ impl Server {
         let version = version(&program).with_context(|| {
             let name = kind.label();
             let list = if options.servers.contains(&kind) { " of --servers" } else { "" };
-            format!("{name} is missing: give its program with {option}, or leave it out{list}")
+            format!("{name} not found: pass its binary with {option}, or leave it out{list}")
         })?;
         Ok(Self { kind, program, version })
     }

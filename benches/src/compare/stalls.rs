@@ -35,7 +35,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     let window = Duration::from_secs_f64(bench.options.stall_seconds);
     let (mut steady, mut upkeep, mut cpu) = <([Values; 3], [Values; 3], Values)>::default();
     if outcome.disk_alone.is_none() {
-        bench.say("the disk alone".to_owned());
+        bench.say("measuring disk latency without a server".to_owned());
         settle();
         outcome.disk_alone = Some(DiskAlone::measure(bench.directory.path(), PUTS_PER_S, window)?);
     }
@@ -91,6 +91,6 @@ fn beside_upkeep(cluster: &mut Cluster, mut puts: Workload, window: Duration) ->
         client::compact(leader)?;
         pause();
         cluster.start_members()?;
-        report.join().expect("it returns its errors")
+        report.join().expect("the thread returns errors and does not panic")
     })
 }

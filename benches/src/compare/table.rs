@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn an_earlier_build_has_a_ratio_of_its_own_and_is_no_etcd() {
+    fn an_earlier_build_has_its_own_ratio_and_does_not_count_as_etcd() {
         let kinds = [ServerKind::Ours, ServerKind::Earlier, ServerKind::OtherEtcd];
         let values = kinds.into_iter().zip([20.0, 25.0, 40.0]).collect();
         let (case, better) = ("put".into(), Better::Lower);
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_tells_ratio_bar_and_verdict() {
+    fn a_row_shows_ratio_limit_and_verdict() {
         let kinds = [ServerKind::Ours, ServerKind::Etcd34, ServerKind::Etcd35];
         let mut figure = Figure {
             members: 1,

@@ -119,7 +119,7 @@ impl Member {
                     return Ok(());
                 };
                 if !processes.alive(self.pid) || Instant::now() > deadline {
-                    bail!("the member {} does not serve: {error}", self.kind.label());
+                    bail!("the member {} did not become ready: {error}", self.kind.label());
                 }
                 tokio::time::sleep(POLL).await;
             }

@@ -79,7 +79,7 @@ fn turn(options: &Options, member: &Member, processes: &Processes) -> Result<Tur
     let label = member.kind.label();
     ensure!(report.operations > 0, "{label}: {:?}", report.error_texts);
     ensure!(report.errors_total() == 0, "{label}: {:?}", report.error_texts);
-    let [before, after] = <[_; 2]>::try_from(cpu).map_err(|_| anyhow::anyhow!("no window"))?;
+    let [before, after] = <[_; 2]>::try_from(cpu).map_err(|_| anyhow::anyhow!("the measurement window was not recorded"))?;
     let used = after? - before?;
     Ok(Turn {
         operations_per_s: report.ops_per_s,

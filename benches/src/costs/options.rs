@@ -10,20 +10,20 @@ use tempfile::TempDir;
 
 use crate::costs::member::Kind;
 
-/// Measure what TLS, authentication and idle watchers cost Quorate on this machine.
+/// Measure the overhead of TLS, authentication and idle watchers in Quorate on this machine.
 ///
-/// The same load of puts is put on one member without TLS, one with, and one that authenticates
-/// with tokens, in turns; medians count. Nothing else may run on the machine meanwhile.
+/// Runs the same put workload alternately against a plaintext member, a TLS member and a member with token
+/// authentication, and reports medians. The machine must be otherwise idle.
 #[derive(Debug, Parser)]
 #[command(name = "costs", version)]
 pub struct Options {
-    /// The server; `cargo build --profile dist` makes it.
+    /// The Quorate binary; build it with `cargo build --profile dist`.
     #[arg(long, default_value = "target/dist/quorate")]
     pub ours: PathBuf,
-    /// Turns per member.
+    /// Measurement rounds per member.
     #[arg(long, default_value_t = 5)]
     pub rounds: usize,
-    /// Measured length of a turn.
+    /// Seconds measured per round.
     #[arg(long, default_value_t = 3.0)]
     pub seconds: f64,
     /// Puts in flight, ten on each connection.
@@ -32,7 +32,7 @@ pub struct Options {
     /// Idle watchers, on streams of 100 each.
     #[arg(long, default_value_t = 10_000)]
     pub watchers: usize,
-    /// Where data directories go.
+    /// Parent of the data directories.
     #[arg(long, default_value = "target/tmp")]
     pub work_dir: PathBuf,
 }
@@ -50,7 +50,7 @@ impl Options {
         Ok(())
     }
 
-    /// Measured length of a turn.
+    /// Seconds measured per round.
     pub fn window(&self) -> Duration {
         Duration::from_secs_f64(self.seconds)
     }
@@ -68,7 +68,7 @@ impl Options {
     pub fn directory(&self) -> Result<TempDir> {
         let work_dir = &self.work_dir;
         std::fs::create_dir_all(work_dir)
-            .with_context(|| format!("cannot make --work-dir {}", work_dir.display()))?;
+            .with_context(|| format!("cannot create --work-dir {}", work_dir.display()))?;
         Ok(tempfile::Builder::new().prefix("costs-").tempdir_in(work_dir.canonicalize()?)?)
     }
 

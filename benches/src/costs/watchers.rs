@@ -37,7 +37,7 @@ pub fn measure(options: &Options, directory: &Path, processes: &Processes) -> Re
         }
     })?;
     processes.kill(member.pid);
-    let took = with.context("no window")?? - before;
+    let took = with.context("the measurement window was not recorded")?? - before;
     let most = MEGABYTES_MAX_PER_10_000 * options.watchers as f64 / 10_000.0;
     let pass = if took <= most { "yes" } else { "**no**" };
     Ok(format!(

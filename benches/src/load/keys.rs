@@ -37,7 +37,7 @@ impl Keyspace {
         let needed = self.prefix.len() + self.count.to_string().len();
         ensure!(
             self.key_bytes >= needed,
-            "--key-bytes {} is too short for {} keys with prefix {:?}: it takes {needed}",
+            "--key-bytes {} is too short for {} keys with prefix {:?}: at least {needed} bytes are needed",
             self.key_bytes,
             self.count,
             self.prefix

@@ -38,6 +38,6 @@ pub fn main() -> anyhow::Result<()> {
         false => report.to_string(),
     };
     std::io::stdout().write_all(text.as_bytes())?;
-    anyhow::ensure!(report.operations > 0, "not one operation succeeded");
+    anyhow::ensure!(report.operations > 0, "no operation succeeded");
     Ok(())
 }

@@ -44,18 +44,18 @@ enum CaseOption {
     Put,
     /// One transaction with one put per operation.
     Txn,
-    /// One key per operation; linearizable unless told otherwise.
+    /// Read one key per operation; linearizable unless --serializable is given.
     Get {
-        /// Let the asked member answer from what it has.
+        /// Serve reads from the member's local state, without a quorum check.
         #[arg(long)]
         serializable: bool,
     },
-    /// A list of neighbouring keys per operation; linearizable unless told otherwise.
+    /// Read a range of adjacent keys per operation; linearizable unless --serializable is given.
     List {
         /// Keys per list.
         #[arg(long, default_value_t = 1000)]
         keys: u64,
-        /// Let the asked member answer from what it has.
+        /// Serve reads from the member's local state, without a quorum check.
         #[arg(long)]
         serializable: bool,
     },
@@ -68,10 +68,10 @@ enum CaseOption {
     },
     /// One lease and one stream per client, one renewal per operation.
     Keepalive,
-    /// Watchers on all keys; an operation is an event delivered, its latency counts from the put.
-    /// --clients is who puts, --rate how often in all.
+    /// Watch all keys. An operation is one delivered event, and its latency is measured from the put. --clients is the
+    /// number of writers, --rate their total puts per second.
     Watch {
-        /// How many watch.
+        /// Number of watchers.
         #[arg(long, default_value_t = 100)]
         watchers: usize,
         /// gRPC streams the watches are spread over; default: one each.
@@ -106,25 +106,25 @@ impl From<CaseOption> for Case {
 
 #[derive(Args, Debug)]
 struct Common {
-    /// Client endpoints, host:port; connections take them in turns.
+    /// Client endpoints, host:port; connections are distributed round-robin.
     #[arg(long, global = true, value_delimiter = ',', default_value = "127.0.0.1:2379")]
     endpoints: Vec<String>,
-    /// Authorities that may vouch for the servers, PEM; turns TLS on.
+    /// CA certificates that verify the servers, PEM; enables TLS.
     #[arg(long, global = true)]
     cacert: Option<PathBuf>,
-    /// Certificate shown to the servers, PEM.
+    /// Client certificate, PEM.
     #[arg(long, global = true, requires = "key", requires = "cacert")]
     cert: Option<PathBuf>,
     /// Key of --cert, PEM.
     #[arg(long, global = true, requires = "cert")]
     key: Option<PathBuf>,
-    /// Who makes the calls, name:password; asks the first endpoint for a token.
+    /// Authenticate as name:password; the token is requested from the first endpoint.
     #[arg(long, global = true)]
     user: Option<String>,
     /// HTTP/2 connections in all; default: one per ten clients, at least one per thread.
     #[arg(long, global = true)]
     connections: Option<usize>,
-    /// Calls in flight at most.
+    /// Maximum number of requests in flight.
     #[arg(long, global = true, default_value_t = 1)]
     clients: usize,
     /// Threads of the generator; one is enough unless the server has many more cores.
@@ -136,25 +136,25 @@ struct Common {
     /// Measure this many operations instead.
     #[arg(long, global = true, conflicts_with = "seconds")]
     operations: Option<u64>,
-    /// Load without counting before that.
+    /// Milliseconds of warm-up load before the measurement.
     #[arg(long, global = true, default_value_t = 300)]
     warmup_ms: u64,
     /// Operations per second to offer (open loop).
     #[arg(long, global = true)]
     rate: Option<u64>,
-    /// How many different keys.
+    /// Number of distinct keys.
     #[arg(long, global = true, default_value_t = 100_000)]
     key_count: u64,
-    /// Length of a key.
+    /// Key length in bytes.
     #[arg(long, global = true, default_value_t = 8)]
     key_bytes: usize,
-    /// What keys begin with.
+    /// Prefix of all keys.
     #[arg(long, global = true, default_value = "")]
     key_prefix: String,
     /// Order in which put and txn take the keys.
     #[arg(long, global = true, value_enum, default_value_t = Order::Random)]
     order: Order,
-    /// Length of values put.
+    /// Value length in bytes.
     #[arg(long, global = true, default_value_t = 256)]
     value_bytes: usize,
     /// Print one line of JSON instead of the table.
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn senseless_numbers_are_refused() {
+    fn out_of_range_numbers_are_rejected() {
         assert!(parse("put --clients 0").is_err());
         assert!(parse("put --threads 4 --connections 2").is_err());
         assert!(parse("put --key-count 1000000000").is_err());

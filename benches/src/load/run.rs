@@ -92,7 +92,7 @@ fn lead(workload: &Workload, shared: &Arc<Shared>, edge: &mut dyn FnMut(Edge)) -
     edge(Edge::End);
 
     for _ in early..workers {
-        total.merge(tallies.recv_timeout(END_MAX).context("a worker did not end")?);
+        total.merge(tallies.recv_timeout(END_MAX).context("a worker did not finish in time")?);
     }
     if let Some(refused) = pacer.and_then(|pacer| pacer.join().ok()) {
         total.count("NOT_OFFERED(queue full)".to_owned(), refused);
@@ -130,7 +130,7 @@ fn wait_for_end(
         match tallies.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
             Ok(tally) => total.merge(tally),
             Err(RecvTimeoutError::Timeout) => return Ok(ended),
-            Err(RecvTimeoutError::Disconnected) => bail!("a worker ended without a tally"),
+            Err(RecvTimeoutError::Disconnected) => bail!("a worker exited without reporting its results"),
         }
     }
     Ok(workers)

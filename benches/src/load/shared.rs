@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_budget_ends() {
+    fn no_operation_starts_once_the_budget_is_used_up() {
         let shared = Shared::new(2);
         assert_eq!(
             [shared.take(), shared.take(), shared.take(), shared.take()],
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_failure_is_the_one_told() {
+    fn only_the_first_failure_is_reported() {
         let shared = Shared::new(0);
         shared.fail("cause".into());
         shared.fail("consequence".into());

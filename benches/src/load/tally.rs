@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn latencies_beyond_the_bound_are_kept_as_the_bound() {
+    fn latencies_above_the_maximum_are_clamped() {
         let tally = tally([1, 1_000_000_000].into_iter());
         assert_eq!(tally.operations, 2);
         assert!(tally.max_us() >= 99e6);

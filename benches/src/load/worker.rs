@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_is_away_fails_the_set_up() {
+    fn an_unreachable_server_fails_the_setup() {
         let mut nothing = |_| {};
         let error = crate::load::run(&workload(1, 1, 1), &mut nothing).unwrap_err();
         assert!(error.to_string().starts_with("set-up failed: transport:"), "{error}");

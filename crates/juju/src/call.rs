@@ -1,4 +1,4 @@
-//! One call of a hook tool: its command line, its input, and how its answer is read.
+//! One hook tool invocation: its command line, its standard input, and the parsing of its output.
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
@@ -12,10 +12,10 @@ use serde::de::DeserializeOwned;
 use crate::error::{Error, Result, STDERR_BYTES_MAX};
 use crate::process::{self, Failure, Finished, Limits};
 
-/// How much of an argument an error shows, in characters.
+/// Maximum number of characters of an argument that an error shows.
 const SHOWN_CHARS_MAX: usize = 80;
 
-/// A call in the making.
+/// A builder for one hook tool invocation.
 pub(crate) struct Call<'a> {
     tool: &'static str,
     directory: Option<&'a Path>,
@@ -42,18 +42,18 @@ impl<'a> Call<'a> {
         self.arg_shown_as(argument, shown)
     }
 
-    /// An argument that an error shows differently, because it holds a value.
+    /// Adds an argument that may be sensitive. Errors show `shown` in its place.
     pub(crate) fn arg_shown_as(mut self, argument: impl AsRef<OsStr>, shown: String) -> Self {
         self.arguments.push(argument.as_ref().to_owned());
         self.shown.push(shown);
         self
     }
 
-    /// A name where an option could stand as well, for instance that of an endpoint.
+    /// Adds a positional name, such as an endpoint. Rejects a name that the tool would parse as an option.
     pub(crate) fn name(self, name: &str) -> Result<Self> {
         if name.is_empty() || name.starts_with('-') {
             let why =
-                format!("`{}` is no name, give one that does not begin with `-`", shorten(name));
+                format!("invalid name `{}`: a name must not be empty or begin with `-`", shorten(name));
             return Err(Error::Invalid { tool: self.tool, why });
         }
         Ok(self.arg(name))
@@ -63,7 +63,7 @@ impl<'a> Call<'a> {
         arguments.into_iter().fold(self, Self::arg)
     }
 
-    /// An option with a value, if there is one.
+    /// Adds `option value` if `value` is set.
     pub(crate) fn option(self, option: &str, value: Option<impl ToString>) -> Self {
         match value {
             Some(value) => self.arg(option).arg(value.to_string()),
@@ -77,27 +77,26 @@ impl<'a> Call<'a> {
         self.args(["--file", "-"])
     }
 
-    /// Runs the tool for its effect.
+    /// Runs the tool and discards its output.
     pub(crate) fn done(self) -> Result<()> {
         self.bytes().map(drop)
     }
 
-    /// Runs the tool and reads its output as JSON; empty output is `null`.
+    /// Runs the tool and parses its output as JSON; empty output is `null`.
     ///
-    /// `T` is an option wherever a tool may say null.
+    /// `T` must be an `Option` if the tool can print null.
     pub(crate) fn json<T: DeserializeOwned>(self) -> Result<T> {
         let tool = self.tool;
         let bytes = self.bytes()?;
         let json = if bytes.trim_ascii().is_empty() { b"null" } else { bytes.as_slice() };
-        // The message of serde_json names a position and a type. A value that has the wrong type
-        // could be quoted in it, so it is never used to read the contents of a secret.
+        // serde_json's error may quote a value of the wrong type, so this method must never read a secret's content.
         serde_json::from_slice(json).map_err(|error| Error::NotUnderstood {
             tool,
-            why: format!("not as expected: {error}"),
+            why: format!("cannot parse the JSON: {error}"),
         })
     }
 
-    /// Runs the tool and gives its output as it is.
+    /// Runs the tool and returns its raw standard output.
     pub(crate) fn bytes(self) -> Result<Vec<u8>> {
         let tool = self.tool;
         if let Some(at) = self.arguments.iter().position(|a| a.as_encoded_bytes().contains(&0)) {
@@ -148,17 +147,17 @@ fn shorten(text: &str) -> String {
     }
 }
 
-/// Control characters and line ends become spaces, several of them one.
+/// Replaces each run of whitespace and control characters with one space.
 pub(crate) fn one_line(text: &str) -> String {
     let is_gap = |c: char| c.is_control() || c.is_whitespace();
     text.split(is_gap).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// A map of strings as JSON that is YAML with the same meaning as well.
+/// Encodes a string map as JSON that has the same meaning when parsed as YAML.
 ///
-/// The tools read YAML, where JSON's strings differ in a few characters: YAML takes some as line
-/// ends, which it folds, and refuses others as not printable. These are escaped, which both read
-/// alike. (All are in the basic plane: `\u` with a pair of surrogates is what YAML does not know.)
+/// The tools parse YAML, which folds some characters as line breaks and rejects others as unprintable. Those characters
+/// are written as `\u` escapes, which both formats read alike. All of them are in the Basic Multilingual Plane, which
+/// matters because YAML does not support surrogate pairs.
 fn yaml_map(map: &BTreeMap<&str, &str>) -> String {
     let json = serde_json::to_string(map).expect("a map of strings is always JSON");
     let mut yaml = String::with_capacity(json.len());
@@ -183,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_yaml_reads_differently_is_escaped() {
+    fn characters_that_yaml_parses_differently_are_escaped() {
         let value = "a\u{85}b\u{2028}c\u{7f}\u{feff}ä😀\n";
         let yaml = yaml_map(&BTreeMap::from([("key", value)]));
         assert_eq!(yaml, "{\"key\":\"a\\u0085b\\u2028c\\u007f\\ufeffä😀\\n\"}");

@@ -1,4 +1,4 @@
-//! The environment a hook runs in: what Juju tells by variables.
+//! The environment variables that Juju sets for a hook or action.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -9,86 +9,86 @@ use crate::hook::Hook;
 use crate::names::{ParseError, RelationId, SecretId, StorageId, UnitName};
 use crate::version::Version;
 
-/// What Juju tells a hook or an action about itself.
+/// The context of a hook or action, from Juju's environment variables.
 ///
-/// Juju builds the environment from nothing, so `HOME`, `USER` and the like may be missing; nothing
-/// here needs them.
+/// Juju starts from an empty environment, so `HOME`, `USER` and similar variables may be unset. This type needs none of
+/// them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Environment {
     /// The charm's directory, `JUJU_CHARM_DIR`; also the working directory of a hook.
     pub charm_dir: PathBuf,
-    /// The unit this runs on.
+    /// The unit that runs the hook.
     pub unit: UnitName,
-    /// The model it is in.
+    /// The unit's model.
     pub model: Model,
-    /// The machine: `0`, `3/lxd/1`. `None` where Juju has none (Kubernetes).
+    /// The machine ID, such as `0` or `3/lxd/1`. `None` on Kubernetes.
     pub machine: Option<String>,
-    /// The machine's availability zone, where the cloud has some.
+    /// The machine's availability zone, if the cloud has zones.
     pub availability_zone: Option<String>,
     /// Version of the Juju agent.
     pub juju_version: Version,
     /// The hook, or the action.
     pub hook: Hook,
-    /// The relation; always there in [`Hook::Relation`].
+    /// The relation context; always set for [`Hook::Relation`].
     pub relation: Option<RelationContext>,
-    /// The storage; always there in [`Hook::Storage`].
+    /// The storage context; always set for [`Hook::Storage`].
     pub storage: Option<StorageContext>,
-    /// The secret; always there in [`Hook::Secret`].
+    /// The secret context; always set for [`Hook::Secret`].
     pub secret: Option<SecretContext>,
-    /// The action; always there in [`Hook::Action`].
+    /// The action context; always set for [`Hook::Action`].
     pub action: Option<ActionContext>,
     /// Proxies for downloads.
     pub proxies: Proxies,
 }
 
-/// A model.
+/// The identity of a Juju model.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Model {
-    /// Its name, unique for its owner only.
+    /// The model's name, unique only per owner.
     pub name: String,
-    /// Its UUID.
+    /// The model's globally unique ID.
     pub uuid: String,
 }
 
-/// What a relation hook is about.
+/// The relation that triggered a relation hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RelationContext {
     /// Endpoint of this charm.
     pub endpoint: String,
     /// The relation.
     pub id: RelationId,
-    /// The remote application; in a peer relation the own one.
+    /// The remote application. In a peer relation, this unit's own application.
     pub remote_app: Option<String>,
-    /// The remote unit; `None` in created and broken, and in changed when the data of the remote
-    /// application changed.
+    /// The remote unit. `None` in `-created` and `-broken` hooks, and in a `-changed` hook for the remote application's
+    /// databag.
     pub remote_unit: Option<UnitName>,
-    /// In departed, the unit that goes: the remote one or this one.
+    /// In a `-departed` hook, the unit that is leaving: the remote unit or this one.
     pub departing_unit: Option<UnitName>,
 }
 
-/// What a storage hook is about.
+/// The storage instance that triggered a storage hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StorageContext {
     /// The storage.
     pub id: StorageId,
-    /// Where it is mounted.
+    /// The mount point.
     pub location: Option<PathBuf>,
     /// `filesystem` or `block`.
     pub kind: Option<String>,
 }
 
-/// What a secret hook is about.
+/// The secret that triggered a secret hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecretContext {
     /// The secret.
     pub id: SecretId,
-    /// Its label, if it has one.
+    /// The secret's label, if it has one.
     pub label: Option<String>,
-    /// The revision, in expired and remove.
+    /// The affected revision, in `secret-expired` and `secret-remove`.
     pub revision: Option<u64>,
 }
 
-/// Which action this is.
+/// The action that is running.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ActionContext {
     /// Name of the action.
@@ -108,27 +108,27 @@ pub struct Proxies {
     pub no_proxy: Option<String>,
 }
 
-/// The environment is not one that Juju makes.
+/// The environment variables are not those of a Juju hook.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EnvironmentError {
     /// A variable that Juju always sets is missing or empty.
-    #[error("{variable} is not set: this has to be run by an agent of Juju 2.9 or later")]
+    #[error("{variable} is not set: this program must be run by a Juju agent, version 2.9 or later")]
     Missing {
         /// Name of the variable.
         variable: &'static str,
     },
     /// A variable is not UTF-8.
-    #[error("{variable} is not UTF-8: this has to be run by an agent of Juju 2.9 or later")]
+    #[error("{variable} is not UTF-8: this program must be run by a Juju agent, version 2.9 or later")]
     NotUtf8 {
         /// Name of the variable.
         variable: &'static str,
     },
-    /// A variable has a value of another form than Juju gives it.
+    /// A variable's value is not in the format that Juju uses.
     #[error("{variable}: {source}")]
     Malformed {
         /// Name of the variable.
         variable: &'static str,
-        /// What it should have been.
+        /// The expected format.
         source: ParseError,
     },
 }
@@ -143,11 +143,11 @@ impl Environment {
         Self::from_vars(std::env::vars_os())
     }
 
-    /// Reads the given variables; the last one of a name counts.
+    /// Parses the given variables. If a name is repeated, the last value wins.
     ///
     /// # Errors
     ///
-    /// When a variable that Juju always sets is missing or empty, or has not the form Juju gives it.
+    /// When a variable that Juju always sets is missing, empty or malformed.
     pub fn from_vars<N, V>(vars: impl IntoIterator<Item = (N, V)>) -> Result<Self, EnvironmentError>
     where
         N: Into<OsString>,
@@ -183,8 +183,8 @@ impl Variables {
         })
     }
 
-    /// A model has either `juju-http-proxy` and its like, or the legacy `http-proxy` options, which
-    /// set the conventional variables. `JUJU_CHARM_NO_PROXY` has a default, so it decides nothing.
+    /// A model sets either the `juju-http-proxy` family or the legacy `http-proxy` family, which uses the conventional
+    /// variables. `JUJU_CHARM_NO_PROXY` has a default, so it does not show which family is in use.
     fn proxies(&self) -> Result<Proxies, EnvironmentError> {
         let read = |http, https, no_proxy| -> Result<Proxies, EnvironmentError> {
             Ok(Proxies {
@@ -200,7 +200,7 @@ impl Variables {
         Ok(if is_set(&legacy) && !is_set(&current) { legacy } else { current })
     }
 
-    /// `JUJU_DISPATCH_PATH` alone tells hooks from actions; the name of the hook is the fall-back.
+    /// Only `JUJU_DISPATCH_PATH` distinguishes hooks from actions. The hook name is the fallback.
     fn hook(&self) -> Result<Hook, EnvironmentError> {
         const PATH: &str = "JUJU_DISPATCH_PATH";
         match self.text(PATH)? {
@@ -232,7 +232,7 @@ impl Variables {
         }))
     }
 
-    /// Some versions of Juju put the application's name here when its data changed.
+    /// Some Juju versions put the application name in this variable when the application databag changed.
     fn remote_unit(&self) -> Result<Option<UnitName>, EnvironmentError> {
         match self.text("JUJU_REMOTE_UNIT")? {
             Some(unit) if unit.contains('/') => self.parsed("JUJU_REMOTE_UNIT"),
@@ -256,7 +256,7 @@ impl Variables {
             return Ok(None);
         }
         let revision = self.text("JUJU_SECRET_REVISION")?.map(|revision| {
-            let error = |_| ParseError::new("the number of a revision", revision);
+            let error = |_| ParseError::new("a revision number", revision);
             revision.parse().map_err(error).map_err(malformed("JUJU_SECRET_REVISION"))
         });
         Ok(Some(SecretContext {
@@ -276,12 +276,12 @@ impl Variables {
         }))
     }
 
-    /// A path need not be UTF-8; an empty one is none.
+    /// Reads a path, which need not be UTF-8. An empty value is `None`.
     fn path(&self, variable: &str) -> Option<PathBuf> {
         self.0.get(&OsString::from(variable)).filter(|path| !path.is_empty()).map(PathBuf::from)
     }
 
-    /// Juju exports many variables empty when there is nothing to say.
+    /// An empty value is `None`: Juju exports many variables as empty strings when they do not apply.
     fn text(&self, variable: &'static str) -> Result<Option<&str>, EnvironmentError> {
         match self.0.get(&OsString::from(variable)).map(|value| value.to_str()) {
             Some(None) => Err(EnvironmentError::NotUtf8 { variable }),
@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn a_departed_hook_knows_who_goes() {
+    fn a_departed_hook_has_the_departing_unit() {
         let relation = with(&[
             ("JUJU_DISPATCH_PATH", "hooks/my-cluster-relation-departed"),
             ("JUJU_RELATION", "my-cluster"),
@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hook_name_serves_where_there_is_no_dispatch_path() {
+    fn the_hook_name_is_used_without_a_dispatch_path() {
         let environment = with(&[("JUJU_DISPATCH_PATH", ""), ("JUJU_HOOK_NAME", "stop")]).unwrap();
         assert_eq!(environment.hook, Hook::Stop);
         let error = with(&[("JUJU_DISPATCH_PATH", ""), ("JUJU_HOOK_NAME", "")]).unwrap_err();
@@ -427,13 +427,13 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_variable_is_named_with_the_juju_it_needs() {
+    fn a_missing_variable_error_names_the_required_juju_version() {
         for variable in ["JUJU_CHARM_DIR", "JUJU_UNIT_NAME", "JUJU_MODEL_UUID", "JUJU_VERSION"] {
             let error = with(&[(variable, "")]).unwrap_err();
             assert_eq!(
                 error.to_string(),
                 format!(
-                    "{variable} is not set: this has to be run by an agent of Juju 2.9 or later"
+                    "{variable} is not set: this program must be run by a Juju agent, version 2.9 or later"
                 )
             );
         }
@@ -448,7 +448,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_and_foreign_bytes_are_named() {
+    fn malformed_and_non_utf8_variables_are_reported() {
         let error = with(&[("JUJU_UNIT_NAME", "etcd")]).unwrap_err();
         let text = "JUJU_UNIT_NAME: `etcd` is not the name of a unit, such as `etcd/0`";
         assert_eq!(error.to_string(), text);
@@ -464,7 +464,7 @@ mod tests {
     }
 
     #[test]
-    fn legacy_proxies_count_when_the_model_has_no_others() {
+    fn legacy_proxies_apply_when_no_juju_proxy_is_set() {
         let legacy = [
             ("HTTPS_PROXY", "http://legacy:3128"),
             ("NO_PROXY", "10.0.0.1"),

@@ -1,4 +1,4 @@
-//! What can go wrong when a hook tool is called.
+//! Errors from running a hook tool.
 
 use std::io;
 use std::time::Duration;
@@ -6,24 +6,24 @@ use std::time::Duration;
 /// Short for a result whose error is [`Error`].
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// A hook tool did not do what was asked. Every text is one line and names the tool.
+/// A hook tool call failed. Every message is one line and names the tool.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The tool does not exist: this Juju does not offer it, or nobody runs this inside a hook.
+    /// The tool does not exist: this Juju version lacks it, or the program is not running in a hook.
     #[error(
-        "hook tool `{tool}` does not exist here: this Juju is too old (or too new) for it, or this \
-         does not run inside a hook"
+        "hook tool `{tool}` not found: this Juju version does not provide it, or the program is not running \
+         in a hook"
     )]
     Missing {
         /// Name of the tool.
         tool: &'static str,
     },
-    /// The tool exists and the operating system would not start it or let us read it.
+    /// The tool exists, but starting it or reading its output failed.
     #[error("hook tool `{tool}` could not be run: {source}")]
     NotRun {
         /// Name of the tool.
         tool: &'static str,
-        /// What the operating system said.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// The tool ran and reported a failure.
@@ -31,44 +31,44 @@ pub enum Error {
     Failed {
         /// Name of the tool.
         tool: &'static str,
-        /// Its arguments for people: long ones are cut, values of results are left out. What goes
-        /// through standard input or a file is never part of it.
+        /// The arguments for display: long ones are truncated and action result values are hidden. Data passed on
+        /// standard input or in a file is never included.
         arguments: Vec<String>,
-        /// Exit code; `None` when a signal ended the tool.
+        /// Exit code; `None` if a signal killed the tool.
         code: Option<i32>,
-        /// The tool's standard error, the first 16 KiB, as far as it is UTF-8.
+        /// The first 16 KiB of the tool's standard error, with invalid UTF-8 replaced.
         stderr: String,
     },
-    /// The tool succeeded and its output is not what it should be.
-    #[error("hook tool `{tool}` answered something this charm does not understand: {why}")]
+    /// The tool succeeded, but its output could not be parsed.
+    #[error("hook tool `{tool}` returned unexpected output: {why}")]
     NotUnderstood {
         /// Name of the tool.
         tool: &'static str,
-        /// What was expected and what came.
+        /// How the output differs from the expected form.
         why: String,
     },
     /// The tool wrote more than the limit; it was killed.
-    #[error("hook tool `{tool}` wrote more than {bytes_max} bytes and was stopped")]
+    #[error("hook tool `{tool}` wrote more than {bytes_max} bytes and was killed")]
     TooMuchOutput {
         /// Name of the tool.
         tool: &'static str,
         /// The limit, in bytes.
         bytes_max: usize,
     },
-    /// The tool did not end in time; it was killed. Whether it had its effect is not known.
-    #[error("hook tool `{tool}` did not end within {} s and was stopped", time_max.as_secs_f64())]
+    /// The tool timed out and was killed. It may or may not have taken effect.
+    #[error("hook tool `{tool}` timed out after {} s and was killed", time_max.as_secs_f64())]
     TimedOut {
         /// Name of the tool.
         tool: &'static str,
-        /// The limit.
+        /// The timeout that expired.
         time_max: Duration,
     },
-    /// The call breaks a rule of Juju's; the tool was not run.
+    /// The arguments violate one of Juju's rules, so the tool was not run.
     #[error("hook tool `{tool}` was not called: {why}")]
     Invalid {
         /// Name of the tool.
         tool: &'static str,
-        /// Which rule, and what to give instead.
+        /// The violated rule and how to satisfy it.
         why: String,
     },
 }
@@ -123,5 +123,5 @@ fn ending(code: Option<i32>) -> String {
 
 fn one_line(stderr: &str) -> String {
     let lines: Vec<_> = stderr.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
-    if lines.is_empty() { "it gave no reason".to_owned() } else { lines.join("; ") }
+    if lines.is_empty() { "no error output".to_owned() } else { lines.join("; ") }
 }

@@ -5,24 +5,24 @@ use std::str::FromStr;
 
 use crate::names::{ParseError, is_endpoint};
 
-/// A hook, or an action.
+/// A hook or an action.
 ///
-/// Parsed from the whole name and never from a part of it: a path that contains `config-changed` is
-/// not that hook, and an endpoint may have hyphens.
+/// Parsing matches the whole name, never a substring: a path that contains `config-changed` is not that hook, and an
+/// endpoint name may contain hyphens.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Hook {
-    /// `install`: once, before anything else but storage.
+    /// `install`: runs once, before all other hooks except `storage-attached`.
     Install,
     /// `config-changed`: after install, after every change, after a reboot, and when the machine's
     /// address changed.
     ConfigChanged,
     /// `start`.
     Start,
-    /// `stop`: the unit is going; storage is detached already.
+    /// `stop`: the unit is being removed; its storage is already detached.
     Stop,
-    /// `remove`: the last one.
+    /// `remove`: the unit's last hook.
     Remove,
-    /// `update-status`: every few minutes when there is nothing else to do.
+    /// `update-status`: runs every few minutes while no other hook is pending.
     UpdateStatus,
     /// `upgrade-charm`: the charm directory holds another revision now.
     UpgradeCharm,
@@ -34,14 +34,14 @@ pub enum Hook {
     Relation {
         /// Endpoint of this charm.
         endpoint: String,
-        /// What happened.
+        /// The lifecycle event.
         event: RelationEvent,
     },
     /// `<name>-storage-<event>`.
     Storage {
         /// Name of the storage in the charm's metadata.
         name: String,
-        /// What happened.
+        /// The lifecycle event.
         event: StorageEvent,
     },
     /// `secret-<event>`.
@@ -50,44 +50,44 @@ pub enum Hook {
     Action(String),
 }
 
-/// What happened to a relation.
+/// A relation's lifecycle event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RelationEvent {
     /// The relation exists; no remote unit has been seen.
     Created,
-    /// A remote unit came.
+    /// A remote unit joined.
     Joined,
     /// Data of a remote unit or application changed.
     Changed,
-    /// A remote unit went.
+    /// A remote unit left.
     Departed,
-    /// The relation ends. Never run for a peer relation.
+    /// The relation is being removed. Never runs for a peer relation.
     Broken,
 }
 
-/// What happened to a storage.
+/// A storage instance's lifecycle event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum StorageEvent {
-    /// It can be used from now on.
+    /// The storage is ready for use.
     Attached,
-    /// It goes once the hook has succeeded.
+    /// The storage will be detached once the hook succeeds.
     Detaching,
 }
 
-/// What happened to a secret.
+/// A secret's lifecycle event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum SecretEvent {
-    /// There is a new revision (told to consumers).
+    /// A new revision exists (sent to consumers).
     Changed,
-    /// It is time for a new value (told to the owner).
+    /// Rotation is due (sent to the owner).
     Rotate,
-    /// A revision has expired (told to the owner).
+    /// A revision has expired (sent to the owner).
     Expired,
-    /// A revision has no consumers any more (told to the owner).
+    /// A revision has no consumers left (sent to the owner).
     Remove,
 }
 
-/// Hooks that have one name.
+/// Hooks with a fixed name.
 const PLAIN: [(&str, Hook); 13] = [
     ("install", Hook::Install),
     ("config-changed", Hook::ConfigChanged),
@@ -104,7 +104,7 @@ const PLAIN: [(&str, Hook); 13] = [
     ("secret-remove", Hook::Secret(SecretEvent::Remove)),
 ];
 
-/// Endings of relation hooks.
+/// Name suffixes of relation hooks.
 const RELATION: [(&str, RelationEvent); 5] = [
     ("-relation-created", RelationEvent::Created),
     ("-relation-joined", RelationEvent::Joined),
@@ -113,7 +113,7 @@ const RELATION: [(&str, RelationEvent); 5] = [
     ("-relation-broken", RelationEvent::Broken),
 ];
 
-/// Endings of storage hooks.
+/// Name suffixes of storage hooks.
 const STORAGE: [(&str, StorageEvent); 2] = [
     ("-storage-attached", StorageEvent::Attached),
     ("-storage-detaching", StorageEvent::Detaching),
@@ -130,11 +130,11 @@ impl Hook {
         Self::Storage { name: name.to_owned(), event }
     }
 
-    /// Reads what Juju puts into `JUJU_DISPATCH_PATH`: `hooks/<hook>` or `actions/<action>`.
+    /// Parses `JUJU_DISPATCH_PATH`: `hooks/<hook>` or `actions/<action>`.
     ///
     /// # Errors
     ///
-    /// When it is neither, has further directories, or names no hook that Juju has.
+    /// When the path has another form or names an unknown hook.
     pub fn from_dispatch_path(path: &str) -> Result<Self, ParseError> {
         match path.split_once('/') {
             Some(("hooks", name)) => name.parse(),
@@ -152,7 +152,7 @@ impl Hook {
 impl FromStr for Hook {
     type Err = ParseError;
 
-    /// Reads the name of a hook; never yields an action, whose names may look like anything.
+    /// Parses a hook name. Never returns an action, because an action can have any name.
     fn from_str(name: &str) -> Result<Self, ParseError> {
         let plain = PLAIN.into_iter().find(|(plain, _)| *plain == name).map(|(_, hook)| hook);
         let relation = || {
@@ -171,7 +171,7 @@ impl FromStr for Hook {
 }
 
 impl fmt::Display for Hook {
-    /// The name of the hook's file; of an action its name.
+    /// Writes the hook's file name, or the action's name.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Relation { endpoint, event } => {
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dispatch_path_tells_hooks_from_actions() {
+    fn the_dispatch_path_distinguishes_hooks_from_actions() {
         assert_eq!(Hook::from_dispatch_path("hooks/install"), Ok(Hook::Install));
         let action = Hook::Action("config-changed".to_owned());
         assert!(action.is_action());

@@ -1,20 +1,18 @@
-//! Juju's hook tools as a typed API, and the environment a hook runs in.
+//! A typed API for Juju's hook tools and the hook environment.
 //!
-//! Hooks and actions call this crate; it calls the tools that the Juju agent puts on `PATH`, one
-//! process per call, and nothing else of the workspace. It must never guess: a tool that is
-//! missing, fails, hangs or answers something unexpected is an [`Error`] that carries the tool's
-//! own words. It must never put a secret on a command line, and it remembers nothing between two
-//! calls: what a tool says now is what the caller gets. Everything is synchronous, because a hook
-//! is; every call has a time limit and a bound on the bytes it takes in.
+//! Hooks and actions call this crate. It runs the tools that the Juju agent puts on `PATH`, one process per call, and
+//! depends on no other workspace crate. A tool that is missing, fails, hangs or prints unexpected output yields an
+//! [`Error`] with the tool's own message. Secrets never appear on a command line, and nothing is cached between calls.
+//! The API is synchronous, and every call has a timeout and an output size limit.
 //!
-//! - [`Environment`]: who runs (unit, model, machine), which [`Hook`] and in what context.
-//! - [`Tools`]: the hook tools as methods; each says which command line it sends.
-//! - [`UnitName`], [`RelationId`], [`StorageId`], [`SecretId`], [`Version`], [`Port`]: Juju's names
-//!   as types that were checked once.
+//! - [`Environment`]: the unit, model and machine, the running [`Hook`] and its context.
+//! - [`Tools`]: the hook tools as methods; each documents its command line.
+//! - [`UnitName`], [`RelationId`], [`StorageId`], [`SecretId`], [`Version`], [`Port`]: Juju's identifiers as validated
+//!   types.
 //! - [`Values`]: a charm's configuration ([`Config`]) or an action's parameters ([`Parameters`]).
 //!
-//! Contracts come from the tools of Juju 2.9, 3.6 and 4.0; argument forms are the ones that Juju's
-//! own Python library sends, since those are the ones every Juju is tested with.
+//! The behaviour follows the tools of Juju 2.9, 3.6 and 4.0. Arguments use the same forms as Juju's Python library,
+//! because every Juju release is tested with those.
 
 mod call;
 mod environment;

@@ -1,11 +1,11 @@
-//! Juju's names, checked once and then trusted.
+//! Juju's identifiers as types that are validated on construction.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A name does not have the form Juju gives it.
+/// A string is not in the format that Juju uses for this kind of identifier.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{text}` is not {expected}")]
 pub struct ParseError {
@@ -32,7 +32,7 @@ impl UnitName {
     ///
     /// # Errors
     ///
-    /// When `app` is no name of an application.
+    /// When `app` is not a valid application name.
     pub fn new(app: &str, number: u32) -> Result<Self, ParseError> {
         if !is_application(app) {
             return Err(ParseError::new("the name of an application, such as `etcd`", app));
@@ -40,8 +40,8 @@ impl UnitName {
         Ok(Self { app: app.to_owned(), number })
     }
 
-    /// The unit behind a member's name: `etcd-0` is `etcd/0`; `None` when it names no unit. Exact:
-    /// what follows the last hyphen is the number, and no application's name ends in one.
+    /// Converts a member name to its unit: `etcd-0` is `etcd/0`. `None` if it is not a unit's member name. The
+    /// conversion is unambiguous, because an application name cannot end in a hyphen and a number.
     pub fn from_member_name(member: &str) -> Option<Self> {
         let (app, unit_number) = member.rsplit_once('-')?;
         Self::new(app, number(unit_number)?).ok()
@@ -52,13 +52,12 @@ impl UnitName {
         &self.app
     }
 
-    /// Number of the unit within the application; Juju does not use one twice.
+    /// The unit's number within the application. Juju never reuses a number.
     pub fn number(&self) -> u32 {
         self.number
     }
 
-    /// The name with a hyphen for the slash: `etcd-0`. The member of the cluster and every path of
-    /// the unit are called so.
+    /// The unit name with a hyphen for the slash: `etcd-0`. Used as the cluster member's name and in the unit's paths.
     pub fn member_name(&self) -> String {
         format!("{}-{}", self.app, self.number)
     }
@@ -80,7 +79,7 @@ impl fmt::Display for UnitName {
     }
 }
 
-/// Id of a relation: `cluster:3`. The endpoint is the one of this charm.
+/// A relation ID, such as `cluster:3`. The endpoint is this charm's side of the relation.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct RelationId {
@@ -93,7 +92,7 @@ impl RelationId {
     ///
     /// # Errors
     ///
-    /// When `endpoint` is no name of an endpoint.
+    /// When `endpoint` is not a valid endpoint name.
     pub fn new(endpoint: &str, number: u32) -> Result<Self, ParseError> {
         if !is_endpoint(endpoint) {
             return Err(ParseError::new("the name of an endpoint, such as `cluster`", endpoint));
@@ -128,7 +127,7 @@ impl fmt::Display for RelationId {
     }
 }
 
-/// Id of a storage instance: `data/0`. Its number has nothing to do with the unit's.
+/// A storage instance ID, such as `data/0`. The number is unrelated to the unit number.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct StorageId {
@@ -165,8 +164,8 @@ impl fmt::Display for StorageId {
     }
 }
 
-/// Id of a secret, as Juju gave it: `secret:9m4e2mr0ui3e8a215n4g` or the longer form that names the
-/// model too. Opaque; it is no secret itself.
+/// An opaque secret ID from Juju: `secret:9m4e2mr0ui3e8a215n4g`, or the longer form that includes the model. The ID is
+/// not confidential.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct SecretId(String);
@@ -198,7 +197,7 @@ impl fmt::Display for SecretId {
     }
 }
 
-/// The conversions serde goes through, so that what comes from a tool is checked as well.
+/// Implements the string conversions that serde uses, so that deserialised tool output is validated too.
 macro_rules! through_text {
     ($($name:ty),*) => {$(
         impl TryFrom<String> for $name {
@@ -219,8 +218,8 @@ macro_rules! through_text {
 
 through_text!(UnitName, RelationId, StorageId, SecretId);
 
-/// Juju's rule: words of lower-case letters and digits joined by hyphens, each with a letter in it,
-/// the first one beginning with it.
+/// Juju's rule: hyphen-separated words of lower-case letters and digits. Each word contains a letter, and the name
+/// starts with a letter.
 fn is_application(name: &str) -> bool {
     let is_word = |word: &str| {
         word.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
@@ -257,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_name_leads_back_to_its_unit_and_to_no_other() {
+    fn a_member_name_maps_back_to_exactly_its_unit() {
         for name in ["etcd/1", "etcd/10", "my-etcd/0", "a1/7"] {
             let unit: UnitName = name.parse().unwrap();
             assert_eq!(UnitName::from_member_name(&unit.member_name()), Some(unit));
@@ -281,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_unit_is_refused() {
+    fn invalid_unit_names_are_rejected() {
         for text in [
             "",
             "etcd",

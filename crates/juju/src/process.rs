@@ -1,4 +1,4 @@
-//! One child process, with a time limit and a bound on what it may write.
+//! Runs a child process with a timeout and an output size limit.
 
 use std::io::{self, Read, Write};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -6,18 +6,18 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// What a process may take and give.
+/// Time and output limits for a child process.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Limits {
-    /// From start to end.
+    /// Timeout from spawn to exit.
     pub(crate) time_max: Duration,
-    /// Of standard output; one byte more is a failure.
+    /// Maximum size of standard output; exceeding it is a failure.
     pub(crate) stdout_bytes_max: usize,
-    /// Of standard error that is kept; the rest is dropped.
+    /// Bytes of standard error to keep; the rest is discarded.
     pub(crate) stderr_bytes_max: usize,
 }
 
-/// What a process that ended by itself left.
+/// The exit status and output of a process that exited by itself.
 #[derive(Debug)]
 pub(crate) struct Finished {
     pub(crate) status: ExitStatus,
@@ -25,7 +25,7 @@ pub(crate) struct Finished {
     pub(crate) stderr: Vec<u8>,
 }
 
-/// Why there is nothing to show; the process is gone in each case.
+/// Why a run produced no result. In every case the process is no longer running.
 #[derive(Debug)]
 pub(crate) enum Failure {
     NotRun(io::Error),
@@ -33,7 +33,7 @@ pub(crate) enum Failure {
     TimedOut,
 }
 
-/// How often to ask whether a process is gone that has closed both its outputs; most are at once.
+/// Poll interval for the exit of a process that has closed stdout and stderr. Most have already exited by then.
 const EXIT_POLL: Duration = Duration::from_millis(1);
 
 enum Stream {
@@ -41,9 +41,8 @@ enum Stream {
     Stderr(io::Result<Vec<u8>>),
 }
 
-/// Runs `command` to its end. Each stream has a thread of its own: a tool may fill one while we
-/// wait for another. The threads are never joined, because a grandchild that inherited a stream
-/// could hold it open for ever.
+/// Runs `command` to completion. Each stream has its own thread, because a tool may fill one pipe while we wait on
+/// another. The threads are never joined, because a grandchild that inherited a stream could hold it open forever.
 pub(crate) fn run(
     mut command: Command,
     stdin: Option<Vec<u8>>,
@@ -59,8 +58,8 @@ pub(crate) fn run(
     Ok(Finished { status, stdout, stderr })
 }
 
-/// Waits for both streams. Ends early when standard output is over its bound: its reader stops
-/// there, and the process may never notice.
+/// Waits for stdout and stderr. Returns early if stdout exceeds its limit: the reader stops there, and the process may
+/// never notice.
 fn collect(
     streams: &Receiver<Stream>,
     deadline: Instant,
@@ -82,14 +81,14 @@ fn collect(
     }
 }
 
-/// A child that does not outlive this value.
+/// A child process that is killed on drop.
 struct Running(Child);
 
 impl Running {
     fn attach(&mut self, stdin: Option<Vec<u8>>, limits: Limits) -> io::Result<Receiver<Stream>> {
         let (sender, streams) = channel();
         if let (Some(bytes), Some(mut pipe)) = (stdin, self.0.stdin.take()) {
-            // A tool may end without reading its input; its exit code tells what that means.
+            // A tool may exit without reading its input. Its exit code says whether that is an error.
             spawn("hook-tool-stdin", move || drop(pipe.write_all(&bytes)))?;
         }
         if let Some(pipe) = self.0.stdout.take() {
@@ -125,7 +124,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Both do nothing to a child that has been waited for.
+        // `kill` and `wait` are no-ops for a child that has already been reaped.
         drop(self.0.kill());
         drop(self.0.wait());
     }
@@ -135,14 +134,14 @@ fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
     thread::Builder::new().name(name.to_owned()).spawn(work).map(drop)
 }
 
-/// Reads everything, but no more than one byte over the bound.
+/// Reads to the end, but at most `bytes_max + 1` bytes, so that the caller can detect an overflow.
 fn read_over(pipe: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     pipe.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
-/// Keeps the start and reads the rest away, so that the writer does not block.
+/// Keeps the first `bytes_max` bytes and drains the rest, so that the writer does not block.
 fn read_start(mut pipe: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     pipe.by_ref().take(bytes_max as u64).read_to_end(&mut bytes)?;

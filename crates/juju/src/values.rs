@@ -4,67 +4,67 @@ use serde_json::{Map, Value};
 
 use crate::error::{Error, Result};
 
-/// A charm's configuration, as `config-get` tells it.
+/// A charm's configuration, as returned by `config-get`.
 pub type Config = Values;
 
-/// An action's parameters, as `action-get` tells them, defaults of its schema filled in.
+/// An action's parameters, as returned by `action-get`, including the schema's defaults.
 pub type Parameters = Values;
 
-/// Named values with types. A value that is absent or null is `None`; one of another type than asked
-/// for is an error, because the charm's descriptors promise the type.
+/// Named, typed values. An absent or null value is `None`. A value of an unexpected type is an error, because the
+/// charm's YAML files declare the types.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Values {
     tool: &'static str,
     values: Map<String, Value>,
 }
 
-/// Whole numbers up to here are exact in the floating point that some versions of Juju write.
+/// The largest integer that is exact as an `f64`. Some Juju versions print integers as floats.
 const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 
 impl Values {
-    /// Values as `config-get` would tell them, for decisions made without Juju.
+    /// Builds a configuration without running `config-get`.
     pub fn from_config(values: Map<String, Value>) -> Self {
         Self { tool: "config-get", values }
     }
 
-    /// Values as `action-get` would tell them.
+    /// Builds action parameters without running `action-get`.
     pub fn from_parameters(values: Map<String, Value>) -> Self {
         Self { tool: "action-get", values }
     }
 
-    /// A string.
+    /// Reads a string.
     ///
     /// # Errors
     ///
-    /// [`Error::NotUnderstood`] when it is something else.
+    /// [`Error::NotUnderstood`] when the value has another type.
     pub fn string(&self, name: &str) -> Result<Option<&str>> {
         self.typed(name, "a string", Value::as_str)
     }
 
-    /// A truth value.
+    /// Reads a boolean.
     ///
     /// # Errors
     ///
-    /// [`Error::NotUnderstood`] when it is something else.
+    /// [`Error::NotUnderstood`] when the value has another type.
     pub fn bool(&self, name: &str) -> Result<Option<bool>> {
         self.typed(name, "true or false", Value::as_bool)
     }
 
-    /// A whole number.
+    /// Reads an integer.
     ///
     /// # Errors
     ///
-    /// [`Error::NotUnderstood`] when it is something else, has a fraction or is beyond 64 bits.
+    /// [`Error::NotUnderstood`] when the value has another type, has a fraction or exceeds 64 bits.
     pub fn int(&self, name: &str) -> Result<Option<i64>> {
         self.typed(name, "a whole number of 64 bits", whole)
     }
 
-    /// The value as it is; `None` when it is absent or null.
+    /// The raw JSON value; `None` when it is absent or null.
     pub fn get(&self, name: &str) -> Option<&Value> {
         self.values.get(name).filter(|value| !value.is_null())
     }
 
-    /// Names of everything that is there.
+    /// The names of all values.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.values.keys().map(String::as_str)
     }
@@ -87,7 +87,7 @@ fn whole(value: &Value) -> Option<i64> {
     value.as_i64().or_else(|| value.as_f64().filter(exact).map(|number| number as i64))
 }
 
-/// The type only: the value may be a secret.
+/// Describes only the type, because the value may be a secret.
 fn kind(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",

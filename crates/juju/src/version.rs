@@ -25,17 +25,17 @@ impl Version {
         Self { major, minor, tag: None, patch, build: 0 }
     }
 
-    /// The first number.
+    /// The major version.
     pub fn major(&self) -> u32 {
         self.major
     }
 
-    /// The second number.
+    /// The minor version.
     pub fn minor(&self) -> u32 {
         self.minor
     }
 
-    /// The third number; of a pre-release the number after its tag.
+    /// The patch version. For a pre-release, the number after its tag.
     pub fn patch(&self) -> u32 {
         self.patch
     }
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_version_is_refused() {
+    fn invalid_versions_are_rejected() {
         for text in [
             "",
             "3",

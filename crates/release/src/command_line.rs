@@ -9,10 +9,10 @@ use crate::fetch::{Limits, Proxies, Request};
 use crate::{FetchError, archive};
 
 const AFTER_HELP: &str = "\
-Exit codes: 0 done; 2 bad usage (malformed sum, unsupported scheme, no such release); 3 cannot
-fetch; 4 the sum differs; 5 the archive is refused; 6 the disk, or another process keeps the
-directory busy; 7 the archive is a release of etcd. Whatever fails, the releases that were there stay
-usable.
+Exit codes: 0 success; 2 usage error (malformed checksum, unsupported scheme, no such release);
+3 download failed; 4 checksum mismatch; 5 archive refused; 6 disk error, or directory locked by
+another process; 7 the archive is a release of etcd. After any failure, the installed releases
+remain usable.
 
 Examples:
   quorate-charm release fetch --source https://example.com/quorate-1.0.0-linux-x86_64.tar.gz \\
@@ -21,8 +21,8 @@ Examples:
   quorate-charm release switch 0a1b2c3d4e5f --into /opt/quorate/etcd-0
   quorate-charm release rollback --into /opt/quorate/etcd-0
 
-Switching and rolling back change a link; the running member keeps what it started with until it is
-restarted. Answers are JSON on stdout; progress and errors go to stderr.";
+Switching and rolling back only change a symlink; a running member keeps its release until it is
+restarted. Results are JSON on stdout; progress and errors go to stderr.";
 
 /// Fetch, verify, unpack, switch and roll back releases of quorate
 #[derive(Debug, Parser)]
@@ -36,21 +36,21 @@ pub struct Cli {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Fetch a release, check its sum and unpack it beside the others; does not switch to it
+    /// Fetch a release, verify its checksum and unpack it; does not switch to it
     Fetch(Box<Fetch>),
     /// List the releases, and which one is current and previous
     List {
         #[command(flatten)]
         into: Into,
     },
-    /// Make a release current; what was current becomes previous
+    /// Make a release current; the old current release becomes previous
     Switch {
         /// Id of the release, as `list` shows it
         id: String,
         #[command(flatten)]
         into: Into,
     },
-    /// Make the previous release current again; doing it twice is rolling forward
+    /// Swap the current and previous releases; a second rollback undoes the first
     Rollback {
         #[command(flatten)]
         into: Into,
@@ -68,8 +68,8 @@ pub struct Into {
 /// Options of `fetch`.
 #[derive(Debug, Args)]
 pub struct Fetch {
-    /// Where from: http://, https:// or file:// URL, or a path. A .tar.gz or .tar with an executable
-    /// `quorate` at its top or in its only top folder, or that executable alone
+    /// An http://, https:// or file:// URL, or a path. The file is the executable `quorate`, or a .tar.gz or .tar that
+    /// has it at the top level or in its only top-level directory
     #[arg(long, value_name = "URL|PATH")]
     source: String,
 
@@ -79,7 +79,7 @@ pub struct Fetch {
     #[arg(long, value_name = "HEX")]
     sum: Option<String>,
 
-    /// Take a local file without --sum, as it is
+    /// Accept a local file without --sum, unverified
     #[arg(long)]
     allow_unverified: bool,
 
@@ -98,22 +98,22 @@ pub struct Fetch {
     #[arg(long, value_name = "LIST", env = "JUJU_CHARM_NO_PROXY", hide_env_values = true)]
     no_proxy: Option<String>,
 
-    /// Most time for everything, in seconds
+    /// Timeout for the whole fetch, in seconds
     #[arg(long, value_name = "N", default_value_t = Limits::default().total.as_secs(),
           value_parser = clap::value_parser!(u64).range(1..=86_400))]
     timeout_s: u64,
 
-    /// Most time for one connection attempt, in seconds
+    /// Timeout for one connection attempt, in seconds
     #[arg(long, value_name = "N", default_value_t = Limits::default().connect.as_secs(),
           value_parser = clap::value_parser!(u64).range(1..=600))]
     connect_timeout_s: u64,
 
-    /// Longest time without a byte before the transfer is resumed, in seconds
+    /// Reconnect and resume after this many seconds without data
     #[arg(long, value_name = "N", default_value_t = Limits::default().idle.as_secs(),
           value_parser = clap::value_parser!(u64).range(1..=600))]
     idle_timeout_s: u64,
 
-    /// Most bytes of the file to fetch
+    /// Maximum size of the file, in bytes
     #[arg(long, value_name = "N", default_value_t = Limits::default().bytes_max,
           value_parser = clap::value_parser!(u64).range(1..))]
     size_max_bytes: u64,

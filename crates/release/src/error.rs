@@ -32,13 +32,13 @@ pub enum ReleaseError {
         dir: PathBuf,
     },
     /// `current` or `previous` is something this crate did not make; it is never overwritten.
-    #[error("{path} is not a link to releases/<id>: move it away and try again")]
+    #[error("{path} is not a symlink to releases/<id>: move it elsewhere and try again")]
     ForeignLink {
         /// The link.
         path: PathBuf,
     },
     /// The source of a release has no executable `quorate`, or contains something other than files and directories.
-    #[error("{path} cannot become a release: {why}")]
+    #[error("cannot install {path} as a release: {why}")]
     NotARelease {
         /// The rejected path.
         path: PathBuf,

@@ -30,7 +30,8 @@ pub struct Sum(String);
 /// A text that is not a checksum. Displays as one line.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "sum {text:?} is not valid (it {why}): give a SHA-1 (40), SHA-256 (64) or SHA-512 (128) in hex digits"
+    "checksum {text:?} is not valid (it {why}): give a SHA-1 (40), SHA-256 (64) or SHA-512 (128) in hex \
+     digits"
 )]
 pub struct SumError {
     /// The input, truncated.
@@ -166,7 +167,7 @@ mod tests {
     ];
 
     #[test]
-    fn the_length_of_a_sum_chooses_its_function() {
+    fn the_checksum_length_selects_the_hash_function() {
         for (text, function) in ABC.into_iter().zip(["SHA-1", "SHA-256", "SHA-512"]) {
             let sum: Sum = format!("  {}\n", text.to_uppercase()).parse().unwrap();
             assert_eq!(sum.function(), function);
@@ -177,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_sum_is_named_with_its_fault() {
+    fn a_malformed_checksum_is_reported_with_the_reason() {
         let short = "abc".parse::<Sum>().unwrap_err().to_string();
         assert!(short.contains("3 digits") && short.contains("SHA-256 (64)"), "{short}");
         let wrong = "g".repeat(40).parse::<Sum>().unwrap_err().to_string();

@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sum_is_found_in_what_the_usual_programs_print() {
+    fn a_checksum_is_extracted_from_the_output_of_common_tools() {
         let hex = "0123456789abcdef".repeat(4);
         let upper = hex.to_uppercase();
         for text in [
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_of_sums_is_searched_for_the_file() {
+    fn a_checksum_list_is_searched_by_file_name() {
         let (one, two) = ("1".repeat(64), "2".repeat(64));
         for list in [
             format!("{one}  quorate-arm64.tar.gz\n{two}  ./quorate-amd64.tar.gz\n"),
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_sum_says_why() {
+    fn text_without_a_checksum_is_rejected_with_the_reason() {
         let short = "a".repeat(63);
         for (text, why) in [
             ("", "is empty"),

@@ -1,4 +1,4 @@
-//! A service for the stand-in's own tests: notes its arguments, says that it is ready, waits.
+//! A service for the simulator's own tests: records its arguments, reports readiness and waits.
 
 fn main() -> std::io::Result<()> {
     let args: Vec<String> = std::env::args().skip(1).collect();

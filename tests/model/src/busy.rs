@@ -1,4 +1,4 @@
-//! Which machines run a hook at the moment: one at a time each.
+//! Juju's machine lock: each machine runs at most one hook or action at a time.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -14,7 +14,7 @@ pub(crate) struct Busy {
 #[derive(Debug, Default)]
 struct Machines {
     running: BTreeSet<u32>,
-    /// Actions wait for them: no further hook begins there. One entry for each action.
+    /// Machines that an action is waiting for, one entry per action. No new hook starts on them.
     claimed: Vec<u32>,
 }
 
@@ -24,26 +24,26 @@ impl Busy {
         self.lock().running.clone()
     }
 
-    /// The machines where no hook may begin.
+    /// The machines on which no hook may start.
     pub(crate) fn taken(&self) -> BTreeSet<u32> {
         let machines = self.lock();
         machines.running.iter().chain(&machines.claimed).copied().collect()
     }
 
-    /// A hook begins on the machine; it ends when what is returned is dropped.
+    /// Marks the machine as running a hook until the returned guard is dropped.
     pub(crate) fn begin(self: &Arc<Self>, machine: u32) -> Running {
         self.lock().running.insert(machine);
         Running { busy: self.clone(), machine }
     }
 
-    /// An action wants the machine: no hook is chosen for it any more.
+    /// Reserves the machine for an action, so that no further hook is scheduled on it.
     pub(crate) fn claim(self: &Arc<Self>, machine: u32) -> Claim {
         self.lock().claimed.push(machine);
         Claim { busy: self.clone(), machine }
     }
 
-    /// Waits until another one has ended than `before` knows of, or the time is over. False when
-    /// nothing runs.
+    /// Waits until the set of running machines differs from `before`, or until `limit`. Returns false if nothing is
+    /// running.
     pub(crate) fn wait(&self, before: &BTreeSet<u32>, limit: Duration) -> bool {
         let machines = self.lock();
         if machines.running.is_empty() && before.is_empty() {
@@ -59,7 +59,7 @@ impl Busy {
     }
 }
 
-/// A machine that an action wants.
+/// An action's reservation of a machine.
 #[must_use]
 pub(crate) struct Claim {
     busy: Arc<Busy>,
@@ -67,7 +67,7 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
-    /// Waits for what runs there, and begins.
+    /// Waits until the machine is idle, then marks it as running.
     pub(crate) fn begin(self) -> Running {
         let Self { busy, machine } = self;
         let is_busy = |now: &mut Machines| now.running.contains(&machine);
@@ -81,7 +81,7 @@ impl Claim {
     }
 }
 
-/// A hook or an action that runs.
+/// A guard for a running hook or action.
 pub(crate) struct Running {
     busy: Arc<Busy>,
     machine: u32,

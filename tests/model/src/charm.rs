@@ -1,4 +1,4 @@
-//! What a charm directory says about itself, as Juju reads it (juju-surface 1.1 to 1.5).
+//! A charm directory's metadata, parsed as Juju does (juju-surface 1.1 to 1.5).
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use crate::error::{At, Error, Result};
 /// Role of an endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// Units of one application among themselves.
+    /// Relates the units of one application to each other.
     Peer,
     /// Offers the interface.
     Provides,
@@ -18,7 +18,7 @@ pub(crate) enum Role {
     Requires,
 }
 
-/// How many storages of a name a unit has.
+/// The allowed number of instances of a storage per unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Range {
     pub least: u32,
@@ -26,10 +26,10 @@ pub(crate) struct Range {
     pub most: Option<u32>,
 }
 
-/// The descriptors of an unpacked charm.
+/// The parsed YAML files of an unpacked charm.
 #[derive(Clone, Debug)]
 pub(crate) struct Charm {
-    /// Where it is unpacked.
+    /// The directory of the unpacked charm.
     pub dir: PathBuf,
     /// Its name in metadata.yaml.
     pub name: String,
@@ -37,7 +37,7 @@ pub(crate) struct Charm {
     pub endpoints: BTreeMap<String, (Role, String)>,
     /// Extra bindings of network spaces.
     pub bindings: Vec<String>,
-    /// Storage name to how many a unit has.
+    /// The allowed instance count, by storage name.
     pub storage: BTreeMap<String, Range>,
     /// Resource name to file name.
     pub resources: BTreeMap<String, String>,
@@ -47,7 +47,7 @@ pub(crate) struct Charm {
     pub actions: BTreeMap<String, Value>,
 }
 
-/// Keys of an action that are not part of its schema's rest (juju-surface 1.5).
+/// Action keys that are not copied into the action's JSON schema (juju-surface 1.5).
 const ACTION_KEYS: &[&str] = &["description", "params", "parallel", "execution-group"];
 
 impl Charm {
@@ -71,8 +71,7 @@ impl Charm {
         })
     }
 
-    /// The value of an option as typed at `juju config`. An error for an unknown option or a value
-    /// that does not fit its type.
+    /// Parses an option value as typed for `juju config`. Fails for an unknown option or a value of the wrong type.
     pub(crate) fn option_value(&self, option: &str, typed: &str) -> Result<Value> {
         let (kind, _) = self
             .options
@@ -137,7 +136,7 @@ fn storage(metadata: &Map<String, Value>) -> BTreeMap<String, Range> {
     section(metadata, "storage").map(|(name, value)| (name.clone(), range(value))).collect()
 }
 
-/// `multiple.range`: `m`, `m-n`, `m+` or `m-`; without it there is one (juju-surface 1.2).
+/// Parses `multiple.range`: `m`, `m-n`, `m+` or `m-`. The default is exactly one (juju-surface 1.2).
 fn range(storage: &Value) -> Range {
     let text = match &storage["multiple"]["range"] {
         Value::String(range) => range.clone(),

@@ -1,20 +1,20 @@
-//! The model's clock: it moves only when it is told to.
+//! The model's simulated clock, which advances only on request.
 
 use std::time::Duration;
 
 use crate::random::Random;
 
-/// `update-status-hook-interval` of a model, unless it is set.
+/// The default `update-status-hook-interval`.
 pub(crate) const UPDATE_STATUS_EVERY: Duration = Duration::from_secs(300);
-/// Per cent that an interval is longer or shorter, at most: units do not move in step.
+/// Maximum jitter of an interval, in percent, so that units do not run in lockstep.
 const SPREAD: u64 = 20;
 
-/// Time since the model was made.
+/// Simulated time since the model was created.
 #[derive(Debug)]
 pub(crate) struct Clock {
     now: Duration,
     update_status_every: Duration,
-    /// Its own, so that the order of hooks does not depend on how many intervals there were.
+    /// A separate generator, so that the hook order does not depend on how many intervals have passed.
     random: Random,
 }
 
@@ -31,7 +31,7 @@ impl Clock {
         self.now += time;
     }
 
-    /// When a unit's interval that begins now is over.
+    /// The time of a unit's next update-status, for an interval that starts now.
     pub(crate) fn next_update_status(&mut self) -> Duration {
         let per_cent = 100 - SPREAD + self.random.next() % (2 * SPREAD + 1);
         let per_cent = u32::try_from(per_cent).expect("at most 120");

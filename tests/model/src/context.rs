@@ -1,4 +1,4 @@
-//! A running hook: what it has read, what it has written and not yet committed.
+//! The context of a running hook: its cached reads and uncommitted writes.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use crate::state::{Bag, Secret, State, app_of, overlay};
 use crate::storage::{self, Directive};
 use crate::uniter::Call;
 
-/// A hook that runs.
+/// The state of one running hook.
 #[derive(Debug)]
 pub(crate) struct Context {
     pub unit: String,
@@ -18,20 +18,20 @@ pub(crate) struct Context {
     pub pending: Pending,
     pub action: Option<ActionRun>,
     pub tool_calls: u32,
-    /// Names of the hook tools among them.
+    /// Names of the hook tools called so far.
     pub tools: Vec<String>,
     pub pid: Option<u32>,
-    /// Why the model killed it.
+    /// Why the model killed the hook, if it did.
     pub killed: Option<String>,
     pub must_reboot: bool,
     /// Whether the unit was dying when the hook began.
     pub is_dying: bool,
 }
 
-/// Writes that wait for the hook's success.
+/// Writes that are committed only if the hook succeeds.
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
-    /// Relation and unit or application to writes; an empty value deletes.
+    /// Databag writes, by relation and by unit or application. An empty value deletes the key.
     pub relations: BTreeMap<(u32, String), Bag>,
     pub opened: Vec<String>,
     pub closed: Vec<String>,
@@ -45,7 +45,7 @@ pub(crate) struct Pending {
 pub(crate) enum SecretChange {
     Add(String, Secret),
     Set(String, Option<String>, Option<String>, Bag),
-    /// The unit follows the revision that this hook makes.
+    /// The unit starts tracking the revision that this hook creates.
     Follow(String, String),
     Grant(String, u32, Option<String>),
     Revoke(String, Option<u32>, Option<String>),
@@ -80,7 +80,7 @@ impl Context {
     }
 }
 
-/// Commits what a hook has written: all of it, or none with the reason (juju-surface 3.4).
+/// Commits a hook's writes atomically, or returns why the commit was rejected (juju-surface 3.4).
 pub(crate) fn flush(state: &mut State, context: Context) -> Result<(), String> {
     check(state, &context)?;
     let unit = context.unit;
@@ -135,7 +135,7 @@ fn check(state: &State, context: &Context) -> Result<(), String> {
         .map_err(|error| error.to_string())
 }
 
-/// Own writes do not come back as a changed hook: the writer has seen what it wrote.
+/// A unit's own writes do not trigger a `-changed` hook on that unit.
 fn write_bag(state: &mut State, unit: &str, relation: u32, entity: &str, writes: &Bag) {
     let Some(found) = state.relations.get_mut(&relation) else { return };
     let bag = found.bags.entry(entity.into()).or_default();

@@ -1,8 +1,8 @@
-//! Disks of a machine, and what a mount does to a directory.
+//! Simulated disks and mounts.
 //!
-//! Mounting needs rights a test has not, so a disk is mounted by exchanging two directories: its
-//! contents go to the mount point, and what lay there goes out of sight until the disk is unmounted.
-//! A process that has something open below keeps what it has open, as with a real mount.
+//! Tests lack the privileges to mount, so a mount swaps two directories: the disk's contents move to the mount point,
+//! and the mount point's previous contents are hidden until the unmount. As with a real mount, files that a process
+//! already has open stay open.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -12,24 +12,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{At, Result};
 
-/// The disks of a machine, below its root.
+/// The file below a machine's root that lists its disks.
 const TABLE: &str = "disks.json";
 
 /// One disk of a machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Disk {
-    /// The storage it is: `data/0`.
+    /// The storage ID, such as `data/0`.
     pub id: String,
-    /// Where it is mounted.
+    /// The mount point.
     pub location: PathBuf,
-    /// Where its contents are while it is not mounted.
+    /// The directory that holds the disk's contents while it is not mounted.
     pub away: PathBuf,
-    /// The directory with the contents, on whichever side it is.
+    /// The inode of the directory with the disk's contents, whether mounted or not.
     inode: u64,
-    /// Listed in fstab, so that there is a mount unit before there is a mount. Juju makes a bind
-    /// mount without one.
+    /// Whether the disk is in fstab, so that its mount unit exists before it is mounted. Juju's bind mounts have no
+    /// mount unit.
     pub has_mount_unit: bool,
-    /// Whether it shows up. One that does not at boot may do so later.
+    /// Whether the device is present. A disk that is absent at boot may appear later.
     pub is_there: bool,
 }
 
@@ -50,13 +50,13 @@ impl Disk {
         inode(&self.location).is_ok_and(|inode| inode == self.inode)
     }
 
-    /// Nothing when it is mounted.
+    /// Does nothing if the disk is already mounted.
     pub(crate) fn mount(&self) -> Result<()> {
         std::fs::create_dir_all(&self.location).at(self.location.display())?;
         if self.is_mounted() { Ok(()) } else { self.exchange() }
     }
 
-    /// Nothing when it is not mounted. Whether somebody uses it is [`Disk::user`]'s question.
+    /// Does nothing if the disk is not mounted. The caller checks for open files with [`Disk::user`].
     pub(crate) fn unmount(&self) -> Result<()> {
         if self.is_mounted() { self.exchange() } else { Ok(()) }
     }
@@ -82,13 +82,13 @@ fn user_of(path: &Path) -> Option<u32> {
     let pid = |entry: std::fs::DirEntry| entry.file_name().to_str()?.parse().ok();
     processes.filter_map(pid).find(|pid: &u32| {
         let process = Path::new("/proc").join(pid.to_string());
-        // One that has ended meanwhile, or is somebody else's, has nothing open here.
+        // Skip processes that have exited or belong to another user.
         let files = std::fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
         is_below(&process.join("cwd")) || files.into_iter().any(|file| is_below(&file.path()))
     })
 }
 
-/// The disks the machine knows of.
+/// Reads the machine's disk table.
 pub(crate) fn read(root: &Path) -> Result<Vec<Disk>> {
     let path = root.join(TABLE);
     match std::fs::read_to_string(&path) {

@@ -1,6 +1,6 @@
-//! What can go wrong when a test or a person asks something of the model.
+//! The simulator's error type.
 
-/// One line: what is wrong, where, and what to do.
+/// A one-line message with the problem, its location and the remedy.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Error(String);
@@ -15,9 +15,9 @@ impl Error {
     }
 }
 
-/// Adds where it happened to an error of the machine this runs on.
+/// Adds context, such as a path, to an I/O error.
 pub(crate) trait At<T> {
-    /// Names the place.
+    /// Prefixes the error with `place`.
     fn at(self, place: impl std::fmt::Display) -> Result<T>;
 }
 

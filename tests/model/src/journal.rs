@@ -1,9 +1,9 @@
-//! What has been run, and what is to go wrong on purpose.
+//! The record of hooks that have run, and injected faults.
 
 /// One hook or action that was run.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// Unit it ran on.
+    /// The unit that ran it.
     pub unit: String,
     /// Hook name (`cluster-relation-joined`), or `action:<name>`.
     pub hook: String,
@@ -13,12 +13,12 @@ pub struct Entry {
     pub departing: String,
     /// How it ended.
     pub end: End,
-    /// Hook tools and system tools it called.
+    /// The number of hook tool and system tool calls.
     pub tool_calls: u32,
-    /// Names of the hook tools it called, in order. Some cost the controller something at each
-    /// call: `resource-get` with a resource attached is one warning in its log.
+    /// Names of the hook tools called, in order. Some calls have a cost: each `resource-get` of an attached resource
+    /// logs a warning on the controller.
     pub tools: Vec<String>,
-    /// What it printed: standard output, then standard error.
+    /// Standard output, followed by standard error.
     pub output: String,
 }
 
@@ -29,7 +29,7 @@ pub enum End {
     Done,
     /// The charm has no such hook: counts as success.
     Missing,
-    /// Not exit 0, or killed: nothing was committed. The text says which.
+    /// A non-zero exit or a kill, as the text says. Nothing was committed.
     Failed(String),
     /// Exit 0, but the commit was refused: nothing was committed.
     Refused(String),
@@ -53,26 +53,26 @@ impl std::fmt::Display for Entry {
     }
 }
 
-/// Something that goes wrong once, in the middle of a hook or action.
+/// A fault that is injected once, during a hook or action.
 #[derive(Clone, Debug)]
 pub struct Fault {
-    /// Unit whose hook it is.
+    /// The unit whose hook is affected.
     pub unit: String,
-    /// Hook or action name; none: the next one, whichever it is.
+    /// The hook or action name; `None` matches the next one.
     pub hook: Option<String>,
-    /// Tools that are still answered; the fault comes before the next one. Hook tools and the
-    /// stand-ins for `systemctl` and its like count.
+    /// The number of tool calls that complete before the fault. Both hook tools and system tools such as `systemctl`
+    /// count.
     pub after_tool_calls: u32,
-    /// What happens.
+    /// The kind of fault.
     pub what: FaultKind,
 }
 
-/// What happens in the middle of a hook.
+/// The faults that can be injected into a hook.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FaultKind {
     /// SIGKILL to the hook.
     KillHook,
-    /// Leadership moves to this unit; nobody is told.
+    /// Leadership moves to this unit without notice to the running hook.
     MoveLeader(String),
     /// The machine loses power; its services and the hook die.
     KillMachine,

@@ -1,22 +1,20 @@
-//! A stand-in for Juju: plays one model with applications, units, machines, relations, storage,
-//! secrets, config, leadership and actions, and runs the real hook and action executables of an
-//! unpacked charm with an environment built from nothing.
+//! A Juju simulator. It models applications, units, machines, relations, storage, secrets, config, leadership and
+//! actions, and runs the real hook and action executables of an unpacked charm in a clean environment.
 //!
-//! Its machines are directories ([`Model::root`], told to the hooks as `QUORATE_CHARM_ROOT`) with
-//! a loopback address each, so that every machine can use the same ports, and an init that runs
-//! systemd units as real processes. It must never touch the machine outside its own directory,
-//! loopback, and its own processes. Test suites call it, and a person through `quorate-model`.
+//! Each machine is a directory ([`Model::root`], passed to hooks as `QUORATE_CHARM_ROOT`) with its own loopback
+//! address, so that all machines can use the same ports, and an init that runs systemd units as real processes. The
+//! simulator must touch nothing on the host except its own directory, loopback and its own processes. Test suites use
+//! it as a library; `quorate-model` is its command line.
 //!
-//! - [`Model`] - what `juju` does: deploy, relate, config, run, and the course of time:
-//!   [`Model::step`], [`Model::settle`]
-//! - [`Options`], [`Version`] - the seed and the Juju that is played
-//! - [`Fault`] - what goes wrong in the middle of a hook
-//! - [`ModelStatus`], [`Entry`], [`Outcome`] - what can be seen
+//! - [`Model`]: the `juju` commands (deploy, relate, config, run) and hook scheduling ([`Model::step`],
+//!   [`Model::settle`])
+//! - [`Options`], [`Version`]: the seed and the simulated Juju version
+//! - [`Fault`]: fault injection during a hook
+//! - [`ModelStatus`], [`Entry`], [`Outcome`]: observable state
 //!
-//! What it plays, and where Juju knows no order so that the seed decides, follows the published
-//! behaviour of Juju 2.9, 3.6 and 4.0. Known differences: retries follow at once and are bounded,
-//! the lease of a dead leader ends at once, and a machine's wildcard address (`0.0.0.0`) is its
-//! own loopback address.
+//! It follows the published behaviour of Juju 2.9, 3.6 and 4.0. Where Juju guarantees no order, the seed decides. Known
+//! differences: retries are immediate and bounded, a dead leader's lease expires immediately, and a machine's wildcard
+//! address (`0.0.0.0`) is its own loopback address.
 
 mod busy;
 mod charm;

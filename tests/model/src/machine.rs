@@ -11,15 +11,15 @@ use crate::disk::{self, Disk};
 use crate::error::{At, Error, Result};
 use crate::init::control;
 
-/// How long a machine's init may take to answer for the first time.
+/// Timeout for the first response from a machine's init.
 const INIT_WAIT: Duration = Duration::from_secs(20);
-/// How long a machine's init may take to end its services before it is killed.
+/// How long a machine's init may take to stop its services before it is killed.
 const INIT_STOP_WAIT: Duration = Duration::from_secs(5);
-/// Port that is held on a network's last address while a model uses the network.
+/// A model reserves its network by binding this port on the network's last address.
 const HOLD_PORT: u16 = 61_999;
 /// Networks tried before giving up.
 const NETWORKS_MAX: u32 = 20_000;
-/// Machines, and new addresses of machines, in one network.
+/// Addresses per network, shared by new machines and address changes.
 const ADDRESSES_MAX: u32 = 253;
 
 static MODELS: AtomicU32 = AtomicU32::new(0);
@@ -46,10 +46,10 @@ impl Network {
                 return Ok(Self { base, _hold: hold, next: 1 });
             }
         }
-        Err(Error::new("no free network in 127.0.0.0/8: end other models first"))
+        Err(Error::new("no free network in 127.0.0.0/8: stop other models first"))
     }
 
-    /// An address nothing has had yet.
+    /// Allocates an address that has never been used.
     pub(crate) fn address(&mut self) -> Result<Ipv4Addr> {
         if self.next > ADDRESSES_MAX {
             return Err(Error::new(
@@ -66,7 +66,7 @@ fn byte(number: u32) -> u8 {
     u8::try_from(number % 256).expect("a remainder of 256 fits a byte")
 }
 
-/// One machine. What is left on it stays when units go.
+/// One machine. Its files remain when its units are removed.
 #[derive(Debug)]
 pub(crate) struct Machine {
     pub root: PathBuf,
@@ -113,8 +113,8 @@ impl Machine {
         let child = Command::new(&self.program)
             .arg(&self.root)
             .arg(self.address.to_string())
-            // A signal to everybody at this terminal must not end it before what it runs: it ends both
-            // when its standard input closes.
+            // Use a separate process group, so that Ctrl-C cannot kill the init and orphan its services. The init stops
+            // them and exits when its standard input closes.
             .process_group(0)
             .stdin(Stdio::piped())
             .stdout(log.try_clone().at("console")?)
@@ -126,7 +126,7 @@ impl Machine {
         while control::ask(&self.root, &["ping".into()]).is_err() {
             if Instant::now() > until {
                 return Err(Error::new(format!(
-                    "{}: the machine's init does not answer; see its file console",
+                    "{}: the machine's init does not respond; see the file console in that directory",
                     self.root.display()
                 )));
             }
@@ -135,7 +135,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Ends the init and, with SIGKILL, all it has started.
+    /// Stops the init and sends SIGKILL to all its services.
     pub(crate) fn power_off(&mut self) {
         self.is_up = false;
         let Some(mut init) = self.init.take() else { return };
@@ -154,14 +154,14 @@ impl Machine {
         }
     }
 
-    /// Gives it a disk and, when it runs, mounts it.
+    /// Attaches a disk, and mounts it if the machine is running.
     pub(crate) fn attach(&mut self, disk: Disk) -> Result<()> {
         self.disks.retain(|other| other.id != disk.id);
         self.disks.push(disk);
         self.tell_disks()
     }
 
-    /// Unmounts a disk and takes it away. Errors while something on the machine uses it.
+    /// Unmounts and detaches a disk. Fails while a process on the machine uses it.
     pub(crate) fn detach(&mut self, id: &str) -> Result<()> {
         if self.is_up {
             self.command(&["unmount", id])?;
@@ -170,7 +170,7 @@ impl Machine {
         disk::write(&self.root, &self.disks)
     }
 
-    /// Whether a disk shows up, now and at the next boots. One that is mounted stays mounted.
+    /// Sets whether a disk is present, now and on later boots. A mounted disk stays mounted.
     pub(crate) fn show_disk(&mut self, id: &str, is_there: bool) -> Result<()> {
         for disk in self.disks.iter_mut().filter(|disk| disk.id == id) {
             disk.is_there = is_there;

@@ -1,4 +1,4 @@
-//! The face of the stand-in: what a person or a test does to a Juju model.
+//! The simulator's public API: the operations on a Juju model.
 
 mod actions;
 mod change;
@@ -27,40 +27,38 @@ use crate::version::Version;
 pub use look::Setting;
 pub use machines::MachineStatus;
 
-/// Tries of a failing hook before the unit waits for [`Model::resolve`].
+/// Attempts of a failing hook before the unit waits for [`Model::resolve`].
 const RETRIES_MAX: u32 = 8;
-/// The order that is played by default: the last unit leads, and hooks do not follow the numbers.
+/// The default seed. With it, the last unit is the leader and hooks do not run in unit order.
 const SEED: u64 = 1;
-/// Time a hook may run by default; Juju itself knows no limit.
+/// The default hook timeout. Real Juju has none.
 const HOOK_LIMIT: Duration = Duration::from_secs(300);
-/// Machine of a consumer's unit, which has none.
+/// The machine number of a consumer's unit, which has no machine.
 pub(crate) const NO_MACHINE: u32 = u32::MAX;
 
-/// How a model is played.
+/// Settings of the simulation.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Decides every order Juju does not fix. The same seed gives the same order as long as the
-    /// hooks do the same.
+    /// Determines every order that Juju leaves unspecified. The same seed gives the same order if the hooks behave the
+    /// same.
     pub seed: u64,
-    /// The Juju that is played.
+    /// The simulated Juju version.
     pub juju: Version,
-    /// Hooks of different machines run at the same time. Off: one after another, which replays
-    /// exactly.
+    /// Whether hooks on different machines run concurrently. Sequential runs are exactly reproducible.
     pub is_parallel: bool,
-    /// `update-status-hook-interval`, by the model's clock; units run it a little earlier or later.
+    /// `update-status-hook-interval` in simulated time. Each unit adds jitter.
     pub update_status_every: Duration,
-    /// While a condition is waited for, update-status runs every second instead of every five
-    /// minutes of the model's clock: the condition may hold only because of that. Off: it runs when
-    /// [`Model::pass`] says so, as in Juju.
+    /// Whether update-status runs every second while [`Model::settle`] waits. The awaited condition may then hold only
+    /// because of those hooks. If false, update-status runs only when [`Model::pass`] advances the clock.
     pub is_hurried: bool,
-    /// Tries of a failing hook before the unit waits for [`Model::resolve`].
+    /// Attempts of a failing hook before the unit waits for [`Model::resolve`].
     pub retries_max: u32,
     /// A hook that runs longer is killed and counts as failed.
     pub hook_limit: Duration,
-    /// Directory of this package's executables; none: beside the running executable.
+    /// The directory of this package's executables. Default: next to the running executable.
     pub programs: Option<PathBuf>,
-    /// Where the model keeps its files; none: a temporary directory that goes with the model. Keep
-    /// it short: unix sockets below it have to fit 108 bytes.
+    /// The model's directory. Default: a temporary directory that is removed with the model. Keep the path short: Unix
+    /// socket paths below it must fit in 108 bytes.
     pub dir: Option<PathBuf>,
 }
 
@@ -80,26 +78,26 @@ impl Default for Options {
     }
 }
 
-/// What came of an action.
+/// The result of an action.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Outcome {
     /// `completed` or `failed`.
     pub status: String,
     /// What `action-set` wrote, keys as written (`result-map.message`).
     pub results: Bag,
-    /// What `action-fail` said, empty otherwise.
+    /// The `action-fail` message, or empty.
     pub message: String,
     /// Lines of `action-log`.
     pub log: Vec<String>,
-    /// What the action printed.
+    /// The action's standard output.
     pub stdout: String,
-    /// What the action printed as errors.
+    /// The action's standard error.
     pub stderr: String,
     /// Exit code; none when it was killed.
     pub return_code: Option<i32>,
 }
 
-/// A Juju model with its machines. Dropping it ends every process it has started.
+/// A Juju model with its machines. Dropping it terminates every process that it started.
 #[derive(Debug)]
 pub struct Model {
     state: Arc<Mutex<State>>,
@@ -108,8 +106,8 @@ pub struct Model {
     busy: Arc<Busy>,
     options: Options,
     programs: PathBuf,
-    /// Held while hooks are chosen and, without `is_parallel`, while a hook or an action runs. Not
-    /// the state's lock, which the tools of what runs need.
+    /// Held while hooks are scheduled and, without `is_parallel`, while a hook or action runs. Separate from the state
+    /// lock, which the running hook's tools need.
     turn: Mutex<()>,
     _dir: Option<tempfile::TempDir>,
 }
@@ -175,7 +173,7 @@ impl Drop for Model {
     }
 }
 
-/// Cargo puts a package's executables beside, or one above, its tests.
+/// Finds the executables. Cargo puts them in the test binary's directory or its parent.
 fn programs(given: Option<&Path>) -> Result<PathBuf> {
     let own = std::env::current_exe().at("own executable")?;
     let mut places: Vec<&Path> = given.into_iter().collect();

@@ -1,11 +1,11 @@
-//! The order of events: a small generator, so that a seed replays a run.
+//! A small seeded random number generator, so that a seed reproduces the order of events.
 
 /// SplitMix64 (Steele, Lea, Flood: "Fast splittable pseudorandom number generators", 2014).
 #[derive(Debug)]
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// A generator that always gives the same for the same seed.
+    /// Creates a deterministic generator.
     pub(crate) fn new(seed: u64) -> Self {
         Self(seed)
     }
@@ -19,7 +19,7 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// One of several, none of none.
+    /// Picks a random element; `None` if `choices` is empty.
     pub(crate) fn pick<'a, T>(&mut self, choices: &'a [T]) -> Option<&'a T> {
         let count = u64::try_from(choices.len()).expect("a slice length fits 64 bits");
         if count == 0 {

@@ -1,4 +1,4 @@
-//! Runs one hook or action as the unit agent does: environment built from nothing, one process.
+//! Runs one hook or action as the unit agent does: one process with a clean environment.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -14,26 +14,26 @@ use crate::server::lock;
 use crate::state::{State, app_of, dashed};
 use crate::uniter::{Call, Kind, complete, restart_agent};
 
-/// What the agent's own PATH holds.
+/// The Juju agent's own PATH.
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-/// How often a running hook is looked at.
+/// Poll interval for a running hook.
 const POLL: Duration = Duration::from_millis(2);
 /// Another thread's fork can hold a just written file open for a moment (ETXTBSY).
 const BUSY_TRIES_MAX: u32 = 50;
 /// Name of the model.
 pub(crate) const MODEL_NAME: &str = "stand-in";
 
-/// Places and limits of the runs.
+/// Paths and limits for running hooks.
 #[derive(Debug)]
 pub(crate) struct Runner {
     pub dir: PathBuf,
     pub hook_limit: Duration,
 }
 
-/// Context id, version of the bag it is about, and the command when there is such a file.
+/// The context ID, the version of the hook's databag, and the command if the charm has that hook.
 type Begun = (String, u64, Option<std::io::Result<Command>>);
 
-/// What came of a run.
+/// The result of running a hook or action.
 pub(crate) struct Ran {
     pub entry: Entry,
     pub stdout: String,
@@ -48,7 +48,7 @@ impl Runner {
         root.join("var/lib/juju/agents").join(format!("unit-{}", dashed(unit))).join("charm")
     }
 
-    /// Runs a hook to its end and remembers what came of it.
+    /// Runs a hook to completion and records the result.
     pub(crate) fn run(
         &self,
         state: &Mutex<State>,
@@ -99,7 +99,7 @@ impl Runner {
         Ran { entry, stdout, stderr, code, action }
     }
 
-    /// Opens the context. No command when the charm has no such file.
+    /// Creates the hook context. Returns no command if the charm lacks the hook.
     fn begin(
         &self,
         state: &Mutex<State>,
@@ -223,7 +223,7 @@ impl Runner {
         command
             .stdout(File::create(output.with_extension("out"))?)
             .stderr(File::create(output.with_extension("err"))?);
-        // The context learns the pid before any tool of it can be answered.
+        // Record the PID in the context before any of the hook's tool calls can be served.
         let mut child = {
             let mut state = lock(state);
             let child = spawn(&mut command)?;
@@ -289,7 +289,7 @@ fn relation_environment(state: &State, unit: &str, kind: &Kind, command: &mut Co
     }
 }
 
-/// A leaver sees itself depart; the others see the one that left.
+/// The value of `JUJU_DEPARTING_UNIT`: this unit if it is dying, otherwise the remote unit.
 fn departing(state: &State, unit: &str, other: &str) -> String {
     let is_leaving =
         state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Life::Dying);
@@ -338,7 +338,7 @@ fn entry(unit: &str, call: &Call, context: &Context, end: End) -> Entry {
     }
 }
 
-/// Success goes on, failure is kept for a retry.
+/// Marks a successful hook as complete, or keeps a failed one for a retry.
 fn settle(state: &mut State, name: &str, call: &Call, seen: u64, end: &End) {
     match end {
         End::Done | End::Missing => {

@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 use crate::error::{Error, Result};
 
-/// The parameters an action sees. Errors when they do not fit the schema: the action does not run.
+/// Validates the parameters and adds defaults. On a schema violation, the action does not run.
 pub(crate) fn admit(
     schema: &Value,
     given: &Map<String, Value>,

@@ -1,4 +1,4 @@
-//! Answers the tools of running hooks.
+//! Serves the tool calls of running hooks.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
@@ -11,7 +11,7 @@ use crate::state::{State, app_of};
 use crate::tools;
 use crate::wire::{Answer, Request};
 
-/// Stand-ins of system tools announce themselves with this before their name; only counted.
+/// The name prefix with which simulated system tools report a call. Such calls are only counted.
 pub(crate) const SYSTEM_TOOL: &str = "system:";
 
 /// Listens for tools until the model is closed.
@@ -35,7 +35,7 @@ pub(crate) fn listen(socket: &Path, state: Arc<Mutex<State>>) -> Result<()> {
     Ok(())
 }
 
-/// Ends the model's processes: running hooks, machines, the listener.
+/// Terminates the model's running hooks, machines and listener.
 pub(crate) fn close(socket: &Path, state: &Mutex<State>) {
     {
         let mut state = lock(state);
@@ -43,11 +43,11 @@ pub(crate) fn close(socket: &Path, state: &Mutex<State>) {
         state.contexts.values().filter_map(|context| context.pid).for_each(kill);
         state.machines.clear();
     }
-    // Wakes the listener, which then sees that it is over.
+    // Wake the listener, so that it sees that the model is closed.
     let _ = UnixStream::connect(socket);
 }
 
-/// Kills what runs on a machine that loses power.
+/// Kills the hooks on a machine that loses power.
 pub(crate) fn kill_hooks(state: &mut State, machine: u32) {
     let State { units, contexts, .. } = state;
     let is_there = |unit: &String| units.get(unit).is_some_and(|unit| unit.machine == machine);
@@ -69,17 +69,17 @@ fn serve(stream: &UnixStream, state: &Mutex<State>) {
     let _ = serde_json::to_string(&answer).map(|line| writeln!(writer, "{line}"));
 }
 
-/// The state, also after a panic of another thread: each change of it is whole.
+/// Locks the state, ignoring poisoning: every update leaves it consistent.
 pub(crate) fn lock(state: &Mutex<State>) -> std::sync::MutexGuard<'_, State> {
     state.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }
 
-/// None when the hook is killed instead.
+/// Returns `None` if the hook is killed before it gets a response.
 fn answer(state: &mut State, request: &Request) -> Option<Answer> {
     let Some(mut context) = state.contexts.remove(&request.context) else {
         return Some(failure(&format!("bad request: bad context: {}", request.context)));
     };
-    // A killed hook gets no answer any more, nor does one whose machine is off.
+    // Do not respond to a hook that was killed or whose machine is off.
     if context.killed.is_some() || strike(state, &mut context) {
         state.contexts.insert(request.context.clone(), context);
         return None;
@@ -101,7 +101,7 @@ fn answer(state: &mut State, request: &Request) -> Option<Answer> {
     Some(answer)
 }
 
-/// Lets due faults happen. True when the hook is dead.
+/// Triggers the faults that are due. Returns true if the hook was killed.
 fn strike(state: &mut State, context: &mut crate::context::Context) -> bool {
     let is_due = |fault: &crate::journal::Fault| {
         fault.unit == context.unit
@@ -130,23 +130,23 @@ fn strike(state: &mut State, context: &mut crate::context::Context) -> bool {
     context.killed.is_some()
 }
 
-/// Gives the lease to another unit; the units hear of it in their own time.
+/// Moves the leadership lease to another unit. Units learn of it through later hooks.
 pub(crate) fn move_leader(state: &mut State, to: &str) {
     let Some(app) = state.apps.get_mut(app_of(to)) else { return };
     let from = app.leader.replace(to.into());
     if from.as_deref() == Some(to) {
         return;
     }
-    // A unit that loses the lease and gets it again is elected again.
+    // A unit that loses the lease and regains it gets leader-elected again.
     if let Some(unit) = from.and_then(|from| state.units.get_mut(&from)) {
         unit.is_leader_seen = None;
     }
 }
 
-/// SIGKILL to one process, which has to be a child not yet waited for.
+/// Sends SIGKILL to `pid`, which must be a child that has not been reaped.
 pub(crate) fn kill(pid: u32) {
     if let Some(pid) = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw) {
-        // It may have ended by itself.
+        // The process may have exited already.
         let _ = rustix::process::kill_process(pid, rustix::process::Signal::KILL);
     }
 }

@@ -1,4 +1,4 @@
-//! What the controller knows: applications, units, machines, relations, storage, secrets.
+//! The controller's state: applications, units, machines, relations, storage and secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -46,7 +46,7 @@ pub(crate) struct State {
     pub machines: BTreeMap<u32, Machine>,
     pub relations: BTreeMap<u32, Relation>,
     pub storages: BTreeMap<String, Storage>,
-    /// Where the disks are that no machine has.
+    /// The directory for detached disks.
     pub disks: PathBuf,
     pub secrets: BTreeMap<String, Secret>,
     /// Committed removals of secrets that take effect when time next passes.
@@ -60,7 +60,7 @@ pub(crate) struct State {
     pub is_closed: bool,
 }
 
-/// The numbers that are given out once.
+/// Counters for IDs, which are never reused.
 #[derive(Debug, Default)]
 pub(crate) struct Counters {
     pub machine: u32,
@@ -76,9 +76,9 @@ pub(crate) struct App {
     /// None: a consumer, which runs no hooks.
     pub charm: Option<Charm>,
     pub charm_revision: u32,
-    /// Set by a person.
+    /// Options set by the operator.
     pub config: BTreeMap<String, Value>,
-    /// Values that were reset without the units being told.
+    /// Values that were reset without triggering config-changed.
     pub reset_untold: BTreeMap<String, Value>,
     pub resources: BTreeMap<String, PathBuf>,
     pub next_unit: u32,
@@ -106,14 +106,14 @@ pub(crate) struct Unit {
     pub is_stopped: bool,
     pub must_start: bool,
     pub must_update_status: bool,
-    /// When its interval of update-status is over, by the model's clock.
+    /// The simulated time of the unit's next update-status.
     pub update_status_at: Duration,
-    /// What config-changed last ran with.
+    /// The configuration hash at the last config-changed.
     pub config_seen: Option<String>,
     /// config-changed is run once more for the same change.
     pub config_again: bool,
     pub charm_revision: u32,
-    /// The role the hooks last heard of.
+    /// Whether the unit was the leader at its last leadership hook.
     pub is_leader_seen: Option<bool>,
     pub leader_settings_seen: u64,
     pub scopes: BTreeMap<u32, Scope>,
@@ -121,33 +121,33 @@ pub(crate) struct Unit {
     pub status: Status,
     pub ports: BTreeSet<String>,
     pub state: Bag,
-    /// Secret to the revision this unit follows.
+    /// The revision that this unit tracks, by secret.
     pub tracked: BTreeMap<String, u32>,
-    /// Secret to the newest revision secret-changed was run for.
+    /// The latest revision for which secret-changed ran, by secret.
     pub announced: BTreeMap<String, u32>,
     pub labels: BTreeMap<String, String>,
     pub keeps_storage: bool,
 }
 
-/// A failed hook that is tried again.
+/// A failed hook that awaits a retry.
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     pub call: crate::uniter::Call,
     pub tries: u32,
 }
 
-/// What one unit's hooks have heard of one relation.
+/// One unit's view of one relation, as delivered by its hooks.
 #[derive(Debug, Default)]
 pub(crate) struct Scope {
     pub is_created: bool,
     pub is_broken: bool,
-    /// Unit to the version of its bag that was last announced.
+    /// The last databag version delivered in a hook, by remote unit.
     pub members: BTreeMap<String, u64>,
-    /// Application to the version of its bag that was last announced.
+    /// The last databag version delivered in a hook, by application.
     pub apps: BTreeMap<String, u64>,
-    /// Joined was run for it, changed has to follow.
+    /// The remote unit whose `-joined` hook just ran. Its `-changed` hook must run next.
     pub must_change: Option<String>,
-    /// Members whose departure the agent found out when it started, where nobody tells it.
+    /// Departed units that the agent discovered on restart, in Juju versions that send no notification.
     pub found_gone: BTreeSet<String>,
 }
 
@@ -170,7 +170,7 @@ pub(crate) struct Relation {
     pub is_dying: bool,
 }
 
-/// A databag and how often it has changed.
+/// A databag with a change counter.
 #[derive(Debug, Default)]
 pub(crate) struct Versioned {
     pub values: Bag,
@@ -191,7 +191,7 @@ impl Versioned {
     }
 }
 
-/// Puts writes over values; an empty one deletes.
+/// Applies `writes` to `values`. An empty value deletes the key.
 pub(crate) fn overlay(values: &mut Bag, writes: &Bag) {
     for (key, value) in writes {
         if value.is_empty() {
@@ -210,7 +210,7 @@ pub(crate) struct Secret {
     pub description: String,
     pub rotate: String,
     pub revisions: BTreeMap<u32, Bag>,
-    /// Relation and, when narrowed, unit.
+    /// Grants by relation, each optionally restricted to one unit.
     pub grants: BTreeSet<(u32, Option<String>)>,
 }
 
@@ -235,17 +235,17 @@ impl Relation {
         self.ends.len() == 1
     }
 
-    /// The end of an application.
+    /// The relation's end that belongs to `app`.
     pub(crate) fn end(&self, app: &str) -> Option<&End> {
         self.ends.iter().find(|end| end.app == app)
     }
 
-    /// The application on the other side; the own one for peers.
+    /// The application on the other side. For a peer relation, `app` itself.
     pub(crate) fn remote_app<'a>(&'a self, app: &'a str) -> &'a str {
         self.ends.iter().find(|end| end.app != app).map_or(app, |end| end.app.as_str())
     }
 
-    /// Units on the other side that are in scope, without the asking one.
+    /// The remote units that are in scope, excluding `unit`.
     pub(crate) fn remote_units(&self, unit: &str) -> Vec<String> {
         let remote = self.remote_app(app_of(unit));
         self.in_scope
@@ -306,8 +306,8 @@ impl State {
             .collect()
     }
 
-    /// What config-changed depends on: the options as the units were told of them, and the
-    /// machine's address (juju-surface 4.1).
+    /// The inputs that trigger config-changed: the options as announced to the units, and the machine's address
+    /// (juju-surface 4.1).
     pub(crate) fn config_hash(&self, unit: &str) -> String {
         let address =
             self.machine_of(unit).map_or_else(String::new, |machine| machine.address.to_string());
@@ -328,7 +328,7 @@ impl State {
         ])
     }
 
-    /// Lets a unit's databag appear to the other side.
+    /// Puts a unit in the relation's scope, which makes its databag visible to the other side.
     pub(crate) fn enter_scope(&mut self, unit: &str, relation: u32) {
         let keys = self.network_keys(unit);
         if let Some(relation) = self.relations.get_mut(&relation) {
@@ -342,7 +342,7 @@ impl State {
     }
 }
 
-/// Says what could have been meant.
+/// Builds a not-found error that lists the existing names.
 fn not_found<'a>(what: &str, name: &str, all: impl Iterator<Item = &'a String>) -> Error {
     let all: Vec<&str> = all.map(String::as_str).collect();
     let known = if all.is_empty() { "none".into() } else { all.join(", ") };

@@ -5,10 +5,10 @@ use std::fmt::Write;
 
 use crate::state::{State, Status, app_of};
 
-/// The model at a glance.
+/// The status of the whole model.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct ModelStatus {
-    /// Version of the Juju that is played.
+    /// The simulated Juju version.
     pub juju: String,
     /// By name.
     pub apps: BTreeMap<String, AppStatus>,
@@ -19,7 +19,7 @@ pub struct ModelStatus {
 /// One application.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct AppStatus {
-    /// What the leader has set, else the worst of its units.
+    /// The status that the leader set, or else the most severe unit status.
     pub status: Status,
     /// What `application-version-set` has set.
     pub version: String,
@@ -27,24 +27,24 @@ pub struct AppStatus {
     pub charm: String,
     /// Counts up with every refresh.
     pub revision: u32,
-    /// Units there are.
+    /// The number of units.
     pub units: usize,
 }
 
 /// One unit.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct UnitStatus {
-    /// `error` with the hook's name while a hook fails, else what the hooks have set.
+    /// `error` with the hook's name while a hook is failing, otherwise the workload status.
     pub status: Status,
-    /// What the hooks have set, also while in error.
+    /// The status that the charm set, even while a hook is failing.
     pub workload: Status,
-    /// The lease is here.
+    /// Whether the unit is the Juju leader.
     pub is_leader: bool,
     /// Being removed.
     pub is_dying: bool,
     /// The hook, or `action:<name>`, that runs now; empty when none does.
     pub running: String,
-    /// Its machine runs.
+    /// Whether the unit's machine is powered on.
     pub is_up: bool,
     /// Number of its machine, none for a consumer.
     pub machine: Option<u32>,
@@ -74,7 +74,7 @@ impl ModelStatus {
         Self { juju: state.juju.to_string(), apps: apps.collect(), units }
     }
 
-    /// The tables a person reads.
+    /// Formats the status as human-readable tables.
     pub fn to_text(&self) -> String {
         let mut apps = vec![
             ["App", "Version", "Status", "Scale", "Charm", "Rev", "Message"]

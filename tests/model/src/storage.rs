@@ -1,4 +1,4 @@
-//! Storage instances: made, given to units, mounted on their machines, kept or deleted.
+//! The lifecycle of storage instances: creation, attachment, mounting, detachment and deletion.
 
 use std::path::PathBuf;
 
@@ -8,14 +8,14 @@ use crate::random::Random;
 use crate::state::{Life, State, app_of};
 use crate::uniter;
 
-/// The pool whose storages are directories of the machine: bind mounts that cannot go elsewhere.
+/// The pool whose storage is a bind-mounted directory of the machine and cannot move to another machine.
 const ROOTFS: &str = "rootfs";
-/// The pool of a storage that names none, as on a cloud with disks.
+/// The default pool, as on a cloud with block storage.
 const DEFAULT_POOL: &str = "ebs";
-/// Juju's pools that are not played.
+/// Juju pools that the simulator does not support.
 const UNKNOWN_POOLS: &[&str] = &["loop", "tmpfs"];
 
-/// Where a storage is on its way to a unit and back.
+/// A storage instance's attachment state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     /// Belongs to no unit.
@@ -26,7 +26,7 @@ pub(crate) enum Stage {
     Mounted,
     /// storage-attached has run.
     Attached,
-    /// Taken away from a unit that stays: storage-detaching is due.
+    /// Being detached from a unit that remains: storage-detaching is pending.
     Dying,
 }
 
@@ -38,11 +38,11 @@ pub(crate) struct Storage {
     pub unit: Option<String>,
     pub stage: Stage,
     pub disk: Disk,
-    /// The machine that has the disk: it may keep it longer than the unit.
+    /// The machine that holds the disk, possibly after the unit has released it.
     machine: Option<u32>,
-    /// Deleted once no machine has it.
+    /// Whether to delete the storage once it is detached from its machine.
     is_doomed: bool,
-    /// What keeps it where it is; said once.
+    /// The last mount or unmount error, kept so that it is logged only once.
     problem: String,
 }
 
@@ -71,7 +71,7 @@ impl Directive {
         Self { name: name.into(), count, pool: DEFAULT_POOL.into() }
     }
 
-    /// What Juju takes for a storage that the charm needs and nobody has asked for.
+    /// The directive that Juju assumes for required storage that the operator did not specify.
     pub(crate) fn implied(name: &str, count: u32) -> Self {
         Self { pool: ROOTFS.into(), ..Self::new(name, count) }
     }
@@ -83,13 +83,13 @@ impl Directive {
             let unit = part.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
             match (part.parse(), unit.len() < part.len()) {
                 (Ok(count), _) => directive.count = count,
-                // A size: directories have none.
+                // Ignore a size: directories have none.
                 (Err(_), true) => {}
                 (Err(_), false) => directive.pool = part.into(),
             }
         }
         if UNKNOWN_POOLS.contains(&directive.pool.as_str()) {
-            return Err(Error::new(format!("pool \"{}\" is not played here", directive.pool)));
+            return Err(Error::new(format!("the simulator does not support pool \"{}\"", directive.pool)));
         }
         Ok(directive)
     }
@@ -140,7 +140,7 @@ fn location(root: &std::path::Path, id: &str) -> PathBuf {
     root.join("var/lib/juju/storage").join(id)
 }
 
-/// The charm says how many storages of a name a unit has.
+/// Checks that adding `count` instances stays within the charm's maximum for this storage.
 pub(crate) fn check_room(state: &State, unit: &str, name: &str, count: u32) -> Result<()> {
     let app = app_of(unit);
     let charm = state.app(app)?.charm.as_ref();
@@ -158,7 +158,7 @@ pub(crate) fn check_room(state: &State, unit: &str, name: &str, count: u32) -> R
     }
 }
 
-/// `juju attach-storage`: gives a kept storage to a unit.
+/// `juju attach-storage`: attaches detached storage to a unit.
 pub(crate) fn attach(state: &mut State, unit: &str, id: &str) -> Result<()> {
     let root = root_of(state, unit)?;
     let storage = find(state, id)?;
@@ -176,7 +176,7 @@ pub(crate) fn attach(state: &mut State, unit: &str, id: &str) -> Result<()> {
     Ok(())
 }
 
-/// `juju detach-storage`: its unit stays, and hears of it.
+/// `juju detach-storage`: the unit remains and gets storage-detaching.
 pub(crate) fn begin_detach(state: &mut State, id: &str) -> Result<()> {
     let storage = find(state, id)?;
     let Some(unit) = &storage.unit else {
@@ -205,7 +205,7 @@ fn find<'a>(state: &'a State, id: &str) -> Result<&'a Storage> {
     state.storages.get(id).ok_or_else(|| Error::new(format!("storage \"{id}\" not found")))
 }
 
-/// The unit has let it go. What is bound to a machine, or was to be destroyed, is deleted.
+/// Releases storage from its unit. Deletes it if it is bound to the machine or marked for destruction.
 pub(crate) fn release(state: &mut State, id: &str) {
     let State { storages, units, .. } = state;
     let Some(storage) = storages.get_mut(id) else { return };
@@ -215,7 +215,7 @@ pub(crate) fn release(state: &mut State, id: &str) {
     storage.stage = Stage::Free;
 }
 
-/// What happens to storages while nobody waits for it.
+/// Advances background storage work: mounts, unmounts and deletions.
 pub(crate) fn settle(state: &mut State) {
     let ids: Vec<String> = state.storages.keys().cloned().collect();
     for id in ids {
@@ -235,8 +235,8 @@ pub(crate) fn settle(state: &mut State) {
     }
 }
 
-/// A machine takes its time: hooks that are due run before, and see a storage that is not there.
-/// One that fails for it finds it at the next try. A unit without other hooks waits.
+/// Simulates a slow mount: pending hooks run first and see the storage as missing. A hook that fails for that reason
+/// finds the storage on its retry. A unit with no pending hooks waits for the mount.
 fn is_time_to_mount(state: &State, id: &str) -> bool {
     let Some(name) = &state.storages[id].unit else { return false };
     let is_up = state.machine_of(name).is_some_and(|machine| machine.is_up);
@@ -254,7 +254,7 @@ fn mount(state: &mut State, id: &str) -> Result<()> {
     Ok(())
 }
 
-/// Whether its disk shows up, now and at the next boots of the machine that has it.
+/// Sets whether the storage's disk is present, now and on later boots of its machine.
 pub(crate) fn show_disk(state: &mut State, id: &str, is_there: bool) -> Result<()> {
     let State { storages, machines, .. } = state;
     let machine = storages.get(id).and_then(|storage| machines.get_mut(&storage.machine?));
@@ -263,7 +263,7 @@ pub(crate) fn show_disk(state: &mut State, id: &str, is_there: bool) -> Result<(
     machine.show_disk(id, is_there)
 }
 
-/// Again and again while something on the machine uses it.
+/// Fails, and is retried later, while a process on the machine uses the disk.
 fn unmount(state: &mut State, id: &str) -> Result<()> {
     let State { storages, machines, .. } = state;
     let Some(storage) = storages.get_mut(id) else { return Ok(()) };

@@ -1,4 +1,4 @@
-//! Stand-ins for the system's tools a hook runs. They act on the machine's root directory only.
+//! Simulated system tools for hooks. They act only on the machine's root directory.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -12,8 +12,7 @@ use crate::wire::{Request, call};
 /// Names on the hooks' PATH.
 pub(crate) const TOOLS: &[&str] = &["systemctl", "systemd-sysusers", "systemd-tmpfiles"];
 
-/// The system-tool executable: does what the tool it was called as does, on the machine of
-/// `QUORATE_CHARM_ROOT`.
+/// The system-tool executable: emulates the tool that it was invoked as, on the machine at `QUORATE_CHARM_ROOT`.
 pub fn system_tool() -> ExitCode {
     let mut args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
     let called = args.next().unwrap_or_default();
@@ -22,7 +21,7 @@ pub fn system_tool() -> ExitCode {
     announce(&tool);
     let Some(root) = std::env::var_os("QUORATE_CHARM_ROOT").map(PathBuf::from) else {
         eprintln!(
-            "{tool}: QUORATE_CHARM_ROOT is not set: this stand-in never touches the real system"
+            "{tool}: QUORATE_CHARM_ROOT is not set: this simulated tool never acts on the real system"
         );
         return ExitCode::FAILURE;
     };
@@ -44,7 +43,7 @@ pub fn system_tool() -> ExitCode {
     }
 }
 
-/// Counts as a step of the hook, where a fault can strike.
+/// Reports the call to the model, so that it counts as a fault injection point.
 fn announce(tool: &str) {
     let (Ok(context), Ok(socket)) =
         (std::env::var("JUJU_CONTEXT_ID"), std::env::var("JUJU_AGENT_SOCKET_ADDRESS"))
@@ -59,7 +58,7 @@ fn announce(tool: &str) {
         stdin: None,
     };
     if call(&socket, &request).is_err() {
-        // The hook was killed: what it would have done does not happen.
+        // The hook was killed, so the tool must have no effect.
         std::process::exit(1);
     }
 }
@@ -78,12 +77,12 @@ fn systemctl(root: &Path, args: &[String]) -> ExitCode {
     }
 }
 
-/// The configuration files named; all of them have to be on the machine.
+/// The configuration files in `args`. All must be below the machine's root.
 fn files(root: &Path, args: &[String]) -> Result<Vec<PathBuf>> {
     let files: Vec<PathBuf> =
         args.iter().filter(|arg| !arg.starts_with('-')).map(PathBuf::from).collect();
     if files.is_empty() {
-        return Err(Error::new("no file given: without one the whole system would be meant"));
+        return Err(Error::new("no configuration file given: the simulator cannot act on the whole system"));
     }
     match files.iter().find(|file| !is_inside(root, file)) {
         Some(file) => {
@@ -104,7 +103,7 @@ fn lines(file: &Path) -> Result<Vec<Vec<String>>> {
     Ok(lines.map(|line| line.split_whitespace().map(str::to_owned).collect()).collect())
 }
 
-/// Checks the lines; users of the real system stay as they are.
+/// Only validates the file. No real user is created.
 fn sysusers(file: &Path) -> Result<()> {
     for line in lines(file)? {
         let is_known = ["u", "u!", "g", "m", "r"].contains(&line[0].as_str());
@@ -115,8 +114,8 @@ fn sysusers(file: &Path) -> Result<()> {
     Ok(())
 }
 
-/// What the system does with every file of the kind when it boots, before services start and
-/// whether or not disks are mounted. Errors of one file do not keep the others from it.
+/// Applies all tmpfiles.d files at boot, before services start and whether or not disks are mounted. An error in one
+/// file does not stop the others.
 pub(crate) fn tmpfiles_at_boot(root: &Path) -> Result<()> {
     let mut done = Ok(());
     for dir in ["etc/tmpfiles.d", "usr/lib/tmpfiles.d"] {
@@ -155,7 +154,7 @@ fn tmpfiles(root: &Path, file: &Path) -> Result<()> {
             "f" | "z" | "Z" | "x" | "X" | "h" | "H" | "a" | "A" => {}
             other => {
                 return Err(Error::new(format!(
-                    "{}: type \"{other}\" is not known to the stand-in",
+                    "{}: the simulator does not support type \"{other}\"",
                     file.display()
                 )));
             }

@@ -13,7 +13,7 @@ pub(crate) struct Call {
     pub kind: Kind,
 }
 
-/// What a hook is about, and what is remembered when it has run.
+/// A hook's kind and subject, which determine the state update after it runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Install,
@@ -45,7 +45,7 @@ impl std::fmt::Display for Call {
 }
 
 impl Kind {
-    /// The relation it is about.
+    /// The hook's relation, if any.
     pub(crate) fn relation(&self) -> Option<u32> {
         match self {
             Self::Created(id) | Self::Broken(id) => Some(*id),
@@ -57,7 +57,7 @@ impl Kind {
         }
     }
 
-    /// The remote unit it is about.
+    /// The hook's remote unit, if any.
     pub(crate) fn remote_unit(&self) -> Option<&str> {
         match self {
             Self::Joined(_, unit) | Self::Changed(_, unit) | Self::Departed(_, unit) => Some(unit),
@@ -65,7 +65,7 @@ impl Kind {
         }
     }
 
-    /// The storage it is about.
+    /// The hook's storage, if any.
     pub(crate) fn storage(&self) -> Option<&str> {
         match self {
             Self::StorageAttached(id) | Self::StorageDetaching(id) => Some(id),
@@ -78,8 +78,7 @@ fn plain(hook: &str, kind: Kind) -> Call {
     Call { hook: hook.into(), kind }
 }
 
-/// The hook a unit runs next, none when it has nothing to do. Where Juju knows no order, the
-/// generator decides.
+/// The unit's next hook, or `None` if it is idle. Where Juju guarantees no order, `random` decides.
 pub(crate) fn next(state: &State, random: &mut Random, name: &str) -> Option<Call> {
     let unit = state.units.get(name)?;
     state.apps.get(&unit.app)?.charm.as_ref()?;
@@ -181,7 +180,7 @@ fn relations(state: &State, random: &mut Random, name: &str, unit: &Unit) -> Opt
     relation_call(state, unit, suffix, kind)
 }
 
-/// What is due in one relation. A joined is followed by its changed before anything else there.
+/// The pending hooks of one relation. A `-joined` hook is always followed directly by the matching `-changed` hook.
 fn relation(state: &State, name: &str, id: u32, scope: &Scope) -> Vec<(&'static str, Kind)> {
     let Some(relation) = state.relations.get(&id).filter(|_| !scope.is_broken) else {
         return Vec::new();
@@ -260,7 +259,7 @@ fn leaving(state: &State, id: u32, scope: &Scope) -> Vec<(&'static str, Kind)> {
     scope.members.keys().map(|unit| ("departed", Kind::Departed(id, unit.clone()))).collect()
 }
 
-/// Remembers that a hook has run. `seen` is the version of the bag it was about when it began.
+/// Records that a hook has run. `seen` is the version of the hook's databag when the hook started.
 pub(crate) fn complete(state: &mut State, name: &str, call: &Call, seen: u64) {
     let hash = state.config_hash(name);
     let settings = state.apps.get(app_of(name)).map_or(0, |app| app.leader_settings_version);
@@ -328,7 +327,7 @@ fn relation_done(scope: &mut Scope, kind: &Kind, seen: u64) {
     }
 }
 
-/// Lets most units with a change of the options before them run config-changed twice for it.
+/// Makes most units with a pending configuration change run config-changed twice.
 pub(crate) fn repeat_config_changed(state: &mut State, app: &str) {
     for name in state.units_of(app) {
         let hash = state.config_hash(&name);
@@ -341,7 +340,7 @@ pub(crate) fn repeat_config_changed(state: &mut State, app: &str) {
     }
 }
 
-/// The unit's agent starts: it compares what its hooks have heard with what is there.
+/// Restarts the unit agent, which compares the state delivered to its hooks with the controller's state.
 pub(crate) fn restart_agent(state: &mut State, name: &str) {
     let State { units, relations, .. } = state;
     let Some(unit) = units.get_mut(name) else { return };
@@ -352,8 +351,8 @@ pub(crate) fn restart_agent(state: &mut State, name: &str) {
     }
 }
 
-/// Takes a unit out of everything. Its databags stay readable, and its machine stays, with all that
-/// the charm has left there; only what the agent itself has put there goes.
+/// Removes a unit from the model and deletes the agent's own files. Its databags stay readable, and its machine keeps
+/// whatever the charm left there.
 pub(crate) fn remove_unit(state: &mut State, name: &str) {
     for relation in state.relations.values_mut() {
         relation.in_scope.remove(name);
@@ -366,14 +365,14 @@ pub(crate) fn remove_unit(state: &mut State, name: &str) {
     if let Some(machine) = state.machine_of(name)
         && let Some(agent) = Runner::charm_dir(&machine.root, name).parent()
     {
-        // A unit that never ran a hook has none.
+        // A unit that never ran a hook has no agent directory.
         let _ = std::fs::remove_dir_all(agent);
     }
     state.units.remove(name);
     state.note(format!("{name}: removed"));
 }
 
-/// Moves what moves without a hook: scopes, leases, ends of relations and applications.
+/// Applies the state changes that need no hook: scopes, leases, and the removal of relations and applications.
 pub(crate) fn tidy(state: &mut State) {
     let names: Vec<String> = state.units.keys().cloned().collect();
     for name in &names {
@@ -435,7 +434,7 @@ fn enter_scopes(state: &mut State, name: &str) {
     }
 }
 
-/// The others hear of a departure once the leaver's storage is detached and it turns to relations.
+/// Other units see a departure once the dying unit has detached its storage and starts leaving its relations.
 fn leave_scopes(state: &mut State, name: &str) {
     if storages(state, name, Storage::is_attached).is_empty() {
         for relation in state.relations.values_mut() {
@@ -444,7 +443,7 @@ fn leave_scopes(state: &mut State, name: &str) {
     }
 }
 
-/// A lease whose holder is gone, or whose machine is down, ends; another unit claims it.
+/// Elects a new leader if the lease holder was removed or its machine is down.
 fn elect(state: &mut State, app: &str) {
     if !state.juju.has_leaders() || state.apps[app].charm.is_none() {
         return;

@@ -9,11 +9,11 @@ use crate::error::{At, Result};
 /// The list of files of the last deployment, beside the charm directory.
 const MANIFEST: &str = "charm.files";
 
-/// Programs of at least this many bytes are shared; a test's script, which it may edit, is not.
+/// Executables of at least this size are shared between units. Test scripts, which a test may edit, are smaller.
 const SHARED_BYTES_MIN: u64 = 64 << 10;
 
-/// Writes the charm over what is there. Files of the former charm that the new one lacks are
-/// deleted, files the charm made itself stay.
+/// Unpacks the charm over the existing one. Deletes files that only the previous charm had, and keeps files that the
+/// charm created itself.
 pub(crate) fn deploy(source: &Path, target: &Path) -> Result<()> {
     let manifest = target.with_file_name(MANIFEST);
     let before: BTreeSet<PathBuf> =
@@ -46,7 +46,7 @@ fn walk(root: &Path, below: &Path, files: &mut BTreeSet<PathBuf>) -> Result<()> 
     Ok(())
 }
 
-/// The old file goes first: a process that runs it keeps it.
+/// Unlink the old file first, so that a process that is running it is unaffected.
 fn put(from: &Path, to: &Path) -> std::io::Result<()> {
     std::fs::create_dir_all(to.parent().unwrap_or(to))?;
     match std::fs::remove_file(to) {
@@ -59,8 +59,8 @@ fn put(from: &Path, to: &Path) -> std::io::Result<()> {
     std::fs::copy(from, to).map(drop)
 }
 
-/// Whether the units may share one file. A charm with debug builds has 180 MB of programs for each
-/// unit to write, a third of what a test of four units costs; nobody writes into a program in place.
+/// Whether units may share this file. A debug charm has 180 MB of executables, and copying them for each unit is a
+/// third of the cost of a four-unit test. Sharing is safe because executables are never modified in place.
 fn is_large_program(file: &Path) -> std::io::Result<bool> {
     let data = std::fs::metadata(file)?;
     Ok(data.len() >= SHARED_BYTES_MIN && data.permissions().mode() & 0o100 != 0)

@@ -1,16 +1,16 @@
-//! The Juju a model plays: which tools and hooks exist.
+//! The simulated Juju version and its tools, hooks and quirks.
 
 use crate::error::Error;
 
-/// Version of the Juju that is played. Three are known well: [`Version::V2_9`], [`Version::V3_6`]
-/// and [`Version::V4_0`].
+/// The simulated Juju version. Three versions are modelled in detail: [`Version::V2_9`], [`Version::V3_6`] and
+/// [`Version::V4_0`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Version {
-    /// First number.
+    /// The major version.
     pub major: u32,
-    /// Second number.
+    /// The minor version.
     pub minor: u32,
-    /// Third number.
+    /// The patch version.
     pub patch: u32,
 }
 
@@ -63,16 +63,16 @@ const TOOLS: &[(&str, Version, Option<Version>)] = &[
 ];
 
 impl Version {
-    /// The long-term line before 3.
+    /// The LTS release of Juju 2.
     pub const V2_9: Self = Self::new(2, 9, 51);
-    /// The long-term line of 3.
+    /// The LTS release of Juju 3.
     pub const V3_6: Self = Self::new(3, 6, 11);
-    /// The current line.
+    /// The current release.
     pub const V4_0: Self = Self::new(4, 0, 15);
     /// A Juju without leader election.
     pub const V1_18: Self = Self::new(1, 18, 4);
 
-    /// Takes turns with the three that are known well: a suite that plays several seeds meets each.
+    /// Cycles through 2.9, 3.6 and 4.0 by seed, so that a suite with several seeds covers each.
     pub const fn of_seed(seed: u64) -> Self {
         match seed % 3 {
             0 => Self::V3_6,
@@ -102,14 +102,13 @@ impl Version {
         (self.major, self.minor, self.patch)
     }
 
-    /// Whether a unit that is not the leader hears of it (`leader-settings-changed`).
+    /// Whether non-leader units get `leader-settings-changed`.
     pub(crate) fn tells_minions(self) -> bool {
         self.major < 4 && self >= LEADERSHIP_SINCE
     }
 
-    /// Whether the others of a peer relation hear of a unit that is removed. Where they do not,
-    /// `relation-list` goes on naming it until the unit's agent is started again; other relations
-    /// are not affected (juju/juju#23326).
+    /// Whether peers are notified when a unit is removed. If not, `relation-list` keeps listing the unit until the
+    /// peer's agent restarts. Other relations are unaffected (juju/juju#23326).
     pub(crate) fn tells_peers_of_departures(self) -> bool {
         self.major < 4
     }
@@ -124,8 +123,8 @@ impl Version {
         self.major >= 4
     }
 
-    /// Whether an owner reads the revision it follows, like everybody else. Before, it was always
-    /// given the newest (juju/juju#16598).
+    /// Whether an owner reads its tracked revision, like any consumer. Earlier versions always gave the owner the
+    /// latest revision (juju/juju#16598).
     pub(crate) fn owners_follow_secrets(self) -> bool {
         let is_mended = |from: Self| self >= from && self.minor == from.minor;
         self >= Self::new(3, 4, 0) || is_mended(Self::new(3, 3, 1)) || is_mended(Self::new(3, 1, 7))
@@ -157,12 +156,12 @@ impl Version {
         if self.major < 4 { "permission denied" } else { "relation not found" }
     }
 
-    /// Whether there is a leader at all.
+    /// Whether this version has leader election.
     pub(crate) fn has_leaders(self) -> bool {
         self >= LEADERSHIP_SINCE
     }
 
-    /// Whether an action takes parameters its schema does not name, when it does not say.
+    /// Whether an action accepts undeclared parameters when its schema does not set `additionalProperties`.
     pub(crate) fn takes_unknown_params(self) -> bool {
         self.major < 4
     }
@@ -171,10 +170,10 @@ impl Version {
 impl std::str::FromStr for Version {
     type Err = Error;
 
-    /// `4.0.15`, or `4.0` for the one of that line that is known well.
+    /// Parses `4.0.15`, or `4.0` for the modelled release of that series.
     fn from_str(text: &str) -> Result<Self, Error> {
         let wrong =
-            || Error::new(format!("\"{text}\" is no version; type one such as 4.0 or 3.6.8"));
+            || Error::new(format!("invalid version \"{text}\": expected a version such as 4.0 or 3.6.8"));
         let numbers: Vec<u32> =
             text.split('.').map(str::parse).collect::<Result<_, _>>().map_err(|_| wrong())?;
         match numbers[..] {
@@ -200,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_version_is_typed_with_two_numbers_or_three() {
+    fn a_version_has_two_or_three_components() {
         let typed = |text: &str| text.parse::<Version>().ok();
         assert_eq!(typed("4.0"), Some(Version::V4_0));
         assert_eq!(typed("3.6.8"), Some(Version::new(3, 6, 8)));

@@ -7,14 +7,14 @@ use std::process::ExitCode;
 
 use serde::{Deserialize, Serialize};
 
-/// What a tool asks.
+/// A tool call, sent to the model.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Request {
     /// `JUJU_CONTEXT_ID`.
     pub context: String,
     /// Working directory; relative file names are below it.
     pub dir: String,
-    /// Name it was called by.
+    /// The name under which the tool was invoked.
     pub tool: String,
     /// Arguments without the name.
     pub args: Vec<String>,
@@ -22,7 +22,7 @@ pub(crate) struct Request {
     pub stdin: Option<String>,
 }
 
-/// What the model answers.
+/// The model's response to a tool call.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Answer {
     /// Exit code.
@@ -31,7 +31,7 @@ pub(crate) struct Answer {
     pub stdout: String,
     /// Standard error.
     pub stderr: String,
-    /// Ask again, with standard input.
+    /// Whether the client must repeat the request with its standard input.
     pub wants_stdin: bool,
 }
 
@@ -48,7 +48,7 @@ pub(crate) fn exchange(socket: &Path, line: &str) -> std::io::Result<String> {
     Ok(answer)
 }
 
-/// The hook-tool executable: does what the tool it was called as does in Juju.
+/// The hook-tool executable: emulates the Juju hook tool that it was invoked as.
 pub fn hook_tool() -> ExitCode {
     let mut args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
     let called = args.next().unwrap_or_default();
@@ -82,7 +82,7 @@ pub fn hook_tool() -> ExitCode {
     ExitCode::from(answer.code)
 }
 
-/// Asks the model from inside a hook.
+/// Sends a request to the model from inside a hook.
 pub(crate) fn call(socket: &str, request: &Request) -> std::io::Result<Answer> {
     let line = serde_json::to_string(request)?;
     Ok(serde_json::from_str(&exchange(Path::new(socket), &line)?)?)

@@ -24,7 +24,7 @@ pub(crate) fn run(charm: &Path) -> Result<ExitCode> {
     };
     // charmcraft writes logs and state under `$HOME`; keep it out of the user's real home directory.
     let home = target_dir().join("charmcraft/home");
-    private(&home).with_context(|| format!("cannot make {}", home.display()))?;
+    private(&home).with_context(|| format!("cannot create {}", home.display()))?;
     let mut command = Command::new(charmcraft);
     command.arg("analyse").arg(charm).env("HOME", &home).env("XDG_RUNTIME_DIR", &home);
     for variable in ["XDG_STATE_HOME", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME"] {
@@ -54,7 +54,7 @@ fn provide() -> Result<PathBuf> {
     };
     eprintln!("+ python3 -m venv {0} && {0}/bin/pip install charmcraft", place.display());
     quiet(Command::new(python).args(["-m", "venv"]).arg(&place))
-        .context("cannot make a virtual environment (Debian: install python3-venv)")?;
+        .context("cannot create a virtual environment (Debian: install python3-venv)")?;
     let pip = ["install", "--quiet", "--disable-pip-version-check", "--retries", "1"];
     quiet(Command::new(place.join("bin/pip")).args(pip).args([
         "--timeout",

@@ -75,7 +75,7 @@ pub(crate) fn refuse_large(charm: &Path) -> Result<()> {
 pub(crate) fn table(sizes: &[Sizes]) -> String {
     let mut text = format!("{:>12} {:>12}  file\n", "bytes", "packed");
     let mut line = |plain: u64, packed: u64, path: &str| {
-        writeln!(text, "{plain:>12} {packed:>12}  {path}").expect("a String takes every line");
+        writeln!(text, "{plain:>12} {packed:>12}  {path}").expect("writing to a String cannot fail");
     };
     for size in sizes {
         line(size.plain_bytes, size.packed_bytes, &size.path);
@@ -93,7 +93,7 @@ struct Entry {
 
 fn list(directory: &Path, prefix: &str, depth: usize, files: &mut Vec<Entry>) -> Result<()> {
     if depth == 0 {
-        bail!("{prefix}: more than {DEPTH_MAX} directories inside each other");
+        bail!("{prefix}: directories are nested more than {DEPTH_MAX} levels deep");
     }
     let entries =
         fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?;
@@ -111,7 +111,7 @@ fn list(directory: &Path, prefix: &str, depth: usize, files: &mut Vec<Entry>) ->
         } else if kind.is_file() {
             files.push(Entry { mode: mode(&entry)?, bytes: entry.metadata()?.len(), path });
         } else {
-            bail!("{path} is neither a file nor a directory; a charm has nothing else");
+            bail!("{path} is neither a file nor a directory; a charm cannot contain symlinks or special files");
         }
     }
     Ok(())

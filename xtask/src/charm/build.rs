@@ -154,7 +154,7 @@ pub(crate) fn program_names(package: &str) -> Result<Vec<String>> {
 fn stripped(directory: &str, name: &str) -> Result<PathBuf> {
     let built = target_dir().join(directory).join(name);
     let place = target_dir().join("charm/stripped").join(directory);
-    fs::create_dir_all(&place).with_context(|| format!("cannot make {}", place.display()))?;
+    fs::create_dir_all(&place).with_context(|| format!("cannot create {}", place.display()))?;
     let copy = place.join(name);
     if is_newer(&copy, &built) {
         return Ok(copy);

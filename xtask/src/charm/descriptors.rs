@@ -71,7 +71,7 @@ impl Metadata {
 pub(crate) fn read<T: for<'de> Deserialize<'de>>(root: &Path, name: &str) -> Result<T> {
     let text =
         std::fs::read_to_string(root.join(name)).with_context(|| format!("cannot read {name}"))?;
-    serde_yaml::from_str(&text).with_context(|| format!("{name} is not what it should be"))
+    serde_yaml::from_str(&text).with_context(|| format!("cannot parse {name}"))
 }
 
 /// Rejects programs that Juju would never run, and declared actions that have no program.

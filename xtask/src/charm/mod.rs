@@ -29,13 +29,13 @@ pub(crate) struct Options {
     /// Write the charm's files to this directory, replacing a charm that is there; pack nothing.
     #[arg(long, value_name = "DIR", conflicts_with = "analyse")]
     unpacked: Option<PathBuf>,
-    /// How to build: `dist`, or `dev` for tests (built with all tests, large).
+    /// Build profile: `dist`, or `dev` for tests (large; shares its build with the tests).
     #[arg(long, value_enum, default_value_t = Profile::Dist)]
     profile: Profile,
-    /// Have charmcraft look at the archive; errors and warnings fail the command.
+    /// Run `charmcraft analyse` on the archive; errors and warnings fail the command.
     ///
-    /// Takes charmcraft from the PATH, else installs it from the Python index below target/. Where
-    /// that cannot be done, says so and goes on.
+    /// Uses charmcraft from PATH, or installs it from PyPI below target/. If neither works, the analysis is skipped
+    /// with a message.
     #[arg(long)]
     analyse: bool,
 }

@@ -98,7 +98,7 @@ fn needs(data: &[u8]) -> Result<Needs> {
         _ => elf::EM_X86_64,
     };
     if header.e_machine(endian) != machine {
-        bail!("it is for another kind of machine");
+        bail!("it is built for another CPU architecture");
     }
     let sections = header.sections(endian, data)?;
     let mut needs = Needs::default();
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_oldest_base_has_is_accepted() {
+    fn libraries_of_the_oldest_supported_base_are_accepted() {
         for version in ["GLIBC_2.2.5", "GLIBC_2.9", "GLIBC_2.35", "GCC_4.2.0"] {
             judge("x", &needing("libc.so.6", version, "read")).unwrap();
         }
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_library_that_is_not_everywhere_is_refused() {
+    fn a_library_missing_from_a_fresh_ubuntu_is_refused() {
         for library in ["libssl.so.3", "libsqlite3.so.0", "libcrypt.so.1"] {
             let error = judge("bin/quorate", &needing(library, "GLIBC_2.34", "x")).unwrap_err();
             assert!(error.to_string().contains(library), "{error}");
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn this_very_program_is_understood() {
+    fn the_test_binary_itself_can_be_parsed() {
         let own = fs::read(std::env::current_exe().unwrap()).unwrap();
         let needs = needs(&own).unwrap();
         assert!(needs.libraries.iter().any(|library| library.starts_with("libc.so")), "{needs:?}");

@@ -70,11 +70,11 @@ fn is_reserved(name: &str) -> bool {
 
 fn assert_name(kind: &str, name: &str) {
     assert!(is_hyphenated(name), "{kind} {name}: lower-case words with hyphens");
-    assert!(!is_reserved(name), "{kind} {name}: names with juju are Juju's");
+    assert!(!is_reserved(name), "{kind} {name}: names with juju are reserved");
 }
 
 #[test]
-fn the_charm_has_a_valid_name_and_says_what_it_is() {
+fn the_charm_has_a_valid_name_summary_and_description() {
     let metadata = descriptor("metadata.yaml");
     let name = text(&metadata, "name");
     assert_name("charm", name);
@@ -152,14 +152,14 @@ fn storage_and_resources_are_optional() {
     let metadata = descriptor("metadata.yaml");
     let data = section(&section(&metadata, "storage"), "data");
     assert_eq!(text(&data, "type"), "filesystem");
-    assert_eq!(text(&section(&data, "multiple"), "range"), "0-1", "it must be deployable without");
+    assert_eq!(text(&section(&data, "multiple"), "range"), "0-1", "the charm must be deployable without storage");
     let release = section(&section(&metadata, "resources"), "release");
     assert_eq!(text(&release, "type"), "file");
     assert!(!text(&release, "filename").is_empty());
 }
 
 #[test]
-fn options_have_a_type_a_default_of_it_and_a_description() {
+fn options_have_a_type_a_matching_default_and_a_description() {
     for (name, option) in options() {
         assert_name("option", &name);
         let kind = text(&option, "type");
@@ -177,7 +177,7 @@ fn options_have_a_type_a_default_of_it_and_a_description() {
 }
 
 #[test]
-fn actions_say_what_they_take_and_take_nothing_else() {
+fn actions_declare_their_parameters_and_reject_others() {
     for (name, action) in actions() {
         assert_name("action", &name);
         assert!(text(&action, "description").len() > 20, "action {name}: description");
@@ -206,7 +206,7 @@ fn every_program_has_its_hook_or_action_and_every_action_its_program() {
 }
 
 #[test]
-fn a_program_without_a_hook_or_action_is_named() {
+fn a_program_without_a_hook_or_action_is_reported() {
     let names = |names: &[&str]| names.iter().map(|&name| name.to_owned()).collect::<Vec<_>>();
     let hooks = names(&["config-changed", "install", "start"]);
     let declared: Vec<_> = actions().into_keys().collect();
@@ -224,7 +224,7 @@ fn a_program_without_a_hook_or_action_is_named() {
 }
 
 #[test]
-fn hooks_of_peers_end_with_departed() {
+fn peer_relations_have_no_broken_hook() {
     let metadata: Metadata = descriptors::read(&root(), "metadata.yaml").unwrap();
     let hooks = metadata.hooks();
     assert!(hooks.contains("cluster-relation-departed"));

@@ -40,7 +40,7 @@ fn refuse_foreign(directory: &Path) -> Result<()> {
     if is_empty || directory.join("metadata.yaml").is_file() && directory.join("hooks").is_dir() {
         return Ok(());
     }
-    bail!("{} holds something that is not a charm; name another directory", directory.display())
+    bail!("{} exists and is not a charm; choose another directory", directory.display())
 }
 
 fn write_file(file: &File, directory: &Path) -> Result<()> {
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_is_no_charm_is_left_alone() {
+    fn a_directory_that_is_not_a_charm_is_not_overwritten() {
         let place = tempfile::tempdir().unwrap();
         let photos = place.path().join("photos");
         fs::create_dir(&photos).unwrap();

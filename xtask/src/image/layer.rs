@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn order_time_and_setgid_bits_leave_no_trace() {
+    fn the_layer_is_independent_of_file_order_times_and_setgid_bits() {
         let one = packed(["a", "b", "c"], SystemTime::UNIX_EPOCH, 0o755);
         assert!(one == packed(["c", "a", "b"], SystemTime::now(), 0o2755));
         assert!(one != packed(["a", "b", "c"], SystemTime::UNIX_EPOCH, 0o644));

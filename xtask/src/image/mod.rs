@@ -27,7 +27,7 @@ const UID: u64 = 65532;
 /// What `cargo xtask image` takes.
 #[derive(Args)]
 pub(crate) struct Options {
-    /// How to build: `dist`, or `dev` for tests: no bound on the size, and no tag.
+    /// Build profile: `dist`, or `dev` for tests (no size limit and no tag).
     #[arg(long, value_enum, default_value_t = Profile::Dist)]
     profile: Profile,
     /// Build nothing: take quorate and quoratectl from this directory.
@@ -69,7 +69,7 @@ pub(crate) fn write(profile: Profile, programs: &Path) -> Result<PathBuf> {
 
 /// The image's only layer, laid out by the script that the Dockerfile runs too.
 fn assemble(programs: &Path, place: &Path) -> Result<Vec<u8>> {
-    fs::create_dir_all(place).with_context(|| format!("cannot make {}", place.display()))?;
+    fs::create_dir_all(place).with_context(|| format!("cannot create {}", place.display()))?;
     let scratch = tempfile::tempdir_in(place)?;
     let tree = scratch.path().join("root");
     let notices = replace(&scratch.path().join(notices::FILE), notices::text()?.as_bytes())?;

@@ -99,7 +99,7 @@ fn digest(content: &[u8]) -> String {
 }
 
 fn path(descriptor: &Value) -> String {
-    let digest = descriptor["digest"].as_str().expect("every descriptor has one");
+    let digest = descriptor["digest"].as_str().expect("every descriptor has a digest");
     format!("blobs/{}", digest.replace(':', "/"))
 }
 
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_index_leads_to_the_layer_by_true_digests() {
+    fn the_index_references_the_layer_by_correct_digests() {
         let make = || archive(b"a layer", Some("1.2"), Compression::best()).unwrap();
         assert!(make() == make());
         let place = tempfile::tempdir().unwrap();

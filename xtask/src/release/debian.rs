@@ -108,7 +108,7 @@ mod tests {
             assert_eq!((header.uid().unwrap(), header.gid().unwrap()), (0, 0));
             let path = String::from_utf8(entry.path_bytes().into_owned()).unwrap();
             let twice = contents.insert(path, (header.mode().unwrap(), content));
-            assert!(twice.is_none(), "something is there twice");
+            assert!(twice.is_none(), "a path is in the package twice");
         }
         contents
     }
@@ -139,7 +139,7 @@ mod tests {
         ] {
             assert_eq!(data.get(path).map(|(mode, _)| *mode), Some(mode), "{path}");
         }
-        assert!(!data.keys().any(|path| path.starts_with("./var")), "data are no part of it");
+        assert!(!data.keys().any(|path| path.starts_with("./var")), "the package contains no data directory");
         let mut page = String::new();
         let compressed = &data["./usr/share/man/man1/quorate.1.gz"].1;
         GzDecoder::new(&**compressed).read_to_string(&mut page).unwrap();
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn every_file_but_the_configuration_has_its_sum() {
+    fn every_file_except_the_configuration_has_a_checksum() {
         let package = packed();
         let data = unpacked(&package, "data.tar.gz");
         let sums = text(&unpacked(&package, "control.tar.gz"), "./md5sums");
@@ -188,7 +188,7 @@ mod tests {
 
     /// RFC 1321's example.
     #[test]
-    fn the_sum_is_md5() {
+    fn the_checksum_is_md5() {
         assert_eq!(hex::<Md5>(b"abc"), "900150983cd24fb0d6963f7d28e17f72");
     }
 }

@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sums_are_those_of_the_standards() {
+    fn checksums_match_the_standard_test_vectors() {
         // FIPS 180-4's example message.
         let sums = SUMS.map(|(_, sum)| sum(b"abc"));
         assert_eq!(sums[0], "a9993e364706816aba3e25717850c26c9cd0d89d");

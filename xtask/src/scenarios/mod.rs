@@ -45,20 +45,20 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
         list.entries.iter().filter_map(|entry| entry.binary.as_ref().zip(entry.test.as_ref()));
     let filters = tests.map(|(binary, test)| format!(" | binary_id(={binary}) & test(={test})"));
     let report = root().join("target/nextest/scenarios/junit.xml");
-    fs::remove_file(&report).context("the report of the runner")?;
+    fs::remove_file(&report).context("cannot access the test runner's report")?;
     let code = step::run(&mut nextest(&format!("{LISTING}{}", filters.collect::<String>())))?;
     let report = fs::read_to_string(report).context("the runner wrote no report")?;
     add_outcomes(&mut list, &report, results.path())?;
     write_page(&list)?;
     let mut missing = list.entries.iter().filter(|entry| entry.is_missing());
     if let Some(entry) = missing.next() {
-        anyhow::bail!("a test of row {} was skipped or has another name now", entry.row);
+        anyhow::bail!("a test of row {} was skipped or has been renamed", entry.row);
     }
     Ok(code)
 }
 
 fn add_outcomes(list: &mut List, report: &str, results: &Path) -> Result<()> {
-    let report = roxmltree::Document::parse(report).context("the report of the runner")?;
+    let report = roxmltree::Document::parse(report).context("cannot access the test runner's report")?;
     for entry in &mut list.entries {
         let Some(test) = entry.test.as_deref() else { continue };
         let names = (entry.binary.as_deref(), Some(test));

@@ -51,7 +51,7 @@ impl List {
     pub fn select(&mut self, rows: &[u8]) -> Result<()> {
         for &row in rows {
             let is_known = self.rows.iter().any(|known| known.row == row);
-            ensure!(is_known, "there is no row {row}: they go from 1 to {}", self.rows.len());
+            ensure!(is_known, "there is no row {row}: rows are numbered 1 to {}", self.rows.len());
         }
         self.entries.retain(|entry| rows.is_empty() || rows.contains(&entry.row));
         Ok(())
@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_ran_and_passed_is_called_passed() {
+    fn only_tests_that_ran_and_passed_are_reported_as_passed() {
         let rows = [1, 2, 3, 4].map(
             |row| json!({"row": row, "section": "S", "cells": ["f", "e", "b"], "is_in_ci": row == 1}),
         );

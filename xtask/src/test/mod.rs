@@ -34,14 +34,13 @@ const PRODUCT_SUITES: &str = "quorate-tests";
 
 #[derive(Args)]
 pub(crate) struct Options {
-    /// Run the tests this often beside a busy processor: those the filter selects, or else those
-    /// of the files that were changed.
+    /// Run the tests this many times under CPU load: those that the filter selects, or else those in changed files.
     #[arg(long, value_name = "TIMES", value_parser = clap::value_parser!(u16).range(1..=1000))]
     repeat: Option<u16>,
-    /// With --repeat: what the files are compared with.
+    /// With --repeat: the commit to compare with to find changed files.
     #[arg(long, value_name = "COMMIT", default_value = "HEAD", requires = "repeat")]
     since: String,
-    /// Handed to the runner as they are: test names, -p crate, and so on.
+    /// Arguments passed unchanged to the test runner: test names, -p crate, and so on.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "FILTER")]
     filter: Vec<String>,
 }

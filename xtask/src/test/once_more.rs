@@ -53,10 +53,10 @@ pub(super) fn run(suites: &Suites, everything: &mut Command) -> Result<ExitCode>
         return Ok(first);
     }
     if let Some(Failed { binary, test }) = failed.iter().find(|it| !it.starts_outside_program()) {
-        eprintln!("no second try: {binary} {test} depends on no third-party program");
+        eprintln!("no retry: {binary} {test} depends on no third-party program");
         return Ok(first);
     }
-    eprintln!("{} failed; each runs once more, alone", tests(failed.len()));
+    eprintln!("{} failed; retrying each one alone", tests(failed.len()));
     for failed in &failed {
         let again =
             step::run(suites.nextest().args(["--test-threads", "1", "-E", &failed.filter()]))?;
@@ -64,7 +64,7 @@ pub(super) fn run(suites: &Suites, everything: &mut Command) -> Result<ExitCode>
             return Ok(again);
         }
     }
-    println!("flaky, to be mended: {} failed, and passed alone", tests(failed.len()));
+    println!("flaky, needs a fix: {} failed, then passed alone", tests(failed.len()));
     for Failed { binary, test } in &failed {
         println!("    FLAKY {binary} {test}");
     }
@@ -88,7 +88,7 @@ fn tests(count: usize) -> String {
 
 /// The tests that the JUnit report marks as a failure or an error, which includes timeouts and crashes.
 fn failed(report: &str) -> Result<Vec<Failed>> {
-    let report = roxmltree::Document::parse(report).context("the report of the runner")?;
+    let report = roxmltree::Document::parse(report).context("cannot parse the test runner's report")?;
     let cases = report.descendants().filter(|node| node.has_tag_name("testcase"));
     let failed = cases.filter(|case| {
         case.children().any(|child| child.has_tag_name("failure") || child.has_tag_name("error"))
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_tests_of_third_party_programs_get_a_second_try() {
+    fn only_tests_that_use_third_party_programs_are_retried() {
         for (binary, test, expected) in [
             ("quorate-raft", "machine::tests::rows_do_not_come_back", false),
             ("quorate-raft::members", "cuts::a_leader_is_cut_off", false),

@@ -15,7 +15,7 @@ pub(super) fn run(times: u16, since: &str, filter: &[String]) -> Result<ExitCode
     }
     let selected = if filter.is_empty() {
         let Some(expression) = touched::since(since)? else {
-            eprintln!("no file with tests was changed since {since}; name another with --since");
+            eprintln!("no file with tests has changed since {since}; choose another commit with --since");
             return Ok(ExitCode::SUCCESS);
         };
         vec!["-E".to_owned(), expression]

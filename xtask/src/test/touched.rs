@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_leads_to_the_tests_in_it_and_beside_it() {
+    fn a_changed_file_selects_its_own_and_its_sibling_tests() {
         let tests = |file: &str| workspace().tests_of(Path::new(file)).unwrap_or_default();
         let cases = [
             (

@@ -17,7 +17,7 @@ const FILES: [&str; 6] =
 
 /// With `QUORATE_DOCS=write` in the environment this writes them: `cargo xtask proto`.
 #[test]
-fn the_messages_are_what_the_proto_files_say() {
+fn generated_code_matches_the_proto_files() {
     if std::env::var_os("QUORATE_DOCS").is_some_and(|mode| mode == "write") {
         generate(Path::new(GENERATED));
     }
@@ -31,9 +31,9 @@ fn the_messages_are_what_the_proto_files_say() {
 /// JSON.
 fn generate(directory: &Path) {
     let files = protox::compile(FILES, [PROTO]).expect("the files can be parsed");
-    fs::write(directory.join("schema.rs"), schema::tables(&files)).expect("there is room");
+    fs::write(directory.join("schema.rs"), schema::tables(&files)).expect("the generated file can be written");
     let mut config = prost_build::Config::new();
-    config.bytes(["."]).out_dir(directory).compile_fds(files).expect("prost knows what is used");
+    config.bytes(["."]).out_dir(directory).compile_fds(files).expect("prost supports every feature that the .proto files use");
 }
 
 /// Names and contents.

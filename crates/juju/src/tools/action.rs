@@ -9,11 +9,11 @@ use crate::call::one_line;
 use crate::error::Result;
 use crate::values::Parameters;
 
-/// How many bytes the results of one call may have in all. Juju takes somewhat less than 1 MiB for a
-/// whole action, and a single value has to fit one argument of a command line (128 KiB on Linux).
+/// Maximum total size of the results in one call. Juju accepts slightly under 1 MiB per action, and each value must fit
+/// in one command-line argument (128 KiB on Linux).
 pub const RESULT_BYTES_MAX: usize = 120 * 1024;
 
-/// Results that Juju fills itself.
+/// Result keys that Juju reserves.
 const RESERVED: [&str; 4] = ["stdout", "stdout-encoding", "stderr", "stderr-encoding"];
 
 impl Tools {
@@ -24,17 +24,15 @@ impl Tools {
         Ok(Parameters::from_parameters(values.unwrap_or_default()))
     }
 
-    /// Adds results, sent when the action ends, also when it fails: `action-set KEY=VALUE...`. The
-    /// last one of a key counts. No tool is run when there are none.
+    /// Adds results, which Juju sends when the action exits, even on failure: `action-set KEY=VALUE...`. The last value
+    /// set for a key wins. Does nothing if `results` is empty.
     ///
-    /// A key is words of lower-case letters, digits and hyphens, joined by dots, which make a nested
-    /// result.
+    /// A key consists of dot-separated words of lower-case letters, digits and hyphens. Dots create nested results.
     ///
     /// # Errors
     ///
-    /// [`Error::Invalid`](crate::Error::Invalid) also when a key breaks that rule, is one of Juju's
-    /// own (`stdout`, `stderr`, ...) or would nest into another one of the same call, and when all
-    /// are more than [`RESULT_BYTES_MAX`].
+    /// Also [`Error::Invalid`](crate::Error::Invalid) when a key is malformed, is reserved (`stdout`, `stderr`, ...) or
+    /// nests under another key of the same call, or when the results exceed [`RESULT_BYTES_MAX`].
     pub fn action_set(&self, results: &BTreeMap<String, String>) -> Result<()> {
         if results.is_empty() {
             return Ok(());
@@ -46,13 +44,13 @@ impl Tools {
         pairs.fold(call, |call, (argument, shown)| call.arg_shown_as(argument, shown)).done()
     }
 
-    /// Marks the action as failed, with the reason and what to do: `action-fail -- MESSAGE`. Does
-    /// not end the process.
+    /// Marks the action as failed: `action-fail -- MESSAGE`. The message should give the cause and the remedy. Does not
+    /// exit the process.
     pub fn action_fail(&self, message: &str) -> Result<()> {
         self.call("action-fail").args(["--", &bounded(&one_line(message))]).done()
     }
 
-    /// Tells the person who waits for the action how it goes, at once: `action-log -- MESSAGE`.
+    /// Sends a progress message to the waiting operator immediately: `action-log -- MESSAGE`.
     pub fn action_log(&self, message: &str) -> Result<()> {
         self.call("action-log").args(["--", &bounded(&one_line(message))]).done()
     }
@@ -62,19 +60,19 @@ fn check(results: &BTreeMap<String, String>) -> std::result::Result<(), String> 
     for key in results.keys() {
         let mut words = key.split('.');
         if words.clone().any(|word| !is_word(word)) {
-            return Err(format!("`{key}` is no key of a result, use a-z, 0-9 and hyphens"));
+            return Err(format!("`{key}` is not a valid result key: use a-z, 0-9 and hyphens"));
         }
         if words.next().is_some_and(|first| RESERVED.contains(&first)) {
-            return Err(format!("`{key}` is a result of Juju's own, use another key"));
+            return Err(format!("`{key}` is reserved by Juju: use another key"));
         }
         let parents = key.match_indices('.').map(|(dot, _)| &key[..dot]);
         if let Some(parent) = parents.into_iter().find(|parent| results.contains_key(*parent)) {
-            return Err(format!("`{key}` nests into `{parent}`, which is a value already"));
+            return Err(format!("`{key}` nests into `{parent}`, which already has a value"));
         }
     }
     let bytes: usize = results.iter().map(|(key, value)| key.len() + value.len() + 1).sum();
     if bytes > RESULT_BYTES_MAX {
-        return Err(format!("the results have {bytes} bytes, at most {RESULT_BYTES_MAX} are sent"));
+        return Err(format!("the results have {bytes} bytes, but the limit is {RESULT_BYTES_MAX}"));
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! What a person gave the application: configuration and resources.
+//! The application's configuration and resources.
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
@@ -11,8 +11,7 @@ use super::Tools;
 use crate::error::{Error, Result};
 use crate::values::Config;
 
-/// How long `resource-get` may take when the limit of the tools is shorter: it downloads the file
-/// from the controller.
+/// Minimum timeout for `resource-get`, which downloads the file from the controller.
 pub const RESOURCE_TIME_MAX: Duration = Duration::from_secs(15 * 60);
 
 impl Tools {
@@ -24,10 +23,9 @@ impl Tools {
         Ok(Config::from_config(values.unwrap_or_default()))
     }
 
-    /// The file of a resource: `resource-get NAME`. Juju downloads it at the first call and when
-    /// another revision was attached, so a call can take up to [`RESOURCE_TIME_MAX`]; the path stays
-    /// good after the hook. `None` when nobody attached a file: Juju then names no path or says
-    /// `not found`.
+    /// The path of a resource's file: `resource-get NAME`. Juju downloads the file on the first call and after a new
+    /// revision is attached, so a call can take up to [`RESOURCE_TIME_MAX`]. The path remains valid after the hook.
+    /// `None` if no file is attached, in which case Juju prints no path or reports `not found`.
     pub fn resource_get(&self, name: &str) -> Result<Option<PathBuf>> {
         let time_max = self.time_max.max(RESOURCE_TIME_MAX);
         match self.call_within("resource-get", time_max).name(name)?.bytes() {

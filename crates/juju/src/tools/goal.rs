@@ -1,4 +1,4 @@
-//! What Juju is working towards.
+//! Juju's goal state: the planned units and relations.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::Tools;
 use crate::error::Result;
 use crate::names::UnitName;
 
-/// The units and relations Juju plans, among them units no hook has told of yet.
+/// The units and relations that Juju plans, including units for which no hook has run yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct GoalState {
@@ -18,26 +18,26 @@ pub struct GoalState {
     pub relations: BTreeMap<String, BTreeMap<String, Goal>>,
 }
 
-/// What is planned for one unit or application.
+/// The goal state of one unit or application.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Goal {
-    /// Juju's word for it: `allocating`, `waiting`, `active`, `joined`, `dying` and others.
+    /// Juju's status: `allocating`, `waiting`, `active`, `joined`, `dying` and others.
     #[serde(default)]
     pub status: String,
-    /// Since when, as Juju writes it.
+    /// When the status was entered, in Juju's time format.
     #[serde(default)]
     pub since: Option<String>,
 }
 
 impl Goal {
-    /// True when it is on its way out.
+    /// Whether the unit or application is being removed.
     pub fn is_dying(&self) -> bool {
         matches!(self.status.as_str(), "dying" | "dead")
     }
 }
 
 impl Tools {
-    /// What Juju is working towards: `goal-state --format=json`.
+    /// The planned units and relations: `goal-state --format=json`.
     pub fn goal_state(&self) -> Result<GoalState> {
         let state: Option<GoalState> = self.call("goal-state").arg("--format=json").json()?;
         Ok(state.unwrap_or_default())

@@ -5,7 +5,7 @@ use std::fmt;
 use super::{Tools, bounded};
 use crate::error::Result;
 
-/// How important a line of the log is.
+/// The severity of a log message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
     /// `TRACE`

@@ -32,21 +32,20 @@ pub use secret::{Rotation, SecretContent, SecretInfo, SecretOptions, SecretRef, 
 pub use status::{ApplicationStatus, ReportedStatus, Status};
 pub use storage::Storage;
 
-/// How long a tool may take. A tool that waits for the controller takes milliseconds; one that has
-/// not answered after this long will not.
+/// Default timeout of a tool call. A controller round trip takes milliseconds, so a tool that takes this long is stuck.
 pub const CALL_TIME_MAX: Duration = Duration::from_secs(60);
 
-/// How many bytes a tool may write. Juju's own limits for one databag and one document are below.
+/// Default limit on a tool's output. It is above Juju's own limits for a databag or a document.
 pub const OUTPUT_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// How many characters of a status or log message are sent; what is longer is cut and ends in `…`.
+/// Maximum length of a status or log message, in characters. A longer message is truncated and ends in `…`.
 pub const MESSAGE_CHARS_MAX: usize = 2000;
 
 /// The hook tools that Juju puts on `PATH`.
 ///
-/// A value of this type only says how to run them. It holds no answers: each method is one process
-/// and tells what is so now. All methods return [`Error`] and share its cases: missing, failed,
-/// not understood, too much output, timed out; what they add is said at the method.
+/// This type holds only the settings for running them and caches nothing: each method spawns one process. Every method
+/// can fail with an [`Error`] for a missing tool, a failed tool, unparsable output, too much output or a timeout.
+/// Methods document any further errors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tools {
     directory: Option<PathBuf>,
@@ -55,9 +54,9 @@ pub struct Tools {
     output_bytes_max: usize,
 }
 
-/// Whose data, status or secret: the unit's or the application's.
+/// Whether a databag, status or secret belongs to the unit or to the application.
 ///
-/// Only the Juju leader may write what is the application's.
+/// Only the Juju leader may write in application scope.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Scope {
     /// Of this unit.
@@ -88,20 +87,20 @@ impl Tools {
         Self { directory: Some(directory.into()), ..Self::new() }
     }
 
-    /// Makes each call end within `time_max` ([`CALL_TIME_MAX`] otherwise).
+    /// Sets the timeout of each call (default: [`CALL_TIME_MAX`]).
     #[must_use]
     pub fn with_time_max(self, time_max: Duration) -> Self {
         Self { time_max, ..self }
     }
 
-    /// Bounds the output of each call ([`OUTPUT_BYTES_MAX`] otherwise).
+    /// Sets the output limit of each call (default: [`OUTPUT_BYTES_MAX`]).
     #[must_use]
     pub fn with_output_bytes_max(self, output_bytes_max: usize) -> Self {
         Self { output_bytes_max, ..self }
     }
 
-    /// Puts the short-lived files that carry secrets to the tools below `directory` (the system's
-    /// directory for temporary files otherwise). They are readable by their owner only.
+    /// Sets the directory for the temporary files that pass secrets to the tools (default: the system's temporary
+    /// directory). Only their owner can read the files.
     #[must_use]
     pub fn with_scratch(self, directory: impl Into<PathBuf>) -> Self {
         Self { scratch: Some(directory.into()), ..self }
@@ -121,14 +120,14 @@ impl Tools {
 
     /// Whether this unit is the Juju leader: `is-leader --format=json`.
     ///
-    /// True holds for 30 s from the call. What is written as leader is checked again when the hook
-    /// ends. [`Error::is_not_supported`] tells a Juju without leader election.
+    /// A true result is valid for 30 s. Juju checks leadership again when it commits the hook's writes. On a Juju
+    /// without leader election, the error satisfies [`Error::is_not_supported`].
     pub fn is_leader(&self) -> Result<bool> {
         self.call("is-leader").arg("--format=json").json()
     }
 }
 
-/// Cuts a message to what is sent.
+/// Truncates a message to [`MESSAGE_CHARS_MAX`] characters.
 fn bounded(message: &str) -> String {
     match message.char_indices().nth(MESSAGE_CHARS_MAX) {
         Some((end, _)) => format!("{}…", &message[..end]),

@@ -13,11 +13,11 @@ pub struct Network {
     /// Interfaces of the machine in the binding's space, the preferred one first.
     #[serde(deserialize_with = "null_as_empty")]
     pub bind_addresses: Vec<Interface>,
-    /// Addresses others reach this unit at, the preferred one first; may be host names or belong to
-    /// a gateway.
+    /// Addresses at which other units reach this unit, the preferred one first. They may be host names or a gateway's
+    /// addresses.
     #[serde(deserialize_with = "null_as_empty")]
     pub ingress_addresses: Vec<String>,
-    /// Networks this unit's own connections come from.
+    /// Source subnets of this unit's outgoing connections.
     #[serde(deserialize_with = "null_as_empty")]
     pub egress_subnets: Vec<String>,
 }
@@ -41,18 +41,18 @@ pub struct Interface {
 pub struct InterfaceAddress {
     /// The IP address.
     pub value: String,
-    /// The name it was found by, if any.
+    /// The host name that resolved to this address, if any.
     pub hostname: String,
-    /// Its network; may be empty.
+    /// The address's subnet; may be empty.
     pub cidr: String,
 }
 
-/// Which of the machine's addresses.
+/// Selects the machine's private or public address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AddressKind {
-    /// The one inside the cloud.
+    /// The address inside the cloud's network.
     Private,
-    /// The one outside.
+    /// The externally reachable address.
     Public,
 }
 
@@ -63,24 +63,23 @@ impl Network {
         first(addresses.map(|address| &address.value))
     }
 
-    /// The address to tell others.
+    /// The address to advertise.
     pub fn ingress_address(&self) -> Option<&str> {
         first(self.ingress_addresses.iter())
     }
 }
 
 impl Tools {
-    /// Addresses for a binding, that is an endpoint or an extra binding:
-    /// `network-get --format=json [-r ID] BINDING`. With a relation the ingress addresses are the
-    /// ones for its other side.
+    /// The addresses of an endpoint or extra binding: `network-get --format=json [-r ID] BINDING`. With a relation, the
+    /// ingress addresses are those that its remote side should use.
     pub fn network_get(&self, binding: &str, relation: Option<&RelationId>) -> Result<Network> {
         let call = self.call("network-get").arg("--format=json").option("-r", relation);
         let network: Option<Network> = call.name(binding)?.json()?;
         Ok(network.unwrap_or_default())
     }
 
-    /// An address of the machine, where `network-get` knows none:
-    /// `unit-get --format=json private-address|public-address`. Deprecated by Juju and still there.
+    /// A machine address, as a fallback when `network-get` returns none: `unit-get --format=json
+    /// private-address|public-address`. Deprecated by Juju but still available.
     pub fn unit_get(&self, kind: AddressKind) -> Result<Option<String>> {
         let key = match kind {
             AddressKind::Private => "private-address",
@@ -95,7 +94,7 @@ fn first<'a>(mut addresses: impl Iterator<Item = &'a String>) -> Option<&'a str>
     addresses.find(|address| !address.is_empty()).map(String::as_str)
 }
 
-/// Juju writes a list without elements as null in places.
+/// Juju sometimes encodes an empty list as null.
 fn null_as_empty<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
 where
     D: Deserializer<'de>,

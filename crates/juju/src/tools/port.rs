@@ -15,7 +15,7 @@ pub struct Port {
     protocol: Protocol,
 }
 
-/// A protocol of ports.
+/// The protocol of a [`Port`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Protocol {
     /// TCP.

@@ -13,7 +13,7 @@ pub enum Reboot {
 }
 
 impl Tools {
-    /// Restarts the machine: `juju-reboot [--now]`. An error inside an action.
+    /// Reboots the machine: `juju-reboot [--now]`. Fails inside an action.
     pub fn juju_reboot(&self, when: Reboot) -> Result<()> {
         let now = (when == Reboot::Now).then_some("--now");
         self.call("juju-reboot").args(now).done()

@@ -6,17 +6,17 @@ use super::{Scope, Tools, invalid};
 use crate::error::Result;
 use crate::names::{RelationId, UnitName};
 
-/// Whose data in a relation.
+/// Selects a databag in a relation.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Bag {
-    /// A unit's: this one, or a remote one.
+    /// The databag of this unit or a remote unit.
     Unit(UnitName),
-    /// An application's: the own one (by its units in a peer relation, else by its leader only), or
-    /// the remote one.
+    /// The databag of the remote or the local application. Outside a peer relation, only the leader can read the local
+    /// application's databag.
     App(String),
 }
 
-/// What to write into a bag: a value, or `None` to delete the key.
+/// Databag updates by key: a new value, or `None` to delete the key.
 pub type Changes = BTreeMap<String, Option<String>>;
 
 impl Tools {
@@ -39,10 +39,10 @@ impl Tools {
         Ok(app.filter(|app| !app.is_empty()))
     }
 
-    /// All data in a bag: `relation-get --format=json -r ID [--app] - UNIT|APP`.
+    /// Reads a whole databag: `relation-get --format=json -r ID [--app] - UNIT|APP`.
     ///
-    /// Of the own bags this shows what the hook has written already. A remote bag may lack any key,
-    /// above all in joined.
+    /// Local databags include this hook's uncommitted writes. A remote databag may lack any key, especially in a
+    /// `-joined` hook.
     pub fn relation_get(
         &self,
         relation: &RelationId,
@@ -56,12 +56,12 @@ impl Tools {
         Ok(call.json::<Option<_>>()?.unwrap_or_default())
     }
 
-    /// Writes to this unit's or this application's bag, visible when the hook has succeeded:
-    /// `relation-set -r ID [--app] --file -` with the map on standard input. An empty value deletes
-    /// the key, as `None` does. No tool is run when there is nothing to change.
+    /// Writes to this unit's or this application's databag: `relation-set -r ID [--app] --file -`, with the map on
+    /// standard input. Other units see the change once the hook succeeds. An empty value deletes the key, as `None`
+    /// does. Does nothing if there are no changes.
     ///
-    /// The application's bag is for the Juju leader; one that has lost leadership by the end of the
-    /// hook fails it.
+    /// Only the Juju leader may write the application databag. If the unit loses leadership before the hook exits, the
+    /// hook fails.
     pub fn relation_set(
         &self,
         relation: &RelationId,
@@ -72,7 +72,7 @@ impl Tools {
             return Ok(());
         }
         if changes.contains_key("") {
-            return Err(invalid("relation-set", "a key is empty, give it a name".to_owned()));
+            return Err(invalid("relation-set", "a databag key must not be empty".to_owned()));
         }
         let app = (scope == Scope::App).then_some("--app");
         let settings = changes

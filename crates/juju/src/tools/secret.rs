@@ -19,18 +19,18 @@ use crate::names::{RelationId, SecretId, UnitName};
 #[derive(Clone, PartialEq, Eq)]
 pub struct SecretContent(BTreeMap<String, String>);
 
-/// What a secret has besides its content.
+/// A secret's metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecretOptions {
-    /// A name of the owner's own.
+    /// A name that the owner chooses for looking up the secret.
     pub label: Option<String>,
-    /// A text for people.
+    /// A human-readable description.
     pub description: Option<String>,
     /// When this revision expires: an RFC 3339 time or a duration such as `24h`.
     pub expire: Option<String>,
     /// How often Juju asks for a new revision.
     pub rotate: Option<Rotation>,
-    /// Who owns it; for the application's the caller has to be Juju leader.
+    /// The owner. Only the Juju leader may create an application-owned secret.
     pub owner: Scope,
 }
 
@@ -53,7 +53,7 @@ pub enum Rotation {
     Yearly,
 }
 
-/// How to name a secret.
+/// Identifies a secret by ID or by label.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SecretRef {
     /// By its id.
@@ -65,15 +65,15 @@ pub enum SecretRef {
 /// Which revision a consumer reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum SecretView {
-    /// The one it tracks.
+    /// The revision that the consumer currently tracks.
     Tracked,
-    /// The newest one, without tracking it.
+    /// The latest revision, without changing the tracked revision.
     Peek,
-    /// The newest one, tracked from now on.
+    /// The latest revision, which becomes the tracked revision.
     Refresh,
 }
 
-/// What the owner knows of a secret.
+/// The metadata that a secret's owner can read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecretInfo {
     /// Its id.
@@ -84,26 +84,26 @@ pub struct SecretInfo {
     pub label: Option<String>,
     /// Its description.
     pub description: Option<String>,
-    /// Who owns it.
+    /// Whether the unit or the application owns the secret.
     pub owner: Option<Scope>,
-    /// Juju's word for how often it rotates.
+    /// The rotation policy, as Juju names it.
     pub rotation: Option<String>,
     /// When the newest revision expires, as Juju writes it.
     pub expiry: Option<String>,
 }
 
 impl SecretContent {
-    /// Checks the keys.
+    /// Validates the keys.
     ///
     /// # Errors
     ///
-    /// [`Error::Invalid`] when there is no key or one breaks the rule.
+    /// [`Error::Invalid`] when `content` is empty or a key is malformed.
     pub fn new(content: BTreeMap<String, String>) -> Result<Self> {
         let why = match content.keys().find(|key| !is_key(key)) {
             Some(key) => {
-                format!("`{key}` is no key of a secret, use at least three of a-z and 0-9")
+                format!("`{key}` is not a valid secret key: use at least three characters from a-z and 0-9")
             }
-            None if content.is_empty() => "the secret has no key, give it one".to_owned(),
+            None if content.is_empty() => "a secret needs at least one key".to_owned(),
             None => return Ok(Self(content)),
         };
         Err(invalid("secret-add", why))
@@ -127,7 +127,7 @@ impl fmt::Debug for SecretContent {
 }
 
 impl SecretOptions {
-    /// Nothing but an owner.
+    /// Options with only the owner set.
     pub fn owned_by(owner: Scope) -> Self {
         Self { label: None, description: None, expire: None, rotate: None, owner }
     }
@@ -148,9 +148,8 @@ impl fmt::Display for Rotation {
 }
 
 impl Tools {
-    /// Makes a secret when the hook has succeeded; its id is known at once:
-    /// `secret-add [--label L] [--description D] [--expire E] [--rotate R] --owner application|unit
-    /// KEY#file=PATH...`.
+    /// Creates a secret once the hook succeeds, and returns its ID immediately: `secret-add [--label L] [--description
+    /// D] [--expire E] [--rotate R] --owner application|unit KEY#file=PATH...`.
     pub fn secret_add(&self, content: &SecretContent, options: &SecretOptions) -> Result<SecretId> {
         let tool = "secret-add";
         let files = self.secret_files(tool, content)?;
@@ -184,13 +183,13 @@ impl Tools {
             SecretView::Peek => Some("--peek"),
             SecretView::Refresh => Some("--refresh"),
         });
-        // Not with serde's own error, which may quote a value.
+        // Discard serde's error, which may quote a secret value.
         let content = serde_json::from_slice(&call.bytes()?).ok().map(SecretContent);
         let why = || "expected a map of strings".to_owned();
         content.ok_or_else(|| Error::NotUnderstood { tool, why: why() })
     }
 
-    /// What the owner knows of a secret: `secret-info-get --format=json ID|--label L`.
+    /// Reads the metadata of an owned secret: `secret-info-get --format=json ID|--label L`.
     pub fn secret_info_get(&self, secret: &SecretRef) -> Result<SecretInfo> {
         #[derive(Default, Deserialize)]
         struct Answer {
@@ -238,8 +237,7 @@ impl Tools {
         call.option("--unit", unit).arg(secret.as_str()).done()
     }
 
-    /// Takes back a grant when the hook has succeeded:
-    /// `secret-revoke --relation ID [--unit U] SECRET`.
+    /// Revokes a grant once the hook succeeds: `secret-revoke --relation ID [--unit U] SECRET`.
     pub fn secret_revoke(
         &self,
         secret: &SecretId,

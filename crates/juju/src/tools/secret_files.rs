@@ -1,4 +1,4 @@
-//! Files that carry the values of a secret to a tool and are gone afterwards.
+//! Temporary files that pass a secret's values to a hook tool.
 
 use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::{self, Write};
@@ -9,13 +9,13 @@ use std::time::SystemTime;
 
 use super::SecretContent;
 
-/// How many names to try for the directory; somebody else has to hold every one of them to lose.
+/// Directory names to try. Creation fails only if all of them already exist.
 const NAMES_MAX: u32 = 16;
 
-/// A directory only its owner can enter, with one file per key; removed on drop.
+/// An owner-only directory with one file per key, removed on drop.
 ///
-/// The tool passes the paths to the Juju agent, which reads them: so they are absolute, and a pipe
-/// or a descriptor of ours would not do.
+/// The tool passes the paths to the Juju agent, which opens the files itself. So the paths must be absolute, and a pipe
+/// or file descriptor would not work.
 pub(super) struct SecretFiles {
     directory: PathBuf,
 }
@@ -40,12 +40,12 @@ impl SecretFiles {
 
 impl Drop for SecretFiles {
     fn drop(&mut self) {
-        // Nothing better to do than to leave what cannot be removed: it is the owner's only.
+        // Ignore errors: only the owner can read any files that remain.
         drop(fs::remove_dir_all(&self.directory));
     }
 }
 
-/// The name need not be secret: creating fails where anything is, a link included.
+/// A predictable name is safe: creation fails if anything exists at the path, including a symlink.
 fn make_directory(scratch: &Path) -> io::Result<PathBuf> {
     static COUNTER: AtomicU64 = AtomicU64::new(0);
     let mut tries = 0;

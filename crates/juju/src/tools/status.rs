@@ -14,17 +14,17 @@ use crate::names::UnitName;
 /// A status that a charm may set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Status {
-    /// It works.
+    /// The workload is running normally.
     Active,
-    /// The charm is at work and gets on by itself.
+    /// The charm is busy and needs no intervention.
     Maintenance,
     /// Another unit or application has to act.
     Waiting,
-    /// A person has to act; the message says what.
+    /// An operator must act; the message says how.
     Blocked,
 }
 
-/// A status as Juju has it.
+/// A status as reported by Juju.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct ReportedStatus {
@@ -32,7 +32,7 @@ pub struct ReportedStatus {
     pub status: String,
     /// Its message.
     pub message: String,
-    /// What was attached to it.
+    /// Additional data attached to the status.
     pub status_data: Option<Map<String, Value>>,
 }
 
@@ -46,7 +46,7 @@ pub struct ApplicationStatus {
     pub message: String,
     /// As in [`ReportedStatus`].
     pub status_data: Option<Map<String, Value>>,
-    /// Each unit's own.
+    /// The status of each unit.
     pub units: BTreeMap<UnitName, ReportedStatus>,
 }
 
@@ -62,11 +62,11 @@ impl fmt::Display for Status {
 }
 
 impl Tools {
-    /// Sets a status at once: `status-set --application=True|False STATUS [-- MESSAGE]`. Only the
-    /// Juju leader may set the application's.
+    /// Sets a status immediately: `status-set --application=True|False STATUS [-- MESSAGE]`. Only the Juju leader may
+    /// set the application's status.
     ///
-    /// The message becomes one line of at most [`MESSAGE_CHARS_MAX`](super::MESSAGE_CHARS_MAX)
-    /// characters: it is a column of a table.
+    /// The message is reduced to one line of at most [`MESSAGE_CHARS_MAX`](super::MESSAGE_CHARS_MAX) characters,
+    /// because `juju status` shows it in a table.
     pub fn status_set(&self, scope: Scope, status: Status, message: &str) -> Result<()> {
         let application = match scope {
             Scope::Unit => "--application=False",
@@ -107,7 +107,7 @@ impl Tools {
     pub fn application_version_set(&self, version: &str) -> Result<()> {
         let tool = "application-version-set";
         if version.is_empty() || one_line(version) != version {
-            return Err(invalid(tool, format!("`{}` is no version", one_line(version))));
+            return Err(invalid(tool, format!("`{}` is not a valid version: it must be one non-empty line", one_line(version))));
         }
         self.call(tool).args(["--", version]).done()
     }

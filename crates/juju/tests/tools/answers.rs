@@ -1,4 +1,4 @@
-//! How answers are read, as Juju of several versions writes them.
+//! Parsing of tool output, in the forms that different Juju versions print.
 
 use crate::fake::Fake;
 use juju::{
@@ -6,7 +6,7 @@ use juju::{
     UnitName,
 };
 
-/// What `call` makes of a tool that answers `stdout`.
+/// Returns the result of `call` when the tool prints `stdout`.
 fn reads<T>(tool: &str, stdout: impl AsRef<[u8]>, call: impl FnOnce(&Tools) -> Result<T>) -> T {
     tried(tool, stdout, call).unwrap_or_else(|error| panic!("{error}"))
 }
@@ -29,7 +29,7 @@ fn unit(name: &str) -> UnitName {
 }
 
 #[test]
-fn null_and_nothing_are_empty_everywhere() {
+fn null_and_empty_output_parse_as_empty() {
     for nothing in ["null\n", "", "\n"] {
         assert_eq!(reads("config-get", nothing, Tools::config_get).names().count(), 0);
         assert_eq!(reads("action-get", nothing, Tools::action_get).names().count(), 0);
@@ -54,7 +54,7 @@ fn null_and_nothing_are_empty_everywhere() {
 }
 
 #[test]
-fn nothing_is_no_answer_to_who_leads() {
+fn empty_output_from_is_leader_is_an_error() {
     assert!(reads("is-leader", "true\n", Tools::is_leader));
     assert!(!reads("is-leader", "false\n", Tools::is_leader));
     for answer in ["null", "", "True", "\"true\""] {
@@ -74,7 +74,7 @@ fn configuration_keeps_its_types() {
 }
 
 #[test]
-fn relations_and_units_are_checked_names() {
+fn relation_ids_and_unit_names_are_validated() {
     let ids =
         reads("relation-ids", r#"["cos-agent:1","cos-agent:12"]"#, |t| t.relation_ids("cos-agent"));
     assert_eq!(ids.iter().map(RelationId::number).collect::<Vec<_>>(), [1, 12]);
@@ -87,7 +87,7 @@ fn relations_and_units_are_checked_names() {
 }
 
 #[test]
-fn a_network_has_addresses_to_bind_and_to_tell() {
+fn a_network_has_bind_and_ingress_addresses() {
     let json = r#"{"bind-addresses":[
           {"mac-address":"","interface-name":"lo","addresses":null},
           {"mac-address":"0a:00","interface-name":"eth0","addresses":[
@@ -104,7 +104,7 @@ fn a_network_has_addresses_to_bind_and_to_tell() {
 }
 
 #[test]
-fn goal_state_lists_units_no_hook_has_told_of() {
+fn goal_state_lists_units_that_have_not_joined_yet() {
     let json = r#"{"units":{"etcd/0":{"status":"active","since":"2026-11-21 10:00:00Z"},
             "etcd/10":{"status":"dying","since":""},"etcd/2":{"status":"allocating"}},
         "relations":{"proxy":{"app":{"status":"joined"},"app/0":{"status":"joined"}}}}"#;
@@ -149,7 +149,7 @@ fn ports_storages_and_addresses_are_read() {
 }
 
 #[test]
-fn a_resource_that_nobody_attached_is_none_and_any_other_failure_is_one() {
+fn an_unattached_resource_is_none_and_other_failures_are_errors() {
     let path = reads("resource-get", "/var/lib/juju/release", |t| t.resource_get("release"));
     assert_eq!(path.unwrap().to_str(), Some("/var/lib/juju/release"));
 
@@ -171,7 +171,7 @@ fn a_path_need_not_be_utf8() {
 }
 
 #[test]
-fn secrets_are_read_and_a_wrong_answer_shows_no_value() {
+fn secrets_are_read_and_parse_errors_hide_their_values() {
     let by_label = SecretRef::Label("root".to_owned());
     let content = reads("secret-get", r#"{"password":"s3cret"}"#, |t| {
         t.secret_get(&by_label, SecretView::Peek)

@@ -1,4 +1,4 @@
-//! The command line each method sends, word by word: the forms of Juju's own Python library.
+//! The exact command line of each method, which matches Juju's Python library.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use juju::{
     SecretContent, SecretId, SecretOptions, SecretRef, SecretView, Status, Tools, UnitName,
 };
 
-/// Runs `call` against a tool that answers `stdout`, and compares the arguments it got.
+/// Runs `call` against a tool that prints `stdout`, and asserts the arguments that the tool received.
 fn sends(
     tool: &str,
     stdout: &str,
@@ -169,12 +169,12 @@ fn action_results_are_arguments_and_their_keys_are_checked_first() {
     let fake = Fake::new().answering("action-set", "");
     let long = "x".repeat(juju::RESULT_BYTES_MAX);
     for (results, says) in [
-        (strings(&[("Output", "x")]), "`Output` is no key"),
-        (strings(&[("a..b", "x")]), "`a..b` is no key"),
-        (strings(&[("-a", "x")]), "`-a` is no key"),
-        (strings(&[("a_b", "x")]), "`a_b` is no key"),
-        (strings(&[("", "x")]), "`` is no key"),
-        (strings(&[("stdout", "x")]), "`stdout` is a result of Juju's own"),
+        (strings(&[("Output", "x")]), "`Output` is not a valid result key"),
+        (strings(&[("a..b", "x")]), "`a..b` is not a valid result key"),
+        (strings(&[("-a", "x")]), "`-a` is not a valid result key"),
+        (strings(&[("a_b", "x")]), "`a_b` is not a valid result key"),
+        (strings(&[("", "x")]), "`` is not a valid result key"),
+        (strings(&[("stdout", "x")]), "`stdout` is reserved by Juju"),
         (strings(&[("a", "x"), ("a-b", "x"), ("a.b", "x")]), "`a.b` nests into `a`"),
         (strings(&[("a", &long)]), "the results have"),
         (strings(&[("a", "zero \0 byte")]), "argument 1 contains a zero byte"),
@@ -195,7 +195,7 @@ fn the_largest_results_fit_the_command_line() {
 }
 
 #[test]
-fn names_that_look_like_options_reach_no_tool() {
+fn names_that_look_like_options_are_rejected_before_the_tool_runs() {
     let fake = Fake::new().answering("relation-ids", "[]");
     for name in ["--format=yaml", "-", ""] {
         let error = fake.tools().relation_ids(name).unwrap_err();
@@ -204,7 +204,7 @@ fn names_that_look_like_options_reach_no_tool() {
     assert!(!fake.was_run("relation-ids"));
 }
 
-/// Like every fake, and shows what is in the files and who may read them and their directory.
+/// A fake tool that also records the content and mode of each secret file, and the mode of its directory.
 const SHOW_FILES: &str = r##"#!/bin/sh
 here=${0%/*}; tool=${0##*/}
 for argument in "$@"; do

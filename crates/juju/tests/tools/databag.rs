@@ -1,4 +1,4 @@
-//! What `relation_set` writes, `relation_get` reads.
+//! Round trips through `relation_set` and `relation_get`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,7 +10,7 @@ use proptest::prelude::*;
 /// Each case runs two processes.
 const CASES: u32 = 64;
 
-/// Juju's side of a unit's bag: what arrives is read as YAML, as Juju does, and empty values delete.
+/// Simulates Juju's handling of a unit databag: input is parsed as YAML, and an empty value deletes its key.
 struct Databag {
     fake: Fake,
     held: BTreeMap<String, String>,
@@ -43,7 +43,7 @@ fn relation() -> RelationId {
     "cluster:0".parse().unwrap()
 }
 
-/// Characters that some reader of YAML or JSON treats as special, and any others.
+/// Generates strings that mix arbitrary characters with those that are special in YAML or JSON.
 fn value() -> impl Strategy<Value = String> {
     let special = proptest::sample::select(
         "\0\t\n\r\u{7f}\u{85}\u{a0}\u{2028}\u{2029}\u{feff}\u{fffe}\u{ffff}\u{1fffe}\"'\\:-#{}[],&*!|>%@` =~"
@@ -60,7 +60,7 @@ fn changes() -> impl Strategy<Value = Changes> {
     proptest::collection::btree_map(key, proptest::option::weighted(0.8, value()), 0..6)
 }
 
-/// What a bag is after the changes, said as plainly as possible.
+/// The reference implementation: the expected databag after `changes`.
 fn changed(mut bag: BTreeMap<String, String>, changes: &Changes) -> BTreeMap<String, String> {
     for (key, value) in changes {
         match value {
@@ -75,7 +75,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(CASES))]
 
     #[test]
-    fn what_is_set_is_what_is_read(first in changes(), second in changes()) {
+    fn databag_values_round_trip(first in changes(), second in changes()) {
         let mut databag = Databag::new();
         databag.set(&first);
         let expected = changed(BTreeMap::new(), &first);

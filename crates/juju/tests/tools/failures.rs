@@ -1,4 +1,4 @@
-//! Tools that are missing, fail, hang or talk too much.
+//! Tools that are missing, fail, hang or print too much.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,7 +18,7 @@ fn a_tool_that_does_not_exist_is_not_supported() {
     let error = Fake::new().tools().is_leader().unwrap_err();
     assert!(matches!(error, Error::Missing { tool: "is-leader" }), "{error:?}");
     assert!(error.is_not_supported());
-    assert!(error.to_string().starts_with("hook tool `is-leader` does not exist here"), "{error}");
+    assert!(error.to_string().starts_with("hook tool `is-leader` not found"), "{error}");
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn a_file_that_cannot_be_run_is_not_a_missing_tool() {
 }
 
 #[test]
-fn an_error_carries_arguments_code_and_the_tools_words_on_one_line() {
+fn an_error_has_arguments_exit_code_and_stderr_on_one_line() {
     let fake = Fake::new().failing("relation-set", 2, "ERROR cannot write\nrelation settings\n");
     let changes: Changes = [("key".to_owned(), Some("s3cret".to_owned()))].into();
     let error = fake.tools().relation_set(&cluster(), Scope::App, &changes).unwrap_err();
@@ -63,7 +63,7 @@ fn results_of_actions_are_left_out_of_errors_and_long_arguments_cut() {
     let message = "x".repeat(1000);
     let error = fake.tools().status_set(Scope::Unit, Status::Active, &message).unwrap_err();
     assert!(error.to_string().len() < 300, "{error}");
-    assert!(error.to_string().ends_with("it gave no reason"), "{error}");
+    assert!(error.to_string().ends_with("no error output"), "{error}");
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn a_tool_killed_by_a_signal_has_no_exit_code() {
 }
 
 #[test]
-fn foreign_bytes_are_an_error_in_answers_and_replaced_in_errors() {
+fn invalid_utf8_is_an_error_in_stdout_and_replaced_in_stderr() {
     let fake = Fake::new().answering("config-get", b"{\"a\":\"\xff\"}");
     let error = fake.tools().config_get().unwrap_err();
     assert!(matches!(error, Error::NotUnderstood { tool: "config-get", .. }), "{error:?}");
@@ -98,7 +98,7 @@ fn output_up_to_the_bound_is_read_and_beyond_it_stops_the_tool() {
 }
 
 #[test]
-fn a_tool_that_ignores_that_nobody_listens_is_stopped_too() {
+fn a_tool_that_ignores_sigpipe_is_killed_too() {
     let deaf = "#!/bin/sh\ntrap '' PIPE\necho 'too long'\nexec sleep 60\n";
     let fake = Fake::new().running("is-leader", deaf);
     let started = Instant::now();
@@ -108,7 +108,7 @@ fn a_tool_that_ignores_that_nobody_listens_is_stopped_too() {
 }
 
 #[test]
-fn of_a_flood_of_errors_the_start_is_kept() {
+fn oversized_stderr_is_truncated() {
     let flood =
         "#!/bin/sh\necho ERROR first >&2\nhead -c 1000000 /dev/zero | tr '\\0' x >&2\nexit 1\n";
     let error = Fake::new().running("is-leader", flood).tools().is_leader().unwrap_err();
@@ -118,13 +118,13 @@ fn of_a_flood_of_errors_the_start_is_kept() {
 }
 
 #[test]
-fn a_tool_that_hangs_is_stopped_and_gone() {
+fn a_tool_that_hangs_is_killed_and_reaped() {
     let hang = "#!/bin/sh\necho $$ >\"$0.pid\"\nexec sleep 60\n";
     let fake = Fake::new().running("is-leader", hang);
     let time_max = Duration::from_secs(2);
     let error = fake.tools().with_time_max(time_max).is_leader().unwrap_err();
     assert!(matches!(error, Error::TimedOut { tool: "is-leader", .. }), "{error:?}");
-    assert!(error.to_string().contains("did not end within 2 s"), "{error}");
+    assert!(error.to_string().contains("timed out after 2 s"), "{error}");
     let pid = fs::read_to_string(fake.file("is-leader", "pid")).unwrap();
     assert!(!Path::new("/proc").join(pid.trim()).exists(), "process {pid} is still there");
 }
@@ -138,7 +138,7 @@ fn a_tool_that_closes_its_output_and_hangs_is_stopped() {
 }
 
 #[test]
-fn a_tool_that_fails_without_reading_its_input_is_heard() {
+fn a_tool_that_fails_without_reading_stdin_reports_its_error() {
     let refuse = "#!/bin/sh\necho ERROR not now >&2\nexit 1\n";
     let fake = Fake::new().running("relation-set", refuse);
     let changes: Changes = [("key".to_owned(), Some("x".repeat(1 << 20)))].into();
@@ -147,7 +147,7 @@ fn a_tool_that_fails_without_reading_its_input_is_heard() {
 }
 
 #[test]
-fn a_tool_that_answers_while_it_reads_does_not_block() {
+fn a_tool_that_writes_while_reading_does_not_deadlock() {
     let fake = Fake::new().running("state-set", "#!/bin/sh\nexec tee /dev/stderr\n");
     let notes = BTreeMap::from([("key".to_owned(), "x".repeat(4 << 20))]);
     fake.tools().state_set(&notes).unwrap();

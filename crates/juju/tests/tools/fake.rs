@@ -1,4 +1,4 @@
-//! A directory of hook tools that say what the test wants and write down what they were given.
+//! A directory of fake hook tools that print scripted output and record their input.
 
 use std::fs;
 use std::io::Write;
@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use juju::Tools;
 use tempfile::TempDir;
 
-/// Writes down arguments, each ended by a zero byte, and standard input, then goes on.
+/// A script prefix that records the NUL-terminated arguments and standard input.
 const RECORD: &str = r#"#!/bin/sh
 here=${0%/*}; tool=${0##*/}
 for argument in "$@"; do printf '%s\0' "$argument"; done >"$here/$tool.argv"
@@ -22,7 +22,7 @@ impl Fake {
         Self(TempDir::new().expect("a temporary directory"))
     }
 
-    /// A tool that writes down its call, prints `stdout` and succeeds.
+    /// Adds a tool that records its call, prints `stdout` and succeeds.
     pub fn answering(self, tool: &str, stdout: impl AsRef<[u8]>) -> Self {
         fs::write(self.file(tool, "stdout"), stdout).expect("write the answer");
         self.running(tool, &format!("{RECORD}cat \"$here/$tool.stdout\"\n"))
@@ -34,14 +34,14 @@ impl Fake {
         self.running(tool, &format!("{RECORD}cat \"$here/$tool.stderr\" >&2\nexit {code}\n"))
     }
 
-    /// A tool that is this script. Another process writes the file: a test of another thread that
-    /// forks while we had it open would keep it busy, and it could not be run.
+    /// Adds a tool that runs `script`. A child process writes the file: if this process had it open while another test
+    /// thread forked, executing it would fail with ETXTBSY.
     pub fn running(self, tool: &str, script: &str) -> Self {
         let write = "cat >\"$0\" && chmod 755 \"$0\"";
         let mut command = Command::new("/bin/sh");
         let command = command.arg("-c").arg(write).arg(self.path().join(tool));
         let mut shell = command.stdin(Stdio::piped()).spawn().expect("start a shell");
-        let mut stdin = shell.stdin.take().expect("it was asked for");
+        let mut stdin = shell.stdin.take().expect("stdin is piped");
         stdin.write_all(script.as_bytes()).expect("write the script");
         drop(stdin);
         assert!(shell.wait().expect("wait for the shell").success());

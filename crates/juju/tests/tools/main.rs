@@ -1,4 +1,4 @@
-//! The hook tools' API against fake tools: real processes, whose calls are written down.
+//! Tests of the hook tool API against fake tools, which are real processes that record their calls.
 
 #[cfg(test)]
 mod answers;

@@ -119,7 +119,7 @@ fn long_name<R: Read>(
 /// Applies the pax `path` and `linkpath` records. A `size` record is rejected, because the rest of the archive would be
 /// misread; only files of 8 GiB or more need it.
 fn pax(bytes: &[u8], pending: &mut Pending) -> Result<(), ArchiveError> {
-    let broken = |_| ArchiveError::refused("a pax header is broken");
+    let broken = |_| ArchiveError::refused("a pax header is malformed");
     for record in PaxExtensions::new(bytes) {
         let record = record.map_err(broken)?;
         match record.key_bytes() {
@@ -141,7 +141,7 @@ fn item<R: Read>(entry: &Entry<'_, R>, pending: Pending) -> Result<Item, Archive
     let shown = String::from_utf8_lossy(&path).into_owned();
     let refuse = |what: &str| bad(Path::new(&shown), what);
     let target = pending.target.or_else(|| header.link_name_bytes().map(|t| t.into_owned()));
-    let target = || target.ok_or_else(|| refuse("is a link to nowhere"));
+    let target = || target.ok_or_else(|| refuse("is a link without a target"));
     let kind = match header.entry_type() {
         // Old archives mark a folder only by a slash at the end of its name.
         EntryType::Regular | EntryType::Continuous if path.ends_with(b"/") => Kind::Folder,
@@ -154,6 +154,6 @@ fn item<R: Read>(entry: &Entry<'_, R>, pending: Pending) -> Result<Item, Archive
         EntryType::GNUSparse => return Err(refuse("is a sparse file")),
         other => return Err(refuse(&format!("is of unknown type {:#04x}", other.as_byte()))),
     };
-    let mode = header.mode().map_err(|_| refuse("has a broken mode"))?;
+    let mode = header.mode().map_err(|_| refuse("has an invalid mode"))?;
     Ok(Item { path, kind, mode })
 }

@@ -48,6 +48,6 @@ fn looks_like(head: &[u8]) -> &'static str {
         [0x28, 0xb5, 0x2f, 0xfd, ..] => "a zstd archive",
         [b'B', b'Z', b'h', ..] => "a bzip2 archive",
         _ if is_html => "a web page",
-        _ => "something else",
+        _ => "in an unknown format",
     }
 }

@@ -73,7 +73,7 @@ fn checked<'a>(raw: &'a [u8], limits: &Limits) -> Result<&'a Path, ArchiveError>
         )));
     }
     if raw.is_empty() || raw.contains(&0) {
-        return Err(ArchiveError::refused("an entry has an empty or broken path"));
+        return Err(ArchiveError::refused("an entry has an empty or invalid path"));
     }
     Ok(path)
 }

@@ -111,7 +111,7 @@ fn evil(tar: Tar, why: &str) {
 }
 
 #[test]
-fn a_flat_archive_is_taken_compressed_or_not() {
+fn a_flat_archive_is_accepted_compressed_or_not() {
     for is_compressed in [true, false] {
         let tar = Tar::good().dir("doc/").file("doc/README", 0o600, b"read me");
         let bytes = if is_compressed { tar.gz() } else { tar.bytes() };
@@ -123,7 +123,7 @@ fn a_flat_archive_is_taken_compressed_or_not() {
 }
 
 #[test]
-fn the_only_top_folder_is_dropped() {
+fn a_single_top_level_directory_is_stripped() {
     let tar = Tar::new().dir("./").dir("./q-1/").file("./q-1/quorate", 0o755, b"x");
     let (_temp, dir) = taken(&tar.gz());
     assert!(dir.ends_with("q-1"));
@@ -142,7 +142,7 @@ fn links_that_stay_inside_are_kept() {
 }
 
 #[test]
-fn long_names_of_gnu_tar_are_put_together() {
+fn gnu_tar_long_names_are_supported() {
     let name = format!("{}/{}", "d".repeat(90), "f".repeat(90));
     let tar = Tar::good().entry(
         "././@LongLink",
@@ -156,7 +156,7 @@ fn long_names_of_gnu_tar_are_put_together() {
 }
 
 #[test]
-fn the_executable_alone_is_taken() {
+fn a_bare_executable_is_accepted() {
     let this = std::env::current_exe().unwrap();
     let bytes = fs::read(this).unwrap();
     let (_temp, dir) = taken(&bytes);
@@ -225,7 +225,7 @@ fn devices_fifos_and_setuid_files_are_refused() {
 }
 
 #[test]
-fn a_bomb_is_refused_before_it_fills_the_disk() {
+fn a_decompression_bomb_is_refused_before_it_fills_the_disk() {
     let limits = Limits { unpacked_bytes_max: 100_000, ..Limits::default() };
     let zeros = vec![0; 200_000];
     let bomb = Tar::good().file("zeros", 0o644, &zeros).gz();
@@ -252,7 +252,7 @@ fn too_many_entries_and_too_long_paths_are_refused() {
 }
 
 #[test]
-fn what_is_not_a_release_is_refused_by_name() {
+fn an_archive_without_a_usable_executable_is_refused_with_the_reason() {
     evil(Tar::new().file("README", 0o644, b"x"), "no file 'quorate'");
     evil(Tar::new(), "no file 'quorate'");
     evil(Tar::new().file("a/b/quorate", 0o755, b"x"), "no file 'quorate'");
@@ -286,7 +286,7 @@ fn a_damaged_archive_is_refused() {
 }
 
 #[test]
-fn other_formats_are_named() {
+fn unsupported_formats_are_identified_in_the_error() {
     let refused = |bytes: &[u8], why| refused(bytes, &Limits::default(), why);
     refused(b"", "an empty file");
     refused(b"PK\x03\x04rest", "a zip archive");
@@ -294,6 +294,6 @@ fn other_formats_are_named() {
     refused(b"\x28\xb5\x2f\xfd", "a zstd archive");
     refused(b"BZh9", "a bzip2 archive");
     refused(b"\n<!DOCTYPE html><p>404", "a web page");
-    refused(b"hello", "something else");
+    refused(b"hello", "in an unknown format");
     refused(&gz(b"not a tar archive at all, though compressed"), "archive refused");
 }

@@ -22,7 +22,7 @@ pub enum FetchError {
     },
     /// The data does not match the expected checksum.
     #[error(
-        "{} of {source_shown} differs: expected {expected}, found {found}", expected.function()
+        "checksum mismatch: the {} of {source_shown} differs: expected {expected}, found {found}", expected.function()
     )]
     SumDiffers {
         /// The source, without credentials.

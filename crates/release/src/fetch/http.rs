@@ -59,7 +59,7 @@ pub(super) async fn download(
         sleep(wait).await;
         backoff = backoff.saturating_mul(2);
     }
-    Err(cannot(url, "no attempt is allowed".to_owned()))
+    Err(cannot(url, "the attempt limit is 0".to_owned()))
 }
 
 impl<'a> Transfer<'a> {
@@ -105,7 +105,7 @@ impl<'a> Transfer<'a> {
             StatusCode::PARTIAL_CONTENT => {
                 if content_range(response.headers()).is_none_or(|(start, _)| start != self.bytes) {
                     self.restart().await?;
-                    return Err(Failure::Passing("the server sent another range".to_owned()));
+                    return Err(Failure::Passing("the server sent a different byte range than requested".to_owned()));
                 }
                 progress.note(&format!("resuming at {} bytes", self.bytes));
                 Ok(content_range(response.headers()).and_then(|(_, total)| total))
@@ -120,9 +120,9 @@ impl<'a> Transfer<'a> {
                 Err(Failure::Passing("the server refused to resume".to_owned()))
             }
             _ if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS => {
-                Err(Failure::Passing(format!("the server answered {status}")))
+                Err(Failure::Passing(format!("the server responded with {status}")))
             }
-            _ => Err(Failure::Final(cannot(url, format!("the server answered {status}")))),
+            _ => Err(Failure::Final(cannot(url, format!("the server responded with {status}")))),
         }
     }
 
@@ -212,7 +212,7 @@ fn judge(url: &Url, error: reqwest::Error) -> Failure {
 fn reason(error: &reqwest::Error) -> String {
     if error.is_timeout() {
         let what = if error.is_connect() { "connecting" } else { "waiting for data" };
-        return format!("time-out while {what}");
+        return format!("timeout while {what}");
     }
     let mut texts: Vec<String> = Vec::new();
     let mut cause = error.source();

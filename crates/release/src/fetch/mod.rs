@@ -73,13 +73,13 @@ pub async fn fetch(
         blocking(move || Ok(releases.lock_fetches(total)?)).await?
     };
     if let Some(release) = installed(request, releases)? {
-        progress.note(&format!("release {} is already here", release.id));
+        progress.note(&format!("release {} is already installed", release.id));
         return Ok(release);
     }
     let part = Part::create(releases.dir(), lock)?;
     let timed_out = |_| FetchError::Unreachable {
         source_shown: request.source.to_string(),
-        why: format!("not done after {}", seconds(total)),
+        why: format!("timed out after {}", seconds(total)),
     };
     let time_left = total.saturating_sub(began.elapsed());
     timeout(time_left, transfer(request, &part, progress)).await.map_err(timed_out)??;
@@ -106,10 +106,10 @@ fn check_sum_given(request: &Request) -> Result<(), FetchError> {
     }
     let shown = request.source.to_string();
     match &request.source {
-        Source::Http(_) => Err(FetchError::Usage(format!("{shown} needs a sum: give --sum"))),
+        Source::Http(_) => Err(FetchError::Usage(format!("{shown} needs a checksum: pass --sum"))),
         Source::File(_) if request.is_unverified_allowed => Ok(()),
         Source::File(_) => Err(FetchError::Usage(format!(
-            "{shown} needs a sum: give --sum, or --allow-unverified to take the file as it is"
+            "{shown} needs a checksum: pass --sum, or --allow-unverified to skip verification"
         ))),
     }
 }
@@ -130,7 +130,8 @@ fn check_same_sum(release: &Release, sum: &Sum) -> Result<(), FetchError> {
         return Ok(());
     }
     Err(FetchError::Refused(format!(
-        "release {} is here already with another sum ({:?} in {}): remove it if it is not used",
+        "release {} is already installed with a different checksum ({:?} in {}): remove it if it is not in \
+         use",
         release.id,
         known.trim(),
         path.display()
@@ -168,7 +169,7 @@ fn sum_of(path: &Path, expected: Option<&Sum>) -> Result<Sum, FetchError> {
 fn write_sum(dir: &Path, sum: &Sum) -> Result<(), FetchError> {
     let path = dir.join(SUM_FILE);
     if fs::symlink_metadata(&path).is_ok() {
-        let why = format!("archive refused: it brings a file {SUM_FILE:?} of its own");
+        let why = format!("archive refused: it contains the reserved file name {SUM_FILE:?}");
         return Err(FetchError::Refused(why));
     }
     fs::write(&path, format!("{sum}\n")).map_err(FetchError::disk("write", &path))?;

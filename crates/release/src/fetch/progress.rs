@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transfer_of_unknown_length_is_not_a_line_per_chunk() {
+    fn a_transfer_of_unknown_length_does_not_log_every_chunk() {
         let mut out = Vec::new();
         let mut lines = Lines::new(&mut out);
         (0..1000).for_each(|bytes| lines.at(bytes, None));

@@ -89,7 +89,7 @@ fn check_executable(dir: &Path) -> Result<(), ReleaseError> {
     let refuse = |why: &str| ReleaseError::NotARelease { path: path.clone(), why: why.to_owned() };
     let metadata = fs::symlink_metadata(&path).map_err(|error| refuse(&error.to_string()))?;
     if !metadata.is_file() || metadata.len() == 0 {
-        return Err(refuse("it is not a file with content"));
+        return Err(refuse("it is not a regular file, or is empty"));
     }
     if metadata.permissions().mode() & 0o111 == 0 {
         return Err(refuse("it is not executable"));
@@ -98,7 +98,7 @@ fn check_executable(dir: &Path) -> Result<(), ReleaseError> {
 }
 
 fn copy_into(source: &Path, staging: &Path) -> Result<PathBuf, ReleaseError> {
-    let metadata = fs::metadata(source).map_err(ReleaseError::io("look at", source))?;
+    let metadata = fs::metadata(source).map_err(ReleaseError::io("stat", source))?;
     if metadata.is_dir() {
         copy_dir(source, staging, 0)?;
     } else {
@@ -110,12 +110,12 @@ fn copy_into(source: &Path, staging: &Path) -> Result<PathBuf, ReleaseError> {
 fn copy_dir(from: &Path, to: &Path, depth: usize) -> Result<(), ReleaseError> {
     let refuse = |why: &str| ReleaseError::NotARelease { path: from.into(), why: why.to_owned() };
     if depth > DEPTH_MAX {
-        return Err(refuse("its folders are nested too deep"));
+        return Err(refuse("its directories are nested too deeply"));
     }
     for entry in fs::read_dir(from).map_err(ReleaseError::io("list", from))? {
         let entry = entry.map_err(ReleaseError::io("list", from))?;
         let path = entry.path();
-        let kind = entry.file_type().map_err(ReleaseError::io("look at", &path))?;
+        let kind = entry.file_type().map_err(ReleaseError::io("stat", &path))?;
         let target = to.join(entry.file_name());
         if kind.is_dir() {
             create_dir(&target)?;
@@ -124,16 +124,16 @@ fn copy_dir(from: &Path, to: &Path, depth: usize) -> Result<(), ReleaseError> {
             copy_file(&path, &target)?;
         } else {
             let name = entry.file_name();
-            return Err(refuse(&format!("{} is neither file nor folder", name.display())));
+            return Err(refuse(&format!("{} is neither a file nor a directory", name.display())));
         }
     }
     Ok(())
 }
 
 fn copy_file(from: &Path, to: &Path) -> Result<(), ReleaseError> {
-    let metadata = fs::metadata(from).map_err(ReleaseError::io("look at", from))?;
+    let metadata = fs::metadata(from).map_err(ReleaseError::io("stat", from))?;
     if !metadata.is_file() {
-        let why = "it is neither file nor folder".to_owned();
+        let why = "it is neither a file nor a directory".to_owned();
         return Err(ReleaseError::NotARelease { path: from.into(), why });
     }
     fs::copy(from, to).map_err(ReleaseError::io("copy", from))?;
@@ -155,13 +155,13 @@ pub(crate) fn set_file_mode(path: &Path, mode: u32) -> io::Result<()> {
 
 fn sync_tree(dir: &Path, depth: usize) -> Result<(), ReleaseError> {
     if depth > DEPTH_MAX {
-        let why = "its folders are nested too deep".to_owned();
+        let why = "its directories are nested too deeply".to_owned();
         return Err(ReleaseError::NotARelease { path: dir.to_owned(), why });
     }
     for entry in fs::read_dir(dir).map_err(ReleaseError::io("list", dir))? {
         let entry = entry.map_err(ReleaseError::io("list", dir))?;
         let path = entry.path();
-        let kind = entry.file_type().map_err(ReleaseError::io("look at", &path))?;
+        let kind = entry.file_type().map_err(ReleaseError::io("stat", &path))?;
         if kind.is_dir() {
             sync_tree(&path, depth + 1)?;
         } else if kind.is_file() {

@@ -140,7 +140,7 @@ impl Releases {
             Ok(metadata) if metadata.is_file() => Ok(Some(release)),
             Ok(_) => Ok(None),
             Err(error) if is_absent(&error) => Ok(None),
-            Err(error) => Err(ReleaseError::io("look at", &executable)(error)),
+            Err(error) => Err(ReleaseError::io("stat", &executable)(error)),
         }
     }
 

@@ -47,7 +47,7 @@ fn ids(releases: &Releases) -> Vec<String> {
 }
 
 #[test]
-fn an_empty_place_has_no_releases_and_is_not_created_by_asking() {
+fn a_missing_directory_has_no_releases_and_listing_does_not_create_it() {
     let dir = tempfile::tempdir().unwrap();
     let releases = Releases::new(dir.path().join("unit"));
     assert_eq!(state(&releases), (None, None));
@@ -59,7 +59,7 @@ fn an_empty_place_has_no_releases_and_is_not_created_by_asking() {
 }
 
 #[test]
-fn an_installed_file_becomes_an_executable_release_for_everybody() {
+fn an_installed_file_becomes_a_world_executable_release() {
     let (_dir, releases) = with_releases(&["a"]);
     let release = releases.get(&id("a")).unwrap().unwrap();
     assert_eq!(fs::read_to_string(release.executable()).unwrap(), "a");
@@ -84,7 +84,7 @@ fn an_installed_folder_keeps_its_files_and_version() {
 }
 
 #[test]
-fn what_has_no_executable_does_not_become_a_release() {
+fn a_source_without_an_executable_is_not_installed() {
     let (dir, releases) = with_releases(&[]);
     let source = dir.path().join("source");
     fs::create_dir(&source).unwrap();
@@ -104,7 +104,7 @@ fn what_has_no_executable_does_not_become_a_release() {
 }
 
 #[test]
-fn switching_remembers_what_was_current() {
+fn switching_records_the_previous_release() {
     let (_dir, releases) = with_releases(&["a", "b", "c"]);
     assert_eq!(releases.switch(&id("a")).unwrap(), Switched { from: None, to: id("a") });
     assert_eq!(state(&releases), (Some("a".into()), None));
@@ -120,7 +120,7 @@ fn switching_remembers_what_was_current() {
 }
 
 #[test]
-fn rolling_back_twice_is_rolling_forward() {
+fn a_second_rollback_undoes_the_first() {
     let (_dir, releases) = with_releases(&["a", "b"]);
     releases.switch(&id("a")).unwrap();
     assert!(matches!(releases.rollback(), Err(ReleaseError::NoPrevious { .. })));
@@ -139,7 +139,7 @@ fn a_missing_release_is_never_switched_to() {
 }
 
 #[test]
-fn a_crash_between_the_two_links_leaves_something_to_run() {
+fn a_crash_between_the_two_link_updates_leaves_a_runnable_release() {
     let (_dir, releases) = with_releases(&["a", "b", "c"]);
     releases.switch(&id("a")).unwrap();
     releases.switch(&id("b")).unwrap();
@@ -151,7 +151,7 @@ fn a_crash_between_the_two_links_leaves_something_to_run() {
     // A crash during a rollback: `current` was written, `previous` was not.
     releases.point(Link::Current, &id("b")).unwrap();
     assert_eq!(state(&releases), (Some("b".into()), None));
-    assert!(!releases.switch(&id("b")).unwrap().is_change(), "repeating it finds it done");
+    assert!(!releases.switch(&id("b")).unwrap().is_change(), "repeating the switch changes nothing");
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn a_temporary_link_left_by_a_crash_does_not_stop_the_next_switch() {
 }
 
 #[test]
-fn a_link_to_a_release_that_is_gone_is_mended_by_switching() {
+fn switching_repairs_a_link_to_a_deleted_release() {
     let (_dir, releases) = with_releases(&["a", "b"]);
     releases.switch(&id("a")).unwrap();
     fs::remove_dir_all(releases.releases_dir().join("a")).unwrap();
@@ -174,7 +174,7 @@ fn a_link_to_a_release_that_is_gone_is_mended_by_switching() {
 }
 
 #[test]
-fn a_link_or_file_that_is_not_ours_is_not_overwritten() {
+fn a_foreign_link_or_file_is_not_overwritten() {
     let (_dir, releases) = with_releases(&["a"]);
     let link = releases.dir().join("current");
     for target in ["/usr/bin", "releases/../x", "elsewhere/a", "releases/a/b"] {
@@ -214,7 +214,7 @@ fn staging_left_by_a_crash_is_removed_and_never_listed() {
 }
 
 #[test]
-fn installing_again_keeps_what_is_there_and_mends_what_is_damaged() {
+fn reinstalling_keeps_an_intact_release_and_repairs_a_damaged_one() {
     let (dir, releases) = with_releases(&["a"]);
     let other = executable(dir.path(), "other");
     let release = releases.install_from(&id("a"), &other).unwrap();
@@ -225,7 +225,7 @@ fn installing_again_keeps_what_is_there_and_mends_what_is_damaged() {
 }
 
 #[test]
-fn changes_wait_for_each_other() {
+fn concurrent_changes_are_serialised() {
     let (_dir, releases) = with_releases(&["a", "b"]);
     let switch = |text: &'static str| {
         let releases = releases.clone();
@@ -239,10 +239,10 @@ fn changes_wait_for_each_other() {
 }
 
 #[test]
-fn a_lock_that_is_not_given_up_is_reported() {
+fn a_lock_timeout_is_reported() {
     let (_dir, releases) = with_releases(&["a"]);
     let _lock = releases.lock_fetches(Duration::ZERO).unwrap();
     let error = releases.lock_fetches(Duration::from_millis(60)).unwrap_err();
     assert!(matches!(error, ReleaseError::Busy { .. }), "{error}");
-    releases.switch(&id("a")).expect("a fetch does not hold up a switch");
+    releases.switch(&id("a")).expect("a fetch does not block a switch");
 }

@@ -1,4 +1,4 @@
-//! The command `quorate-charm release`: answers, exit codes, processes side by side.
+//! The `quorate-charm release` command: output, exit codes and concurrent processes.
 
 use std::fs;
 use std::path::Path;
@@ -85,9 +85,9 @@ fn each_kind_of_failure_has_its_exit_code() {
     place.assert_untouched();
 }
 
-/// As people paste them, and as every release has taken them.
+/// Operators paste whole lines of `sha256sum` output, and every earlier release accepted them.
 #[test]
-fn a_sum_may_come_with_what_its_program_printed() {
+fn a_checksum_may_be_a_whole_line_of_tool_output() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
     for text in [format!("{}  q.tar.gz\r\n", sum.to_uppercase()), format!("SHA256 (q) = {sum}")] {
@@ -98,7 +98,7 @@ fn a_sum_may_come_with_what_its_program_printed() {
 }
 
 #[test]
-fn empty_proxy_variables_of_juju_are_no_proxies() {
+fn empty_juju_proxy_variables_are_ignored() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
     let place = Place::new();
@@ -134,7 +134,7 @@ fn two_processes_that_fetch_the_same_release_transfer_it_once() {
 }
 
 #[test]
-fn a_killed_fetch_leaves_nothing_the_next_one_minds() {
+fn a_killed_fetch_does_not_affect_the_next_one() {
     let (bytes, sum) = archive();
     let reached = Arc::new(Barrier::new(2));
     let gate = reached.clone();

@@ -1,6 +1,6 @@
-//! Fetching, against servers that behave and servers that do not.
+//! Fetching from well-behaved and faulty HTTP servers.
 
-// clippy.toml allows it in test functions; here the functions they share are tests too.
+// clippy.toml allows these only in `#[test]` functions, not in their helpers.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod command;
@@ -60,7 +60,7 @@ fn noise(bytes: usize) -> Vec<u8> {
     std::iter::repeat_with(next).take(bytes).collect()
 }
 
-/// Releases in a temporary place, with one already there and current.
+/// A temporary releases directory with one release installed and current.
 struct Place {
     _temp: TempDir,
     releases: Releases,
@@ -84,7 +84,7 @@ impl Place {
         self.releases.dir()
     }
 
-    /// Nothing but what was there at the start.
+    /// Asserts that the directory is in its initial state.
     #[track_caller]
     fn assert_untouched(&self) {
         assert_eq!(names(self.dir()), ["current", "releases"]);
@@ -100,7 +100,7 @@ fn names(dir: &Path) -> Vec<String> {
     names
 }
 
-/// Limits with which every failure is quick.
+/// Short timeouts, so that failures are quick.
 fn quick() -> Limits {
     Limits {
         idle: Duration::from_secs(2),
@@ -139,7 +139,7 @@ fn fetched_as(request: &Request, sum: &str) {
     assert_eq!(release.id.as_str(), &sum[..12]);
     assert_eq!(release.version().as_deref(), Some("9.0.0"));
     assert_eq!(fs::read_to_string(release.executable()).unwrap(), "#!agent");
-    assert_eq!(names(place.dir()), ["current", "releases"], "no part is left");
+    assert_eq!(names(place.dir()), ["current", "releases"], "no partial download is left");
     let current = place.releases.current().unwrap().unwrap();
     assert_eq!(current.id.as_str(), "old", "fetching does not switch");
 }
@@ -162,7 +162,7 @@ fn a_good_archive_becomes_a_release() {
 }
 
 #[test]
-fn a_release_that_is_here_is_not_fetched_again() {
+fn an_installed_release_is_not_fetched_again() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
     let place = Place::new();
@@ -171,11 +171,11 @@ fn a_release_that_is_here_is_not_fetched_again() {
     assert_eq!(server.heads().len(), 1);
     fs::write(place.dir().join("releases").join(&sum[..12]).join(".sum"), "other").unwrap();
     let error = run(&request, &place).unwrap_err();
-    assert!(error.to_string().contains("here already with another sum"), "{error}");
+    assert!(error.to_string().contains("already installed with a different checksum"), "{error}");
 }
 
 #[test]
-fn a_wrong_sum_changes_nothing_and_both_sums_are_named() {
+fn a_checksum_mismatch_changes_nothing_and_reports_both_checksums() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
     for digits in [40, 64, 128] {
@@ -216,7 +216,7 @@ fn a_broken_transfer_is_resumed_where_it_broke() {
 }
 
 #[test]
-fn a_silent_server_is_left_and_the_transfer_resumed() {
+fn a_stalled_transfer_times_out_and_is_resumed() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| match exchange.number {
         0 => exchange.silent(&["Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT"], &bytes, 10_000),
@@ -239,7 +239,7 @@ fn a_server_without_ranges_sends_everything_again() {
 }
 
 #[test]
-fn content_that_cannot_be_told_apart_is_not_resumed() {
+fn a_transfer_without_a_strong_validator_is_not_resumed() {
     for headers in [&[][..], &["ETag: W/\"weak\""]] {
         let (bytes, sum) = archive();
         let server = Server::start(move |exchange| match exchange.number {
@@ -277,7 +277,7 @@ fn a_transfer_that_keeps_breaking_is_given_up() {
 }
 
 #[test]
-fn a_server_in_trouble_is_asked_again_and_a_missing_file_is_not() {
+fn server_errors_are_retried_and_not_found_is_not() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| match exchange.number {
         0 => exchange.answer("503 Service Unavailable", &["Content-Length: 0"], b""),
@@ -314,7 +314,7 @@ fn redirects_are_followed_but_not_for_ever() {
 }
 
 #[test]
-fn an_archive_that_is_too_large_is_not_taken() {
+fn an_oversized_archive_is_rejected() {
     let (bytes, sum) = archive();
     let announced = bytes.clone();
     let server = Server::start(move |exchange| exchange.whole(&[], &announced));
@@ -327,19 +327,19 @@ fn an_archive_that_is_too_large_is_not_taken() {
 }
 
 #[test]
-fn everything_together_has_a_time_limit() {
+fn the_whole_fetch_has_a_timeout() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.silent(&[], &bytes, 10));
     let mut request = request(&server.url("q"), &sum);
     request.limits.idle = Duration::from_secs(60);
     request.limits.total = Duration::from_millis(300);
     let began = Instant::now();
-    fails_with(&request, 3, "not done after 0.3 s");
+    fails_with(&request, 3, "timed out after 0.3 s");
     assert!(began.elapsed() < Duration::from_secs(10));
 }
 
 #[test]
-fn a_port_where_nobody_listens_is_reported() {
+fn a_refused_connection_is_reported() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     drop(listener);
@@ -348,7 +348,7 @@ fn a_port_where_nobody_listens_is_reported() {
 }
 
 #[test]
-fn a_proxy_is_used_except_for_what_is_excluded() {
+fn a_proxy_is_used_except_for_no_proxy_hosts() {
     let (bytes, sum) = archive();
     let proxy = Server::start(move |exchange| exchange.whole(&[], &bytes));
     let mut request = request("http://release.invalid/q.tar.gz", &sum);
@@ -382,7 +382,7 @@ fn a_local_file_is_verified_like_any_other() {
 }
 
 #[test]
-fn without_a_sum_only_a_local_file_is_taken_and_only_when_told_so() {
+fn only_a_local_file_with_allow_unverified_needs_no_checksum() {
     let (bytes, sum) = archive();
     let temp = tempfile::tempdir().unwrap();
     let path = temp.path().join("q.tar.gz");
@@ -393,7 +393,7 @@ fn without_a_sum_only_a_local_file_is_taken_and_only_when_told_so() {
     assert_eq!(run(&local, &Place::new()).unwrap().id.as_str(), &sum[..12]);
     let mut remote = request("http://127.0.0.1:1/q", "");
     remote.is_unverified_allowed = true;
-    fails_with(&remote, 2, "needs a sum");
+    fails_with(&remote, 2, "needs a checksum");
 }
 
 #[test]
@@ -405,7 +405,7 @@ fn a_verified_archive_that_is_not_a_release_is_refused() {
 }
 
 #[test]
-fn what_a_killed_fetch_left_does_not_matter() {
+fn leftovers_of_a_killed_fetch_are_harmless() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
     let place = Place::new();

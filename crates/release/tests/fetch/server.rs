@@ -1,5 +1,4 @@
-//! A small http server whose every answer is written by the test, byte by byte: broken transfers
-//! are what it is for, and a real server does not make them.
+//! A minimal HTTP server whose responses are scripted byte by byte, so that tests can produce broken transfers.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -12,7 +11,7 @@ pub struct Server {
     heads: Arc<Mutex<Vec<String>>>,
 }
 
-/// One request: the connection to answer on, and what was asked.
+/// One request and the connection to respond on.
 pub struct Exchange {
     stream: TcpStream,
     head: String,
@@ -49,7 +48,7 @@ impl Server {
         format!("http://127.0.0.1:{}/{path}", self.port)
     }
 
-    /// The heads of all requests so far, lower-case.
+    /// The request line and headers of each request so far, in lower case.
     pub fn heads(&self) -> Vec<String> {
         self.heads.lock().unwrap().clone()
     }
@@ -67,18 +66,18 @@ impl Exchange {
         self.header("range")?.strip_prefix("bytes=")?.strip_suffix('-')?.parse().ok()
     }
 
-    /// Writes a head (`status` and header lines) and a body, and closes.
+    /// Writes the status line, headers and body, then closes the connection.
     pub fn answer(mut self, status: &str, headers: &[&str], body: &[u8]) {
         self.write(status, headers, body);
     }
 
-    /// The whole `body` with its length.
+    /// Responds with the whole `body` and its Content-Length.
     pub fn whole(self, headers: &[&str], body: &[u8]) {
         let length = format!("Content-Length: {}", body.len());
         self.answer("200 OK", &[headers, &[&length]].concat(), body);
     }
 
-    /// The rest of `body` from where the client wants it, as 206.
+    /// Responds with 206 and the part of `body` from the requested offset.
     pub fn rest(self, headers: &[&str], body: &[u8]) {
         let start = self.range_start().expect("a range was asked for");
         let length = format!("Content-Length: {}", body.len() - start);
@@ -87,13 +86,13 @@ impl Exchange {
         self.answer("206 Partial Content", &headers, &body[start..]);
     }
 
-    /// Announces the whole `body`, sends `bytes` of it and breaks off.
+    /// Announces the length of `body`, sends only `bytes` of it and closes the connection.
     pub fn broken(self, headers: &[&str], body: &[u8], bytes: usize) {
         let length = format!("Content-Length: {}", body.len());
         self.answer("200 OK", &[headers, &[&length]].concat(), &body[..bytes]);
     }
 
-    /// Announces the whole `body`, sends `bytes` of it, and is silent until the client gives up.
+    /// Announces the length of `body`, sends only `bytes` of it and stalls until the client disconnects.
     pub fn silent(mut self, headers: &[&str], body: &[u8], bytes: usize) {
         let length = format!("Content-Length: {}", body.len());
         self.write("200 OK", &[headers, &[&length]].concat(), &body[..bytes]);
@@ -104,7 +103,7 @@ impl Exchange {
         let mut head = format!("HTTP/1.1 {status}\r\nConnection: close\r\n");
         headers.iter().for_each(|line| head.extend([line, "\r\n"]));
         head.push_str("\r\n");
-        // A client that had enough closes early.
+        // The client may have closed the connection already.
         let _ = self.stream.write_all(head.as_bytes());
         let _ = self.stream.write_all(body);
         let _ = self.stream.flush();

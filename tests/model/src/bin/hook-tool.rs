@@ -1,4 +1,4 @@
-//! Every hook tool of the stand-in for Juju, by the name it is called.
+//! The simulator's hook tools, dispatched on the name under which this program is invoked.
 
 fn main() -> std::process::ExitCode {
     model::hook_tool()

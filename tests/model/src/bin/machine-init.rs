@@ -1,4 +1,4 @@
-//! Runs the services of one machine of the stand-in.
+//! Runs the services of one simulated machine.
 
 fn main() -> std::process::ExitCode {
     model::machine_init()

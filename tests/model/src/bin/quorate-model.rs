@@ -1,5 +1,5 @@
-//! Plays a Juju model for a person: deploys a charm on loopback, keeps it running, and takes
-//! commands at a prompt or, with `--dir`, from other terminals.
+//! An interactive Juju simulator: deploys a charm on loopback, keeps it running, and accepts commands at a prompt or,
+//! with `--dir`, from other terminals.
 
 #[path = "quorate-model/machines.rs"]
 mod machines;
@@ -22,17 +22,17 @@ use serde_json::{Map, Value};
 
 /// Name of the application `up` deploys.
 const APP: &str = "etcd";
-/// Pause between two looks for a hook that is due.
+/// Poll interval while no hook is pending.
 const IDLE: Duration = Duration::from_millis(100);
-/// Commands from other terminals that are answered at the same time; further ones wait.
+/// Commands from other terminals that are handled concurrently; further ones wait.
 const COMMANDS_MAX: usize = 8;
-/// Lines `log` shows without a number.
+/// Default number of lines that `log` shows.
 const LOG_LINES: usize = 40;
 
-/// Plays a Juju model on this machine.
+/// Simulate a Juju model on this machine.
 #[derive(Parser)]
 struct Cli {
-    /// Where the model is; the same for `up` and for later commands. Short: sockets are below it.
+    /// The model's directory; use the same one for `up` and later commands. Keep the path short: it holds Unix sockets.
     #[arg(long, default_value = "/tmp/quorate-model")]
     dir: PathBuf,
     #[command(subcommand)]
@@ -46,16 +46,16 @@ enum Top {
         /// Directory of the unpacked charm.
         #[arg(long)]
         charm: PathBuf,
-        /// Units.
+        /// Number of units.
         #[arg(short, long, default_value_t = 3)]
         n: u32,
-        /// Decides the order of hooks.
+        /// Random seed that determines the order of hooks.
         #[arg(long, default_value_t = Options::default().seed)]
         seed: u64,
-        /// The Juju that is played, such as 4.0.
+        /// The Juju version to simulate, such as 4.0.
         #[arg(long, default_value_t = Options::default().juju)]
         juju: Version,
-        /// Seconds between two update-status of a unit, about.
+        /// Approximate seconds between a unit's update-status hooks.
         #[arg(long, default_value_t = Options::default().update_status_every.as_secs())]
         update_status_hook_interval: u64,
         /// Options of the charm, `name=value`.
@@ -69,7 +69,7 @@ enum Top {
     Command(Command),
 }
 
-/// What a running model is told.
+/// Commands for a running model.
 #[derive(Subcommand)]
 enum Command {
     /// Show applications and units.
@@ -82,22 +82,22 @@ enum Command {
         #[command(flatten)]
         placement: machines::Placement,
     },
-    /// Remove a unit, in order or (`--force`) without its hooks.
+    /// Remove a unit gracefully, or with `--force` without running its hooks.
     RemoveUnit {
         /// Unit, such as etcd/0.
         unit: String,
-        /// Run nothing on the unit.
+        /// Skip the unit's hooks.
         #[arg(long)]
         force: bool,
     },
-    /// Relate a consumer, made when there is none: `relate etcd:proxy user:etcd`.
+    /// Relate a consumer application, creating it if needed: `relate etcd:proxy user:etcd`.
     Relate {
         /// application:endpoint
         one: String,
         /// application:endpoint
         other: String,
     },
-    /// End a relation: `remove-relation etcd:proxy user:etcd`.
+    /// Remove a relation: `remove-relation etcd:proxy user:etcd`.
     RemoveRelation {
         /// application, or application:endpoint
         one: String,
@@ -122,37 +122,37 @@ enum Command {
     },
     /// Show options or set them: `config etcd`, `config etcd port=2400`.
     Config(settings::Config),
-    /// Let every unit run update-status now, and not within five minutes.
+    /// Run update-status on every unit now.
     UpdateStatus,
-    /// Put another unpacked charm in place.
+    /// Upgrade to another unpacked charm.
     Refresh {
-        /// Its directory.
+        /// Directory of the unpacked charm.
         charm: PathBuf,
     },
     /// Show the last lines of the log.
     Log {
-        /// How many.
+        /// Number of lines.
         #[arg(default_value_t = LOG_LINES)]
         lines: usize,
     },
-    /// Switch a machine off, without any hook.
+    /// Power off a machine without running any hook.
     Kill {
         /// Unit, or number of a machine.
         unit: String,
     },
-    /// Switch a machine on again.
+    /// Power a machine on again.
     Boot {
         /// Unit, or number of a machine.
         unit: String,
     },
-    /// Try a unit's failed hook again.
+    /// Retry a unit's failed hook.
     Resolve {
         /// Unit.
         unit: String,
     },
     #[command(flatten)]
     Machines(machines::Command),
-    /// End the model and everything it runs.
+    /// Stop the model and all its processes.
     Quit,
 }
 
@@ -229,7 +229,7 @@ fn play(
     let ends = Arc::new(AtomicBool::new(false));
     let socket = dir.join("control.sock");
     let listener = at(UnixListener::bind(&socket), &socket)?;
-    // Several: one waits for its action while another shows the status.
+    // Use several threads, so that `status` works while another command waits for an action.
     for _ in 0..COMMANDS_MAX {
         let (shared, ending) = (Arc::clone(&model), Arc::clone(&ends));
         let listener = at(listener.try_clone(), &socket)?;
@@ -263,7 +263,7 @@ fn prompt(model: &Model, ends: &AtomicBool) {
             let _ = std::io::stdout().flush();
         }
         let mut line = String::new();
-        // Without a terminal the end of input is no wish to end the model.
+        // Without a terminal, EOF on stdin must not stop the model.
         if stdin.lock().read_line(&mut line).unwrap_or(0) == 0 {
             if is_person {
                 ends.store(true, Ordering::SeqCst);
@@ -284,7 +284,7 @@ fn prompt(model: &Model, ends: &AtomicBool) {
     }
 }
 
-/// One command line from another terminal: a JSON list; the answer begins with `ok` or `no`.
+/// Handles one command from another terminal. The request is a JSON list; the response begins with `ok` or `no`.
 fn remote(model: &Model, ends: &AtomicBool, stream: &UnixStream) {
     let mut line = String::new();
     if BufReader::new(stream).read_line(&mut line).is_err() {
@@ -332,11 +332,11 @@ fn send(dir: &Path) -> Result<ExitCode> {
             eprint!("{text}");
             Ok(ExitCode::FAILURE)
         }
-        None => Err(Error::new("the model ended before it answered")),
+        None => Err(Error::new("the model exited before it responded")),
     }
 }
 
-/// Text to show, or the text of an error.
+/// Executes a command and returns its output or its error message.
 fn obey(model: &Model, ends: &AtomicBool, words: &[String]) -> std::result::Result<String, String> {
     let said = |error: Error| format!("{error}\n");
     let named = |word: &String| model.unit_named(word);
@@ -382,7 +382,7 @@ fn run(model: &Model, ends: &AtomicBool, command: Command) -> Result<String> {
     Ok(String::new())
 }
 
-/// An application that is not there is taken as a consumer with one unit.
+/// An unknown application is created as a consumer with one unit.
 fn relate(model: &Model, one: &str, other: &str) -> Result<()> {
     for end in [one, other] {
         let app = end.split(':').next().unwrap_or(end);

@@ -1,4 +1,4 @@
-//! `systemctl`, `systemd-sysusers` and `systemd-tmpfiles` on a machine of the stand-in.
+//! `systemctl`, `systemd-sysusers` and `systemd-tmpfiles` for a simulated machine.
 
 fn main() -> std::process::ExitCode {
     model::system_tool()

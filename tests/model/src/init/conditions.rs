@@ -7,10 +7,10 @@ use super::environment::specifiers;
 use super::mounts::Mounts;
 use super::unit_file::UnitFile;
 
-/// Which of the two is asked for.
+/// Selects `Condition...=` or `Assert...=`.
 #[derive(Clone, Copy)]
 pub(super) enum Kind {
-    /// Unmet: the start is skipped, and counts as done.
+    /// If unmet, the start is skipped and counts as successful.
     Condition,
     /// Unmet: the start fails.
     Assert,
@@ -25,7 +25,7 @@ impl Kind {
     }
 }
 
-/// Tests by their names without `Condition` and `Assert`.
+/// A check, listed under its name without the `Condition` or `Assert` prefix.
 type Test = fn(&Path, &Mounts) -> bool;
 const TESTS: &[(&str, Test)] = &[
     ("PathExists", |path, _| path.exists()),
@@ -44,7 +44,7 @@ const TESTS: &[(&str, Test)] = &[
     }),
 ];
 
-/// The first setting that is unknown here: left alone, it would count as met.
+/// Returns the first unsupported condition. Ignoring it would silently treat it as met.
 pub(super) fn unknown(unit: &UnitFile) -> Option<String> {
     let is_known = |name: &str| TESTS.iter().any(|(known, _)| *known == name);
     [Kind::Condition, Kind::Assert].into_iter().find_map(|kind| {
@@ -54,7 +54,7 @@ pub(super) fn unknown(unit: &UnitFile) -> Option<String> {
     })
 }
 
-/// The setting that does not hold. All have to, and one at least of those that begin with `|`.
+/// Returns an unmet setting. All plain settings must hold, and at least one of those prefixed with `|`.
 pub(super) fn unmet(unit: &UnitFile, kind: Kind, name: &str, mounts: &Mounts) -> Option<String> {
     let (mut is_one_met, mut missed) = (false, None);
     for (test, value) in unit.starting_with("Unit", kind.prefix()) {
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn all_conditions_have_to_hold_and_one_of_the_alternatives() {
+    fn all_plain_conditions_and_one_alternative_must_hold() {
         let (yes, no) = ("ConditionPathExists=/", "ConditionPathExists=/%N-none");
         assert_eq!(unmet_of(yes), None);
         assert_eq!(unmet_of(&format!("{yes}\n{no}")), Some(no.into()));
@@ -108,12 +108,12 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_condition_forgets_all_before_it() {
+    fn an_empty_condition_resets_the_earlier_ones() {
         assert_eq!(unmet_of("ConditionPathExists=/none\nConditionPathIsDirectory="), None);
     }
 
     #[test]
-    fn a_condition_that_is_not_played_is_named() {
+    fn an_unsupported_condition_is_reported() {
         let unit = |line: &str| {
             UnitFile::parse(&format!("[Unit]\n{line}\n[Service]\nExecStart=/x\n")).unwrap()
         };

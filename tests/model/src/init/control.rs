@@ -1,4 +1,4 @@
-//! How `systemctl` reaches the init: its arguments as one line of JSON, one line back.
+//! The protocol between `systemctl` and the init: one JSON line of arguments, one line in response.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
@@ -10,7 +10,7 @@ use super::manager::{Asked, Manager};
 use crate::error::{At, Result};
 use crate::wire::{Answer, exchange};
 
-/// How often a waiting command looks whether its job is done.
+/// Poll interval of a command that waits for its job.
 const POLL: Duration = Duration::from_millis(5);
 
 /// Where the init of a machine listens.
@@ -41,7 +41,7 @@ fn handle(stream: &UnixStream, manager: &Mutex<Manager>) {
     let Ok(args) = serde_json::from_str::<Vec<String>>(&line) else { return };
     let answer = answer(&args, manager);
     let mut writer = stream;
-    // The asking process may have been killed.
+    // The client may have been killed.
     let _ = serde_json::to_string(&answer).map(|line| writeln!(writer, "{line}"));
 }
 

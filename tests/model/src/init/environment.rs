@@ -8,7 +8,8 @@ use super::unit_file::UnitFile;
 /// Variables of a service.
 pub(crate) type Variables = BTreeMap<String, String>;
 
-/// Environment= and then the files, which win. A missing file without `-` is an error.
+/// Merges `Environment=` and the environment files, which take precedence. A missing file is an error unless prefixed
+/// with `-`.
 pub(crate) fn variables(unit: &UnitFile) -> Result<Variables, String> {
     let mut found = Variables::from([
         ("LANG".into(), "C.UTF-8".into()),
@@ -91,8 +92,8 @@ pub(crate) fn words(line: &str) -> Result<Vec<String>, String> {
     Ok(found)
 }
 
-/// A command line with its variables: `$X` alone becomes zero or more words, `${X}` a part of
-/// one. The prefix characters of the executable are dropped; true when one of them was `-`.
+/// Expands variables in a command line: a lone `$X` becomes zero or more words, `${X}` part of one word. Strips the
+/// executable's prefix characters, and returns true if one of them was `-`.
 pub(crate) fn command(
     line: &str,
     name: &str,
@@ -119,7 +120,7 @@ pub(crate) fn command(
     if found.is_empty() { Err(format!("empty command \"{line}\"")) } else { Ok((found, may_fail)) }
 }
 
-/// The unit's name in its own settings.
+/// Expands the specifiers for the unit's name.
 pub(crate) fn specifiers(line: &str, name: &str) -> String {
     let stem = name.trim_end_matches(".service");
     line.replace("%%", "\0")
@@ -156,7 +157,7 @@ fn braces(word: &str, variables: &Variables) -> String {
     out
 }
 
-/// What listens on every address of a machine listens on the one address it has.
+/// Replaces the wildcard address with the machine's own loopback address.
 pub(crate) fn at_home(text: &str, address: &str) -> String {
     ["//0.0.0.0:", "//[::]:", "//127.0.0.1:", "//localhost:"]
         .iter()

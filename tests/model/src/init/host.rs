@@ -2,11 +2,11 @@
 
 use super::mounts::Mounts;
 
-/// The machine as its services find it.
+/// The machine state that services see.
 #[derive(Debug)]
 pub(super) struct Host {
-    /// Its one address.
+    /// The machine's only address.
     pub address: String,
-    /// What is mounted.
+    /// The machine's mounts.
     pub mounts: Mounts,
 }

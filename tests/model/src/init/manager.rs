@@ -13,7 +13,7 @@ use crate::wire::Answer;
 const NOT_RUNNING: u8 = 3;
 const NO_SUCH_UNIT: u8 = 5;
 
-/// Flags that change nothing here.
+/// Flags that the simulator accepts and ignores.
 const IGNORED_FLAGS: &[&str] = &[
     "--quiet",
     "-q",
@@ -28,21 +28,21 @@ const IGNORED_FLAGS: &[&str] = &[
     "--no-legend",
 ];
 
-/// What a command needs.
+/// The immediate result of a `systemctl` command.
 pub(crate) enum Asked {
-    /// Nothing more.
+    /// The command is complete.
     Answer(Answer),
-    /// These services have to come to rest.
+    /// The command must wait for these jobs.
     Wait(Vec<Job>),
 }
 
-/// A start or stop that is waited for.
+/// A start or stop job that a command waits for.
 pub(crate) struct Job {
     name: String,
     starts: bool,
 }
 
-/// The init's knowledge.
+/// The state of a machine's init.
 #[derive(Debug)]
 pub(crate) struct Manager {
     host: Host,
@@ -50,13 +50,13 @@ pub(crate) struct Manager {
 }
 
 impl Manager {
-    /// The init of a machine that boots.
+    /// Creates the init of a booting machine.
     pub(crate) fn new(root: PathBuf, address: String) -> Result<Self, String> {
         let mounts = Mounts::at_boot(root.clone())?;
         Ok(Self { host: Host { address, mounts }, services: Services::new(root) })
     }
 
-    /// What `systemctl enable` has linked.
+    /// Starts the services that `systemctl enable` has linked.
     pub(crate) fn start_enabled(&mut self) {
         for name in self.services.enabled() {
             match self.services.load(&name) {
@@ -77,7 +77,7 @@ impl Manager {
         self.services.iter_mut().for_each(Service::kill);
     }
 
-    /// What the model, as Juju's agent, does on the machine.
+    /// Handles the commands that the model sends in the role of Juju's machine agent.
     fn serve_agent(&mut self, verb: &str, words: &[String]) -> Option<Asked> {
         let word = words.first().map(String::as_str).unwrap_or_default();
         let done = match verb {
@@ -114,7 +114,7 @@ impl Manager {
                 flag if flag.starts_with('-') => {
                     return refuse(
                         1,
-                        &format!("systemctl: option {flag} is not known to the stand-in"),
+                        &format!("systemctl: the simulator does not support option {flag}"),
                     );
                 }
                 word => words.push(word.to_owned()),
@@ -192,7 +192,7 @@ impl Manager {
         Asked::Wait(jobs)
     }
 
-    /// The answer once all jobs have come to rest.
+    /// Returns the response once all jobs have finished.
     pub(crate) fn finished(&self, jobs: &[Job]) -> Option<Answer> {
         let mut answer = Answer::default();
         for job in jobs {
@@ -218,10 +218,10 @@ impl Manager {
         good("")
     }
 
-    /// `systemctl kill` with the one signal that ends nothing.
+    /// `systemctl kill`, for SIGHUP only.
     fn hang_up(&mut self, names: &[String], is_hangup: bool) -> Asked {
         if !is_hangup {
-            return refuse(1, "systemctl kill: only --signal=SIGHUP is known to the stand-in");
+            return refuse(1, "systemctl kill: the simulator supports only --signal=SIGHUP");
         }
         for name in names {
             match self.services.load(name) {
@@ -369,7 +369,7 @@ impl Manager {
     }
 }
 
-/// What `systemctl start` says; nothing when the start was skipped.
+/// The error output of `systemctl start`; empty if the start was skipped.
 fn failure(service: &Service) -> String {
     let (name, why) = (&service.name, &service.result);
     match service.unstarted {

@@ -1,8 +1,7 @@
-//! The init of a machine: runs systemd units below the machine's root as real processes, and
-//! mounts its disks.
+//! A simulated machine's init: runs systemd units below the machine's root as real processes, and mounts its disks.
 //!
-//! One process per machine. It ends, and kills what it runs, when its standard input closes, so
-//! that nothing outlives the model.
+//! There is one init process per machine. When its standard input closes, it kills its services and exits, so that
+//! nothing outlives the model.
 
 mod conditions;
 pub(crate) mod control;
@@ -24,7 +23,7 @@ use std::time::Duration;
 
 use manager::Manager;
 
-/// How often services are looked at.
+/// Poll interval for services.
 const TICK: Duration = Duration::from_millis(10);
 
 /// The machine-init executable: `machine-init ROOT ADDRESS`.
@@ -67,13 +66,13 @@ pub fn machine_init() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// The model holds the other end.
+/// Blocks until the model closes this process's standard input.
 fn wait_for_end() {
     let mut rest = Vec::new();
     let _ = std::io::stdin().read_to_end(&mut rest);
 }
 
-/// The manager, also after a panic of another thread.
+/// Locks the manager, ignoring poisoning.
 fn lock(manager: &Mutex<Manager>) -> std::sync::MutexGuard<'_, Manager> {
     manager.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

@@ -1,5 +1,5 @@
-//! The mounts of a machine. At a boot they come after the enabled services have been started, as
-//! disks do that are slow, or that Juju mounts.
+//! A machine's mounts. At boot, disks are mounted after the enabled services have started, like slow disks or disks
+//! that Juju mounts.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ const BOOT_DELAY: Duration = Duration::from_millis(300);
 /// Time until a mount that has failed is tried again.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// The disks, those that are mounted and those that are not.
+/// The machine's disks, mounted or not.
 #[derive(Debug)]
 pub(super) struct Mounts {
     root: PathBuf,
@@ -20,13 +20,13 @@ pub(super) struct Mounts {
 }
 
 impl Mounts {
-    /// What a machine knows of that boots.
+    /// Reads the disk table of a booting machine.
     pub(super) fn at_boot(root: PathBuf) -> Result<Self, String> {
         let disks = disk::read(&root).map_err(|error| error.to_string())?;
         Ok(Self { root, disks, next: Instant::now() + BOOT_DELAY })
     }
 
-    /// Mounts what has shown up.
+    /// Mounts the disks that have appeared.
     pub(super) fn tick(&mut self) {
         let now = Instant::now();
         if now < self.next {
@@ -45,13 +45,13 @@ impl Mounts {
         Ok(())
     }
 
-    /// Reads again which disks there are, and mounts at once.
+    /// Rereads the disk table and mounts immediately.
     pub(super) fn update(&mut self) -> Result<(), String> {
         self.disks = disk::read(&self.root).map_err(|error| error.to_string())?;
         self.mount()
     }
 
-    /// Unmounts for good. Errors while a process has something open there.
+    /// Unmounts a disk permanently. Fails while a process has a file open on it.
     pub(super) fn unmount(&mut self, id: &str) -> Result<(), String> {
         let Some(at) = self.disks.iter().position(|disk| disk.id == id) else { return Ok(()) };
         let disk = &self.disks[at];
@@ -64,7 +64,7 @@ impl Mounts {
         Ok(())
     }
 
-    /// Whether a mount unit lies on the way to a path, and is not mounted yet.
+    /// Whether `path` is at or below a mount unit that is not mounted yet.
     pub(super) fn is_awaited_for(&self, path: &Path) -> bool {
         let is_on_the_way = |disk: &&Disk| disk.has_mount_unit && path.starts_with(&disk.location);
         self.disks.iter().filter(is_on_the_way).any(|disk| !disk.is_mounted())

@@ -8,15 +8,15 @@ use std::process::{Command, Stdio};
 use super::environment::{Variables, at_home, command};
 use super::unit_file::UnitFile;
 
-/// Exit code of a process whose view of the files cannot be made (systemd.exec(5)).
+/// Exit code when the mount namespace cannot be set up (systemd.exec(5)).
 pub(super) const EXIT_NAMESPACE: i32 = 226;
 /// Exit code of a process whose program cannot be run.
 pub(super) const EXIT_EXEC: i32 = 203;
 
-/// Settings with paths that have to be there, unless they begin with `-`.
+/// Settings whose paths must exist, unless prefixed with `-`.
 const PATHS: &[&str] = &["ReadWritePaths", "ReadOnlyPaths", "InaccessiblePaths", "BindPaths"];
 
-/// Whose process it is.
+/// The service that a process belongs to.
 pub(super) struct Owner<'a> {
     pub name: &'a str,
     pub unit: &'a UnitFile,
@@ -25,7 +25,7 @@ pub(super) struct Owner<'a> {
 }
 
 impl Owner<'_> {
-    /// The command of a line of the unit file; true when its failure does not matter.
+    /// Builds the command for an `Exec...=` line. The flag is true if its failure is to be ignored.
     pub(super) fn prepare(
         &self,
         line: &str,
@@ -53,7 +53,7 @@ impl Owner<'_> {
         Ok((command, may_fail))
     }
 
-    /// One that begins with `-` may be missing.
+    /// A working directory prefixed with `-` may be missing.
     fn working_directory(&self) -> &Path {
         let text = self.unit.last("WorkingDirectory");
         let optional = text.and_then(|text| text.strip_prefix('-')).map(Path::new);
@@ -64,7 +64,7 @@ impl Owner<'_> {
         }
     }
 
-    /// A path that has to be there and is not. A line that begins with `+` asks for none.
+    /// Returns a required path that does not exist. A command prefixed with `+` requires none.
     pub(super) fn missing_path(&self, line: &str) -> Option<PathBuf> {
         let bare = line.trim_start_matches(['-', '@', ':', '!', '|']);
         if bare.starts_with('+') {
@@ -77,14 +77,14 @@ impl Owner<'_> {
         paths.map(PathBuf::from).find(|path| !path.exists())
     }
 
-    /// Makes the directories that are the service's own.
+    /// Creates the directories that systemd manages for the service.
     pub(super) fn make_directories(&self) {
         for (key, below) in [("RuntimeDirectory", "run"), ("StateDirectory", "var/lib")] {
             let mode = self.unit.last(&format!("{key}Mode"));
             let mode = mode.and_then(|text| u32::from_str_radix(text, 8).ok()).unwrap_or(0o755);
             for name in self.unit.last(key).unwrap_or_default().split_whitespace() {
                 let dir = self.root.join(below).join(name);
-                // A directory that cannot be made shows in the service's own error.
+                // If this fails, the service reports its own error.
                 let _ = std::fs::create_dir_all(&dir);
                 let _ = std::fs::set_permissions(&dir, std::fs::Permissions::from_mode(mode));
             }

@@ -1,4 +1,4 @@
-//! One service: its processes and its way through systemd's states.
+//! One service: its processes and systemd's state machine.
 
 use std::os::unix::net::UnixDatagram;
 use std::os::unix::process::ExitStatusExt;
@@ -14,7 +14,7 @@ use super::host::Host;
 use super::process::{EXIT_EXEC, EXIT_NAMESPACE, Owner};
 use super::unit_file::UnitFile;
 
-/// Waits between restarts and the window of the start limit are this many times shorter.
+/// The factor by which restart delays and the start limit interval are shortened.
 const TIME_SCALE: u32 = 10;
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(90);
 const DEFAULT_RESTART: Duration = Duration::from_millis(100);
@@ -23,7 +23,7 @@ const DEFAULT_LIMIT_BURST: usize = 5;
 /// How long a mount unit waits for its disk.
 const DISK_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Where a service is.
+/// A service's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
     Inactive,
@@ -54,12 +54,12 @@ impl Phase {
     }
 }
 
-/// Why a start has ended before the service's own processes.
+/// Why a start was abandoned before the service's main process ran.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unstarted {
     /// A condition is not met: no failure, and no restart.
     Skipped,
-    /// A mount it requires has not come.
+    /// A required mount did not appear.
     Dependency,
     /// An assertion does not hold.
     Assertion,
@@ -74,14 +74,14 @@ pub(crate) struct Service {
     pub result: String,
     pub restarts: u32,
     pub status_text: String,
-    /// What came of the last start, when it got nowhere.
+    /// Why the last start was abandoned, if it was.
     pub unstarted: Option<Unstarted>,
-    /// Inactive or failed: what it is again when a start gets nowhere.
+    /// The state to return to if a start is abandoned: inactive or failed.
     rest: Phase,
     root: PathBuf,
     child: Option<Child>,
     notify: Option<UnixDatagram>,
-    /// What is still to be run before the service is up, the next one last.
+    /// The remaining start commands, in reverse order.
     steps: Vec<(Phase, String)>,
     may_fail: bool,
     deadline: Option<Instant>,
@@ -127,18 +127,18 @@ impl Service {
         !is_resting || self.wants_start
     }
 
-    /// Begins a start; nothing when it runs.
+    /// Starts the service, unless it is already running.
     pub(crate) fn start(&mut self, host: &Host) {
         match self.phase {
             Phase::Inactive | Phase::Failed => self.request(host),
-            // It is activating already: its conditions are not looked at again.
+            // The service is already activating, so its conditions are not checked again.
             Phase::AutoRestart => self.begin(host),
             Phase::Stopping => self.wants_start = true,
             _ => {}
         }
     }
 
-    /// A start job: first the mounts it requires, then its conditions, then its processes.
+    /// Runs a start job: waits for required mounts, checks conditions, then starts the processes.
     fn request(&mut self, host: &Host) {
         self.unstarted = None;
         if self.phase != Phase::Waiting {
@@ -161,7 +161,7 @@ impl Service {
         }
     }
 
-    /// Paths whose mounts it requires.
+    /// The paths whose mounts the service requires.
     fn mounts(&self) -> Vec<PathBuf> {
         let named = self.unit.all("Unit", "RequiresMountsFor");
         let named = named.into_iter().flat_map(str::split_whitespace);
@@ -174,7 +174,7 @@ impl Service {
         (self.phase, self.deadline, self.unstarted) = (self.rest, None, Some(why));
     }
 
-    /// Begins a stop; nothing when it does not run.
+    /// Stops the service, if it is running.
     pub(crate) fn stop(&mut self) {
         self.wants_start = false;
         self.restart_at = None;
@@ -201,7 +201,7 @@ impl Service {
         }
     }
 
-    /// ExecReload=, or an error text.
+    /// Runs `ExecReload=`.
     pub(crate) fn reload(&self, host: &Host) -> Result<(), String> {
         if self.phase != Phase::Active {
             return Err("is not active, cannot reload".into());
@@ -276,7 +276,7 @@ impl Service {
                     (self.phase, self.deadline) = (Phase::Active, None);
                 }
             }
-            // As if the process had run: for a condition this is a No like any other.
+            // Treat this as the process's exit code. For `ExecCondition=`, it is an ordinary unmet condition.
             Ok(Err(code)) => self.ended(ExitStatus::from_raw(code << 8), host),
             Err(error) => {
                 eprintln!("{}: {error}", self.name);
@@ -286,7 +286,7 @@ impl Service {
         }
     }
 
-    /// The process, or the exit code of one that does not get to its program.
+    /// Returns the child, or systemd's exit code if the process failed before exec.
     fn spawn(&mut self, line: &str, host: &Host) -> Result<Result<Child, i32>, String> {
         let mut all = variables(&self.unit)?;
         if self.phase == Phase::Start && self.is_notify() {
@@ -301,7 +301,7 @@ impl Service {
         let (mut command, may_fail) = self.owner(host).prepare(line, &all)?;
         self.may_fail = may_fail;
         if let Some(path) = self.owner(host).missing_path(line) {
-            eprintln!("{}: namespacing: {}: not there", self.name, path.display());
+            eprintln!("{}: namespacing: {}: no such path", self.name, path.display());
             return Ok(Err(EXIT_NAMESPACE));
         }
         Ok(command.spawn().map_err(|error| {
@@ -323,7 +323,7 @@ impl Service {
         Ok((socket, path))
     }
 
-    /// Looks after the service once.
+    /// Advances the state machine by one step.
     pub(crate) fn tick(&mut self, host: &Host) {
         self.hear();
         let ended = self.child.as_mut().and_then(|child| child.try_wait().ok().flatten());
@@ -343,7 +343,7 @@ impl Service {
         }
     }
 
-    /// sd_notify(3) messages.
+    /// Receives sd_notify(3) messages.
     fn hear(&mut self) {
         let mut buffer = [0; 4096];
         while let Some(Ok(count)) = self.notify.as_ref().map(|socket| socket.recv(&mut buffer)) {
@@ -387,7 +387,7 @@ impl Service {
             }
             _ => {
                 kill_group(group);
-                eprintln!("{}: main process ended: {status}", self.name);
+                eprintln!("{}: main process exited: {status}", self.name);
                 let is_early = self.phase == Phase::Start;
                 let result = if status.success() && !is_early {
                     "success"
@@ -404,7 +404,7 @@ impl Service {
         }
     }
 
-    /// Restart= after an end nobody asked for.
+    /// Applies `Restart=` after an unrequested exit.
     fn plan_restart(&mut self) {
         let is_clean = self.result == "success";
         let restarts = match self.unit.last("Restart") {
@@ -457,7 +457,7 @@ impl Service {
 
     fn signal(&self, signal: Signal) {
         if let Some(pid) = self.child.as_ref().and_then(|child| pid(child.id())) {
-            // It may have ended just now.
+            // The process may have just exited.
             let _ = kill_process(pid, signal);
         }
     }
@@ -476,7 +476,7 @@ impl Service {
         }
     }
 
-    /// Power off: SIGKILL to all it runs.
+    /// Simulates power loss: sends SIGKILL to all of the service's processes.
     pub(crate) fn kill(&mut self) {
         if let Some(mut child) = self.child.take() {
             kill_group(Some(child.id()));
@@ -489,7 +489,7 @@ fn pid(number: u32) -> Option<Pid> {
     Pid::from_raw(i32::try_from(number).ok()?)
 }
 
-/// What the main process has left behind in its group.
+/// Kills what remains of the main process's process group.
 fn kill_group(group: Option<u32>) {
     if let Some(pid) = group.and_then(pid) {
         // The group may be empty.

@@ -7,7 +7,7 @@ use super::conditions;
 use super::service::{Phase, Service};
 use super::unit_file::UnitFile;
 
-/// Every service that somebody has asked for.
+/// The services that have been loaded so far.
 #[derive(Debug)]
 pub(super) struct Services {
     root: PathBuf,
@@ -19,7 +19,7 @@ impl Services {
         Self { root, all: BTreeMap::new() }
     }
 
-    /// Where unit files are.
+    /// The directory of unit files.
     pub(super) fn files(&self) -> PathBuf {
         self.root.join("etc/systemd/system")
     }
@@ -29,7 +29,7 @@ impl Services {
         self.files().join("multi-user.target.wants")
     }
 
-    /// Names of the enabled ones.
+    /// Names of the enabled services.
     pub(super) fn enabled(&self) -> Vec<String> {
         let links = std::fs::read_dir(self.wants()).into_iter().flatten().flatten();
         links.map(|link| link.file_name().to_string_lossy().into_owned()).collect()
@@ -74,7 +74,7 @@ impl Services {
 fn read(path: &Path) -> Result<UnitFile, String> {
     let unit = UnitFile::read(path)?;
     match conditions::unknown(&unit) {
-        Some(setting) => Err(format!("{setting}= is not known to the stand-in")),
+        Some(setting) => Err(format!("the simulator does not support {setting}=")),
         None => Ok(unit),
     }
 }

@@ -3,14 +3,14 @@
 use std::path::Path;
 use std::time::Duration;
 
-/// The settings of a unit that the stand-in heeds; others (hardening, users) are left alone.
+/// A unit file's settings. The simulator ignores those for hardening and users.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnitFile {
     settings: Vec<(String, String, String)>,
 }
 
 impl UnitFile {
-    /// Parses; lines it cannot read are an error with the line.
+    /// Parses a unit file. The error quotes the malformed line.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let mut unit = Self::default();
         let mut section = String::new();
@@ -38,7 +38,7 @@ impl UnitFile {
         Self::parse(&text)
     }
 
-    /// All values of a key; an empty one forgets those before it.
+    /// All values of a key. An empty value resets the list.
     pub(crate) fn all(&self, section: &str, key: &str) -> Vec<&str> {
         let mut values = Vec::new();
         for (_, _, value) in
@@ -49,8 +49,7 @@ impl UnitFile {
         values
     }
 
-    /// Names, without their prefix, and values of all keys that begin so. An empty value forgets
-    /// all of them before it.
+    /// The settings whose keys start with `prefix`, with the prefix removed. An empty value resets the whole list.
     pub(crate) fn starting_with(&self, section: &str, prefix: &str) -> Vec<(&str, &str)> {
         let mut found = Vec::new();
         for (_, name, value) in self.settings.iter().filter(|(of, _, _)| of == section) {
@@ -68,7 +67,7 @@ impl UnitFile {
         self.all("Service", key).last().copied()
     }
 
-    /// A time of [Service].
+    /// A time span from the `[Service]` section.
     pub(crate) fn time(&self, key: &str, default: Duration) -> Duration {
         self.last(key).and_then(parse_time).unwrap_or(default)
     }

@@ -10,12 +10,11 @@ use crate::state::app_of;
 use crate::uniter::{Call, Kind};
 
 impl Model {
-    /// `juju run unit action`. Waits for it; hooks that are due on its machine wait, and without
-    /// `is_parallel` all of them. Errors when the unit, the
-    /// action or its parameters are not accepted: the charm never sees it.
+    /// `juju run unit action`: runs an action and waits for it. Pending hooks on its machine wait meanwhile; without
+    /// `is_parallel`, all hooks do. Fails without running the charm if the unit, action or parameters are invalid.
     pub fn run_action(&self, unit: &str, action: &str, params: &Value) -> Result<Outcome> {
         let claim = self.busy.claim(self.machine(unit)?);
-        // What was chosen before has begun when it is our turn.
+        // Once this lock is held, every hook that was scheduled earlier has started.
         let turn = self.turn();
         let _turn = (!self.options.is_parallel).then_some(turn);
         let _running = claim.begin();

@@ -1,4 +1,4 @@
-//! What a person changes in what is there: relations, options, charms, resources, leadership.
+//! Operator changes to relations, options, charms, resources and leadership.
 
 use std::path::Path;
 
@@ -57,7 +57,7 @@ impl Model {
         Err(Error::new(format!("{count} between {one} and {other}; there are: {}", all.join(", "))))
     }
 
-    /// `juju remove-relation` by the number [`Model::relate`] gave.
+    /// `juju remove-relation`, by the number that [`Model::relate`] returned.
     pub fn remove_relation(&self, relation: u32) -> Result<()> {
         let mut state = lock(&self.state);
         let found = state.relations.get_mut(&relation).filter(|relation| !relation.is_peer());
@@ -74,8 +74,8 @@ impl Model {
         Ok(())
     }
 
-    /// `juju config app option=value`: config-changed follows, in Juju 4 mostly twice. Changes
-    /// nothing when one of them is refused.
+    /// `juju config app option=value`. Triggers config-changed, usually twice in Juju 4. If any value is rejected,
+    /// nothing changes.
     pub fn set_config(&self, app: &str, config: &[(&str, &str)]) -> Result<()> {
         let mut state = lock(&self.state);
         let found = state.app_mut(app)?;
@@ -92,8 +92,8 @@ impl Model {
         Ok(())
     }
 
-    /// `juju config app --reset option`: config-changed follows, but not in Juju 4, where the next
-    /// hook of another kind finds the default.
+    /// `juju config app --reset option`. Triggers config-changed, except in Juju 4, where the next hook simply reads
+    /// the default.
     pub fn reset_config(&self, app: &str, option: &str) -> Result<()> {
         let mut state = lock(&self.state);
         let is_told = state.juju.tells_of_reset_config();
@@ -130,8 +130,8 @@ impl Model {
         lock(&self.state).proxies.insert(format!("JUJU_CHARM_{kind}_PROXY"), value.into());
     }
 
-    /// Moves the lease to a unit. The units hear of it in their own time; the old leader, from
-    /// Juju 4 on, never.
+    /// Moves the leadership lease to a unit. Units learn of it through later hooks; from Juju 4 on, the old leader gets
+    /// no hook.
     pub fn move_leader(&self, to: &str) -> Result<()> {
         let mut state = lock(&self.state);
         state.unit(to)?;

@@ -1,4 +1,4 @@
-//! What goes wrong: in the middle of a hook, with a machine, with an address.
+//! Fault injection for hooks, machines and addresses.
 
 use std::net::Ipv4Addr;
 
@@ -12,13 +12,13 @@ use crate::server::lock;
 use crate::{server, uniter};
 
 impl Model {
-    /// Lets something go wrong in the middle of a hook, once.
+    /// Injects a one-time fault into a hook.
     pub fn inject(&self, fault: Fault) {
         lock(&self.state).faults.push(fault);
     }
 
-    /// Power loss at the machine of a unit, or with a number: everything it runs gets SIGKILL, and
-    /// no hook runs there until [`Model::start_machine`]. Juju's lease moves on.
+    /// Cuts the power of a machine, given by unit name or machine number. All its processes get SIGKILL, no hook runs
+    /// there until [`Model::start_machine`], and Juju leadership moves to another unit.
     pub fn kill_machine(&self, name: &str) -> Result<()> {
         let mut state = lock(&self.state);
         let machine = machine_named(&state, name)?;
@@ -35,8 +35,8 @@ impl Model {
         reboot(&mut state, machine)
     }
 
-    /// `systemctl restart jujud-machine-N`: no hook by itself, but the unit's agent looks afresh at
-    /// what is there, and runs the hooks for what nobody had told it.
+    /// `systemctl restart jujud-machine-N`. Triggers no hook by itself, but the unit agent resynchronises and runs
+    /// hooks for the events that it missed.
     pub fn restart_agent(&self, unit: &str) -> Result<()> {
         let mut state = lock(&self.state);
         state.unit(unit)?;
@@ -44,8 +44,8 @@ impl Model {
         Ok(())
     }
 
-    /// The machine gets another address; config-changed follows there, changed at the peers. The
-    /// old address stays reachable until what listens on it is restarted.
+    /// Gives the machine a new address. Triggers config-changed on the unit and relation-changed on its peers. The old
+    /// address stays reachable until its listener restarts.
     pub fn change_address(&self, unit: &str) -> Result<Ipv4Addr> {
         let address =
             self.network.lock().unwrap_or_else(std::sync::PoisonError::into_inner).address()?;

@@ -1,4 +1,4 @@
-//! Applications, units and machines that come.
+//! Adding applications, units and machines.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -30,8 +30,7 @@ impl Model {
         self.add_units(app, count, storage)
     }
 
-    /// `juju deploy --to 0,1`: the same, with a unit on each of these machines. They have what was
-    /// left on them.
+    /// `juju deploy --to 0,1`: deploys one unit on each of these machines, which keep their existing files.
     pub fn deploy_to(
         &self,
         charm: &Path,
@@ -99,7 +98,7 @@ impl Model {
         Ok(())
     }
 
-    /// `juju add-unit -n`: new units, each on a machine of its own. Gives their names.
+    /// `juju add-unit -n`: adds units, each on a new machine, and returns their names.
     pub fn add_units(&self, app: &str, count: u32, storage: &[&str]) -> Result<Vec<String>> {
         self.place_units(app, &vec![None; count as usize], storage)
     }
@@ -130,12 +129,12 @@ impl Model {
             directives.iter().try_for_each(|asked| storage::add(&mut state, &name, asked))?;
             names.push(name);
         }
-        // The lease is claimed by one of them; with all in view the seed can pick any.
+        // Elect a leader only after all units exist, so that the seed can pick any of them.
         tidy(&mut lock(&self.state));
         Ok(names)
     }
 
-    /// `juju add-unit --attach-storage data/0`: a new unit with a kept storage.
+    /// `juju add-unit --attach-storage data/0`: adds a unit with a detached storage instance.
     pub fn add_unit_with_storage(&self, app: &str, id: &str) -> Result<String> {
         let name = self.new_unit(app, None)?;
         storage::attach(&mut lock(&self.state), &name, id)?;
@@ -213,7 +212,7 @@ impl Model {
     }
 }
 
-/// What is asked for, and what the charm needs besides.
+/// The requested storage, plus any storage that the charm requires.
 fn storage_of(state: &State, app: &str, asked: &[&str]) -> Result<Vec<Directive>> {
     let charm = state.app(app)?.charm.as_ref();
     let ranges = charm.map(|charm| charm.storage.clone()).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! What can be seen.
+//! Read-only queries of the model.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -19,9 +19,9 @@ use crate::status::ModelStatus;
 pub struct Setting {
     /// Its name.
     pub name: String,
-    /// What hooks read, as text; empty when there is neither value nor default.
+    /// The value that hooks read, as text; empty if there is neither a value nor a default.
     pub value: String,
-    /// Where that comes from: `user`, `default` or `unset`.
+    /// The value's origin: `user`, `default` or `unset`.
     pub source: &'static str,
 }
 
@@ -45,7 +45,7 @@ impl Model {
         Ok(state.config_of(app).into_iter().map(setting).collect())
     }
 
-    /// The unit that `app/leader` means; any other word as it is. Errors when nobody leads.
+    /// Resolves `app/leader` to a unit name and returns any other name unchanged. Fails if there is no leader.
     pub fn unit_named(&self, word: &str) -> Result<String> {
         let state = lock(&self.state);
         let app = word.strip_suffix("/leader").and_then(|app| Some((app, state.apps.get(app)?)));
@@ -93,7 +93,7 @@ impl Model {
         Ok(lock(&self.state).unit(unit)?.machine)
     }
 
-    /// Runs the stand-in for `systemctl` on a unit's machine: exit code and output.
+    /// Runs the simulated `systemctl` on a unit's machine and returns its exit code and output.
     pub fn systemctl(&self, unit: &str, args: &[&str]) -> Result<(u8, String)> {
         let root = self.root(unit)?;
         let answer =
@@ -101,8 +101,8 @@ impl Model {
         Ok((answer.code, format!("{}{}", answer.stdout, answer.stderr)))
     }
 
-    /// A committed databag. `of` is a unit or an application, also of the other side, also departed;
-    /// `endpoint` is `app:endpoint`. The first relation of the endpoint that has such a bag.
+    /// The committed databag of `of` in the first relation at `endpoint` (`app:endpoint`) that has one. `of` is a unit
+    /// or application on either side, and may have departed.
     pub fn databag(&self, endpoint: &str, of: &str) -> Bag {
         let state = lock(&self.state);
         let (app, endpoint) = endpoint.split_once(':').unwrap_or((endpoint, ""));

@@ -1,4 +1,4 @@
-//! Machines and storages: what a person does to them, and what is to be seen of them.
+//! Operations on machines and storage.
 
 use std::net::Ipv4Addr;
 
@@ -8,14 +8,14 @@ use crate::server::lock;
 use crate::state::State;
 use crate::storage::{self, Directive};
 
-/// One machine. It stays when its units go.
+/// The status of one machine. A machine remains when its units are removed.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct MachineStatus {
-    /// What `--to` takes.
+    /// The machine number, as used by `--to`.
     pub number: u32,
     /// Its address.
     pub address: Ipv4Addr,
-    /// It runs.
+    /// Whether the machine is powered on.
     pub is_up: bool,
     /// Names of the units on it.
     pub units: Vec<String>,
@@ -44,8 +44,8 @@ impl Model {
         storage::add(&mut lock(&self.state), unit, &directive)
     }
 
-    /// `juju attach-storage unit data/0`: a kept storage goes to a unit that is there. Hooks that
-    /// are due run before it is mounted.
+    /// `juju attach-storage unit data/0`: attaches detached storage to an existing unit. Pending hooks run before it is
+    /// mounted.
     pub fn attach_storage(&self, unit: &str, id: &str) -> Result<()> {
         storage::attach(&mut lock(&self.state), unit, id)
     }
@@ -56,15 +56,15 @@ impl Model {
         storage::begin_detach(&mut lock(&self.state), id)
     }
 
-    /// Whether a storage's disk shows up at the next boots. One that did not comes at once when it
-    /// is shown again; until then its mount point is a directory of the root disk.
+    /// Sets whether a storage's disk is present on later boots. An absent disk is mounted as soon as it reappears;
+    /// until then its mount point is a directory on the root disk.
     pub fn show_disk(&self, id: &str, is_there: bool) -> Result<()> {
         let mut state = lock(&self.state);
         storage::show_disk(&mut state, id, is_there)
     }
 }
 
-/// The machine of a unit, or with this number.
+/// Resolves a unit name or machine number to a machine.
 pub(super) fn machine_named(state: &State, name: &str) -> Result<u32> {
     match name.parse() {
         Ok(number) if state.machines.contains_key(&number) => Ok(number),

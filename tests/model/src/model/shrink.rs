@@ -1,4 +1,4 @@
-//! Units and applications that go.
+//! Removing units and applications.
 
 use super::Model;
 use crate::error::Result;
@@ -7,7 +7,7 @@ use crate::state::Life;
 use crate::{server, uniter};
 
 impl Model {
-    /// `juju remove-unit`: the unit leaves in order, its storage is kept. See
+    /// `juju remove-unit`: removes the unit gracefully and keeps its storage. See
     /// [`Model::remove_unit_destroying_storage`] and [`Model::force_remove_unit`].
     pub fn remove_unit(&self, unit: &str) -> Result<()> {
         let mut state = lock(&self.state);
@@ -23,8 +23,8 @@ impl Model {
         Ok(())
     }
 
-    /// `juju remove-unit --force`: nothing runs on the unit any more, its machine is switched off,
-    /// the others see it departed.
+    /// `juju remove-unit --force`: runs no further hook on the unit and powers off its machine. The other units see it
+    /// depart.
     pub fn force_remove_unit(&self, unit: &str) -> Result<()> {
         let mut state = lock(&self.state);
         let machine = state.unit(unit)?.machine;

@@ -1,4 +1,4 @@
-//! The course of time: which hook runs next, and until when.
+//! Hook scheduling and simulated time.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -11,16 +11,16 @@ use crate::state::{Life, State};
 use crate::uniter::{Call, tidy};
 use crate::{server, uniter};
 
-/// Hooks [`Model::drain`] runs before it says that the model does not come to rest.
+/// The number of hooks after which [`Model::drain`] reports that the model does not settle.
 const DRAIN_HOOKS_MAX: u32 = 5_000;
-/// Pause between two looks at a condition when no hook is due.
+/// Poll interval for a condition while no hook is pending.
 const IDLE: Duration = Duration::from_millis(50);
-/// Pause between two rounds of update-status while a condition is waited for in a hurry.
+/// Interval between update-status rounds while [`Model::settle`] waits, if the options enable them.
 const UPDATE_STATUS_EVERY: Duration = Duration::from_millis(1_000);
 
 impl Model {
-    /// The model's clock goes on; otherwise it stands still. A started unit whose interval is over,
-    /// five minutes or a little more or less, runs update-status once it is idle.
+    /// Advances the simulated clock. A started unit whose update-status interval (about five minutes) has elapsed runs
+    /// that hook once it is idle.
     pub fn pass(&self, time: Duration) {
         let mut state = lock(&self.state);
         state.clock.pass(time);
@@ -33,7 +33,7 @@ impl Model {
         }
     }
 
-    /// The interval of update-status is over for all: every started unit runs it once it is idle.
+    /// Makes every started unit run update-status once it is idle.
     pub fn update_status(&self) {
         let mut state = lock(&self.state);
         crate::tools::secret::run_removals(&mut state);
@@ -44,17 +44,17 @@ impl Model {
         }
     }
 
-    /// Ends every process of the model; hooks can no longer be run. Dropping does the same.
+    /// Terminates all of the model's processes, as dropping it does. No hook can run afterwards.
     pub fn close(&self) {
         server::close(&self.runner.dir.join("agent.sock"), &self.state);
     }
 
-    /// Runs one hook (parallel: begins one on each machine that is free and has one due, and waits
-    /// until one ends; a hook that waits for another unit's holds nobody up). False when none is
-    /// due and none runs.
+    /// Runs one hook. In parallel mode, starts a pending hook on each idle machine and waits for any one to finish, so
+    /// that a hook that waits for another unit blocks only its own machine. Returns false if no hook is pending or
+    /// running.
     pub fn step(&self) -> bool {
         let _turn = self.turn();
-        // Before the choice: a hook that ends during it may have made others due.
+        // Read this before choosing: a hook that finishes meanwhile may make other hooks pending.
         let running = self.busy.running();
         let chosen = self.choose();
         if self.options.is_parallel {
@@ -66,7 +66,7 @@ impl Model {
         !chosen.is_empty()
     }
 
-    /// Begins what was chosen while `machines` were running, and waits until one of all these ends.
+    /// Starts the `chosen` hooks, then waits until one of them or a hook already running on `machines` finishes.
     fn begin(&self, chosen: Vec<(String, Call)>, mut machines: BTreeSet<u32>) -> bool {
         let has_begun = !chosen.is_empty();
         for (unit, call) in chosen {
@@ -79,7 +79,7 @@ impl Model {
                 drop(running);
             });
         }
-        // Not for long: what the caller waits for may come about while a hook runs.
+        // Wait only briefly: the caller's condition may become true while a hook is still running.
         self.busy.wait(&machines, IDLE) || has_begun
     }
 
@@ -119,7 +119,7 @@ impl Model {
         chosen
     }
 
-    /// Runs hooks until none is due. Errors when that does not end.
+    /// Runs hooks until none is pending. Fails if hooks keep triggering each other.
     pub fn drain(&self) -> Result<()> {
         for _ in 0..DRAIN_HOOKS_MAX {
             if !self.step() {
@@ -127,13 +127,13 @@ impl Model {
             }
         }
         Err(Error::new(format!(
-            "the model does not come to rest: {DRAIN_HOOKS_MAX} hooks were run\n{}",
+            "the model did not settle after {DRAIN_HOOKS_MAX} hooks\n{}",
             self.journal_text(40)
         )))
     }
 
-    /// Runs hooks until none is due and the condition holds. The model's clock stands still
-    /// meanwhile, unless the model is hurried (`Options::is_hurried`). Errors after `limit`, with status and journal, and what the condition was waiting for.
+    /// Runs hooks until none is pending and the condition holds. update-status does not run meanwhile, unless
+    /// `Options::is_hurried` is set. After `limit`, fails with the status, the journal and the unmet condition.
     pub fn settle(
         &self,
         limit: Duration,
@@ -151,7 +151,7 @@ impl Model {
             if now > until {
                 let seed = self.options.seed;
                 let text = format!(
-                    "seed {seed}: not within {} s: {what}\n{}\n{}",
+                    "seed {seed}: timed out after {} s: {what}\n{}\n{}",
                     limit.as_secs(),
                     self.status().to_text(),
                     self.journal_text(60)

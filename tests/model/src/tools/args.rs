@@ -54,7 +54,7 @@ impl Args {
         self.flag(name) == Some("true")
     }
 
-    /// No more than this many arguments.
+    /// Fails if there are more than `count` positional arguments.
     pub(crate) fn at_most(&self, count: usize) -> Result<(), Stop> {
         match self.rest.get(count..) {
             Some(extra) if !extra.is_empty() => usage(format!(

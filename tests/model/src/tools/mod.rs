@@ -24,7 +24,7 @@ pub(crate) enum Stop {
     Usage(String),
     /// Failed while running: exit code 1.
     Failed(String),
-    /// The tool has to send its standard input.
+    /// The client must repeat the request with its standard input.
     WantsStdin,
 }
 
@@ -38,7 +38,7 @@ pub(crate) fn failed<T>(text: impl Into<String>) -> Result<T, Stop> {
     Err(Stop::Failed(text.into()))
 }
 
-/// What a tool works with.
+/// The state available to one tool call.
 pub(crate) struct Job<'a> {
     pub state: &'a mut State,
     pub context: &'a mut Context,
@@ -100,7 +100,7 @@ fn dispatch(job: &mut Job<'_>) -> Outcome {
 }
 
 impl Job<'_> {
-    /// The arguments by the tool's flags.
+    /// Parses the arguments with the tool's switches and flags.
     pub(crate) fn args(&self, switches: &[&str], flags: &[&str]) -> Result<Args, Stop> {
         Args::parse(&self.request.args, switches, flags)
     }

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{Job, Outcome, Stop, failed, pairs, usage};
 use crate::state::{Bag, app_of, overlay};
 
-/// `endpoint:N` as a unit of an application calls a relation.
+/// The relation ID as the calling unit sees it: `endpoint:N`.
 pub(super) fn id_text(job: &Job<'_>, id: u32) -> String {
     let endpoint =
         job.state.relations.get(&id).and_then(|relation| relation.end(app_of(&job.context.unit)));
@@ -123,7 +123,7 @@ pub(super) fn get(job: &mut Job<'_>) -> Outcome {
     }
 }
 
-/// A databag as this hook sees it: as first read, own uncommitted writes on top.
+/// A databag as this hook sees it: the first read, overlaid with the hook's uncommitted writes.
 fn bag(job: &mut Job<'_>, id: u32, entity: &str) -> Result<Bag, Stop> {
     let own_app = app_of(&job.context.unit).to_owned();
     let relation = &job.state.relations[&id];

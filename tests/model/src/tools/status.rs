@@ -1,11 +1,11 @@
-//! Tools about status and plans.
+//! The status and goal-state tools.
 
 use serde_json::{Map, Value, json};
 
 use super::{Job, Outcome, failed, usage};
 use crate::state::{Life, Status, app_of};
 
-/// When things began; the model has no clock of its own.
+/// The fixed timestamp in tool output. The model has no wall clock.
 const SINCE: &str = "2026-01-01 00:00:00Z";
 
 pub(super) fn goal_state(job: &mut Job<'_>) -> Outcome {

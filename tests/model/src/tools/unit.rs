@@ -78,7 +78,7 @@ pub(super) fn storage_get(job: &mut Job<'_>) -> Outcome {
         .filter(|storage| storage.unit.as_deref() == Some(&job.context.unit));
     let Some(storage) = storage else { return failed(format!("storage \"{id}\" not found")) };
     if storage.stage == Stage::Pending {
-        // Juju's own words: it names the storage by its tag.
+        // Juju's exact message, which names the storage by its tag.
         let (tag, unit) = (format!("storage-{}", id.replace('/', "-")), &job.context.unit);
         return failed(format!(
             "mount point for storage attachment \"{tag}\" for unit \"{unit}\" missing"

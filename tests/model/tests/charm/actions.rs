@@ -1,4 +1,4 @@
-//! Actions: their results by key, their texts, and what they say when they fail.
+//! Actions: their result keys, output and failure messages.
 
 use model::Outcome;
 use quorate_tests::{Client, pb};
@@ -67,7 +67,7 @@ pub fn healthy_cluster() {
     }
 }
 
-/// `compact`: with a revision, without one, and with one that cannot be.
+/// `compact` with a revision, without one, and with an invalid one.
 pub fn compact() {
     let etcd = Etcd::healthy(62, 1);
     let mut revision = 0;
@@ -93,7 +93,7 @@ pub fn compact() {
     assert_eq!(etcd.store().get("key").as_deref(), Some("9"), "the newest value stays");
 }
 
-/// Parameters nobody has described do not reach an action, nor values of another kind.
+/// Undeclared parameters and values of the wrong type never reach an action.
 pub fn parameters() {
     let etcd = Etcd::healthy(63, 1);
     for action in [
@@ -116,7 +116,7 @@ pub fn parameters() {
     assert!(etcd.model.run_action("etcd/0", "no-such-action", &Value::Null).is_err());
 }
 
-/// A cluster with a member down, seen from a follower and from the leader; then without a majority.
+/// A cluster with a member down, seen from a follower and from the leader; then after quorum loss.
 pub fn members_down() {
     let etcd = Etcd::healthy(64, 3);
     let leader = etcd.raft_leader();
@@ -159,7 +159,7 @@ pub fn members_down() {
     }
 }
 
-/// The alarm of a full store is shown, told by `health` and the status, and taken back.
+/// The NOSPACE alarm is listed, reported by `health` and the unit status, and cleared.
 pub fn alarms() {
     let etcd = Etcd::healthy(65, 1);
     etcd.model.set_config(APP, &[("quota-backend-bytes", "1048576")]).unwrap();
@@ -188,7 +188,7 @@ pub fn alarms() {
     etcd.becomes_healthy();
 }
 
-/// Back to the release before, and not forward again until somebody asks for it.
+/// Rolls back to the previous release, and stays there until the operator asks for an upgrade.
 pub fn rollback() {
     let etcd = Etcd::healthy(66, 1);
     etcd.store().put("key", "value");
@@ -224,7 +224,7 @@ pub fn rollback() {
     etcd.hooks_never_failed();
 }
 
-/// Lets time pass until the unit is well and says which release it does not take.
+/// Waits until the unit is healthy and its status names the release that it is skipping.
 fn holds_back(etcd: &Etcd, release: &str) {
     let line = format!(
         "Healthy with 1 known peer; rollback-release holds {release} back until another release is \
@@ -236,7 +236,7 @@ fn holds_back(etcd: &Etcd, release: &str) {
     });
 }
 
-/// Writes until the member refuses for want of space.
+/// Writes until the member rejects a write because its quota is exceeded.
 pub fn fill(url: &str) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
@@ -254,8 +254,8 @@ pub fn fill(url: &str) {
     });
 }
 
-/// The first report of action `health` in which so many members answered: each of them has 2 s for
-/// it, which may not do on a busy machine.
+/// Repeats the `health` action until `members` members respond. Each has only 2 s, which may be too short on a busy
+/// machine.
 fn reaches(etcd: &Etcd, unit: &str, members: usize) -> Outcome {
     etcd.eventually(&format!("{unit} reaches {members} members"), || {
         let health = run(etcd, unit, "health", json!({}));

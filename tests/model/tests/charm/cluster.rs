@@ -1,5 +1,5 @@
-//! What a cluster goes through under the charm: it is deployed, grows, shrinks, loses leaders, hooks
-//! and machines. Real hooks and members in a stand-in for Juju.
+//! The cluster lifecycle in the charm: deployment, scaling, and the loss of leaders, hooks and machines. Runs real
+//! hooks and members in the Juju simulator.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -26,11 +26,11 @@ fn main() -> ExitCode {
     suite.case("juju_leader_moves_inside_leader_elected", leaders::in_the_middle_of_leader_elected);
     suite.case("juju_leader_moves_between_hooks", leaders::between_hooks);
     suite.case("juju_leader_moves_after_every_hook", leaders::after_every_hook);
-    suite.case("the_founder_is_removed_while_it_founds", leaders::founder_removed);
+    suite.case("the_bootstrap_unit_is_removed_during_bootstrap", leaders::founder_removed);
     suite.case("a_dead_raft_leader_is_replaced_and_cleaned_up", faults::dead_raft_leader);
     suite.case("a_dead_juju_leader_is_replaced_and_cleaned_up", faults::dead_juju_leader);
-    suite.case("a_member_goes_on_when_power_comes_back", faults::power_comes_back);
-    suite.case("all_members_go_on_when_power_comes_back", faults::power_fails_everywhere);
+    suite.case("a_member_resumes_after_power_loss", faults::power_comes_back);
+    suite.case("all_members_resume_after_power_loss", faults::power_fails_everywhere);
     for juju in [model::Version::V3_6, model::Version::V4_0] {
         let name = format!("a_dead_unit_and_the_leader_are_removed_juju_{}", juju.major);
         suite.case(name, move || faults::dead_unit_and_leader_removed(juju));

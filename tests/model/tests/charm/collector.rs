@@ -1,4 +1,4 @@
-//! What a collector of metrics finds, related as `cos-agent`.
+//! The `cos-agent` relation to a metrics collector.
 
 use std::io::Read;
 
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::common::Etcd;
 
-/// Each unit tells where its own metrics are, and they are there.
+/// Each unit publishes its own metrics endpoint, and that endpoint serves metrics.
 pub fn reads_every_unit() {
     let etcd = Etcd::healthy(44, 2);
     etcd.model.deploy_consumer("collector", 1).unwrap();
@@ -31,7 +31,7 @@ pub fn reads_every_unit() {
     etcd.hooks_never_failed();
 }
 
-/// What a unit tells the collector on its machine.
+/// The data that a unit publishes to the collector on its machine.
 pub fn told(etcd: &Etcd, unit: &str) -> Option<Value> {
     let bag = etcd.model.databag("etcd:cos-agent", unit);
     serde_json::from_str(bag.get("config")?).ok()

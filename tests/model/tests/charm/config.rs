@@ -1,4 +1,4 @@
-//! Options: what a person types, well or badly.
+//! Charm options, with valid and invalid values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
@@ -38,7 +38,7 @@ pub fn change_rolls() {
     }
 }
 
-/// Each bad value is named in the status with its fix, changes nothing, and is forgiven.
+/// Each invalid value is reported in the status with its fix and changes nothing. Correcting it clears the status.
 pub fn bad_values() {
     let etcd = Etcd::healthy(12, 1);
     let store = etcd.store();
@@ -89,7 +89,7 @@ pub fn bad_values() {
     etcd.hooks_never_failed();
 }
 
-/// A unit whose first configuration is a bad one waits for a good one.
+/// A unit that is deployed with an invalid configuration waits for a valid one.
 pub fn bad_at_deploy() {
     let etcd = Etcd::deployed_as(Options::default(), 1, &[("port", "0")], &[]);
     etcd.model.drain().unwrap();
@@ -103,7 +103,7 @@ pub fn bad_at_deploy() {
     etcd.becomes_healthy();
 }
 
-/// Flags for the store reach it, and a good change beside a bad one is not lost.
+/// Extra flags reach the member, and a valid change made together with an invalid one is not lost.
 pub fn extra_arguments() {
     let etcd = Etcd::healthy(13, 1);
     etcd.model
@@ -145,7 +145,7 @@ pub fn ports() {
     }
 }
 
-/// A port that another program holds: the member cannot start with it, and goes back.
+/// The member cannot start on a port that another program holds, and reverts to its previous settings.
 pub fn taken_port() {
     let etcd = Etcd::healthy(15, 1);
     etcd.store().put("key", "value");
@@ -175,8 +175,8 @@ pub fn taken_port() {
     assert!(are_at(&etcd, 4001, 2380));
 }
 
-/// A full store: nobody can be given a turn by writing it down, and still the members restart one
-/// after another with the room that the operator gives them.
+/// With the quota exceeded, the restart lock cannot be written. The members must still restart one at a time with the
+/// raised quota.
 pub fn more_room() {
     let etcd = Etcd::healthy(17, 3);
     etcd.model.set_config(APP, &[("quota-backend-bytes", "1048576")]).unwrap();
@@ -216,7 +216,7 @@ pub fn addresses() {
     etcd.hooks_never_failed();
 }
 
-/// Without leader election nobody can say who founds the cluster.
+/// Without Juju leader election, no unit can be chosen to bootstrap the cluster.
 pub fn old_juju() {
     let juju = Version::V1_18;
     let etcd =
@@ -229,7 +229,7 @@ pub fn old_juju() {
     assert_eq!(etcd.model.status().units["etcd/0"].status.status, "error");
 }
 
-/// Whether the members are known at their machines' addresses and these ports, everywhere.
+/// Whether every member list has the machines' current addresses and these ports.
 fn are_at(etcd: &Etcd, port: u16, management_port: u16) -> bool {
     let url = |unit: &String, port: u16| {
         etcd.model
@@ -265,7 +265,7 @@ fn command_line(etcd: &Etcd, unit: &str) -> Vec<String> {
     text.split_terminator('\0').map(str::to_owned).collect()
 }
 
-/// What the running member of a unit was started with.
+/// The value of a variable with which the unit's running member was started.
 fn variable(etcd: &Etcd, unit: &str, name: &str) -> String {
     let pid = main_pids(etcd)[unit];
     let text = std::fs::read_to_string(format!("/proc/{pid}/environ")).unwrap_or_default();

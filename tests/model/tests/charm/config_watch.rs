@@ -1,4 +1,4 @@
-//! Watches the services while they are restarted: how many are down at once, and who has the turn.
+//! Monitors a rolling restart: how many services are down at once, and which member holds the restart lock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -14,29 +14,29 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::common::Etcd;
 
-/// Between two looks.
+/// Poll interval.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
-/// How long a member may take to say who has the turn.
+/// Timeout for reading the restart lock from a member.
 const ASK_MAX: Duration = Duration::from_secs(1);
-/// The key of the turn to restart.
+/// The key of the restart lock.
 const TURN: &[u8] = b"\0quorate/turn/restart";
 
-/// A thread that looks until it is told to end.
+/// A thread that polls the services until it is stopped.
 pub struct Watch {
     must_end: Arc<AtomicBool>,
     thread: JoinHandle<Seen>,
 }
 
-/// What was seen.
+/// The observations of a [`Watch`].
 #[derive(Debug, Default)]
 pub struct Seen {
-    /// Services that were not ready at the same moment.
+    /// The largest number of services that were down at the same time.
     pub most_down_at_once: usize,
     /// Main processes of each unit.
     pids: BTreeMap<String, BTreeSet<u32>>,
-    /// Members that had the turn while a service was down.
+    /// Members that held the restart lock while a service was down.
     pub holders: BTreeSet<String>,
-    /// Services that were down while another member had the turn.
+    /// Services that were down while another member held the restart lock.
     pub down_without_turn: Vec<String>,
 }
 
@@ -55,7 +55,7 @@ struct Place {
 }
 
 impl Watch {
-    /// Begins to look at all units there are.
+    /// Starts monitoring all current units.
     pub fn start(etcd: &Etcd) -> Self {
         let place = |unit: String| Place { root: etcd.model.root(&unit).unwrap(), unit };
         let places: Vec<Place> = etcd.units().into_iter().map(place).collect();
@@ -79,7 +79,7 @@ impl Watch {
         Self { must_end, thread }
     }
 
-    /// Stops looking.
+    /// Stops monitoring and returns the observations.
     pub fn end(self) -> Seen {
         self.must_end.store(true, Ordering::Relaxed);
         self.thread.join().unwrap()
@@ -99,14 +99,14 @@ fn look(
             None => down.push(place),
         }
     }
-    // The first may be back by the time the last was looked at.
+    // Check again: the first service may have come back before the last one was polled.
     if down.len() > 1 {
         down.retain(|place| show(programs, place).is_none());
     }
     seen.most_down_at_once = seen.most_down_at_once.max(down.len());
     let [place] = down[..] else { return };
     let Some(holder) = holder() else { return };
-    // It may have come back, and the turn gone on, while the key was read.
+    // The service may have come back, and the lock moved on, while the key was being read.
     if show(programs, place).is_none() {
         if holder != place.unit.replace('/', "-") {
             seen.down_without_turn.push(format!("{} while {holder} had the turn", place.unit));
@@ -130,7 +130,7 @@ fn show(programs: &Path, place: &Place) -> Option<u32> {
     value("MainPID=").filter(|_| is_ready)?.parse().ok()
 }
 
-/// Who has the turn to restart, as the first member that answers has it now.
+/// The holder of the restart lock, according to the first member that responds.
 fn holder(runtime: &Runtime, clients: &[Client]) -> Option<String> {
     let request = pb::RangeRequest { key: TURN.to_vec().into(), ..Default::default() };
     let read = |client: &Client| runtime.block_on(client.range(request.clone())).ok();

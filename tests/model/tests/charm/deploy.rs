@@ -2,7 +2,7 @@
 
 use crate::common::Etcd;
 
-/// A lone unit founds the cluster and shows it.
+/// A single unit bootstraps the cluster and reports it in its status.
 pub fn one() {
     let etcd = Etcd::healthy(1, 1);
     etcd.store().put("greeting", "hello");

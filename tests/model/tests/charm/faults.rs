@@ -4,20 +4,20 @@ use model::{End, Fault, FaultKind, Options, Version};
 
 use crate::common::{Etcd, is_extended};
 
-/// Places in a hook that a run kills it at unless it is extended: every one of these.
+/// The tool call counts after which a hook is killed in a normal run.
 const PLACES: [u32; 5] = [1, 6, 13, 19, 25];
-/// Places of an extended run. No hook calls more tools than that.
+/// The highest kill point of an extended run. No hook makes more tool calls.
 const PLACES_MAX: u32 = 60;
 
-/// The raft leader's machine loses power: the others take over, the unit is removed by force, and
-/// the Juju leader takes its member out.
+/// The raft leader's machine loses power. Another member takes over, the unit is force-removed, and the Juju leader
+/// removes its member.
 pub fn dead_raft_leader() {
     let etcd = Etcd::healthy(31, 3);
     let dead = etcd.raft_leader();
     dead_unit(&etcd, &dead);
 }
 
-/// The same with the machine of the Juju leader: another unit is elected and does it.
+/// The Juju leader's machine loses power. Another unit is elected and removes the dead member.
 pub fn dead_juju_leader() {
     let etcd = Etcd::healthy(32, 3);
     let dead = etcd.juju_leader();
@@ -42,7 +42,7 @@ fn dead_unit(etcd: &Etcd, dead: &str) {
     assert_eq!(etcd.store().get_everywhere("during"), vec![Some("taken".to_owned()); 2]);
 }
 
-/// Power comes back: the member goes on with its data, and nobody has removed it.
+/// After power returns, the member is still in the cluster and resumes with its data.
 pub fn power_comes_back() {
     let etcd = Etcd::healthy(33, 3);
     let away = etcd.raft_leader();
@@ -69,7 +69,7 @@ pub fn power_fails_everywhere() {
     assert_eq!(etcd.store().get_everywhere("before"), vec![Some("kept".to_owned()); 3]);
 }
 
-/// Every hook of a first deploy is killed once, at the same place, and run again. Leaving as well.
+/// Kills every hook of a deployment and of a unit removal once, after `place` tool calls, and lets Juju retry it.
 pub fn killed_hooks(place: u32) {
     let etcd = Etcd::deployed(35 + u64::from(place), 3);
     for unit in etcd.units() {
@@ -85,7 +85,7 @@ pub fn killed_hooks(place: u32) {
     only_killed(&etcd, place);
 }
 
-/// Where [`killed_hooks`] kills: everywhere in an extended run.
+/// The kill points for [`killed_hooks`]. An extended run uses all of them.
 pub fn places() -> Vec<u32> {
     if is_extended() { (0..PLACES_MAX).collect() } else { PLACES.to_vec() }
 }
@@ -113,7 +113,7 @@ fn kill_each(etcd: &Etcd, unit: &str, hooks: &[&str], place: u32) {
     }
 }
 
-/// What failed was killed by us, and an early place is one that every hook reaches.
+/// Asserts that only the injected kills failed a hook. Every hook must reach an early kill point.
 fn only_killed(etcd: &Etcd, place: u32) {
     let mut killed = 0;
     for entry in etcd.model.journal() {
@@ -155,7 +155,7 @@ pub fn dead_unit_and_leader_removed(juju: Version) {
     assert_eq!(etcd.store().get("before").as_deref(), Some("kept"));
 }
 
-/// Two of three units are removed by force: the survivor is blocked and names the way out.
+/// Two of three units are force-removed. The survivor is blocked, and its status says how to recover.
 pub fn quorum_lost(juju: Version) {
     let etcd = three_units(juju);
     for unit in etcd.others("etcd/0") {

@@ -1,20 +1,20 @@
-//! Juju's lease moves while the cluster is founded: there is one cluster in the end.
+//! Juju leadership moves during bootstrap. Exactly one cluster must result.
 
 use model::{Fault, FaultKind, Options};
 
 use crate::common::{APP, Etcd, is_extended};
 
-/// Points of the founding that a run looks at unless it is extended.
+/// The number of points during bootstrap that a normal run tests.
 const POINTS: usize = 4;
-/// Hooks after the founding in which the others join.
+/// The number of hooks after bootstrap during which the other units join.
 const HOOKS_AFTER: usize = 8;
-/// Hooks after which a first deploy of three units is over for sure.
+/// An upper bound on the hooks needed to deploy three units.
 const HOOKS_MAX: usize = 60;
 
-/// In the middle of leader-elected, where the founder is named: after each call of a tool.
+/// Moves leadership after each tool call of leader-elected, the hook that chooses the bootstrap unit.
 pub fn in_the_middle_of_leader_elected() {
     let calls = calls_of_leader_elected();
-    assert!(calls > 5, "leader-elected calls {calls} tools: nothing to be in the middle of");
+    assert!(calls > 5, "leader-elected calls only {calls} tools: too few to inject a fault between them");
     for after_tool_calls in sample(calls + 1) {
         let etcd = deployed();
         let (leader, next) = leader_and_next(&etcd);
@@ -28,7 +28,7 @@ pub fn in_the_middle_of_leader_elected() {
     }
 }
 
-/// Between any two hooks, once.
+/// Moves leadership once, between any two hooks.
 pub fn between_hooks() {
     for hooks in sample(hooks_until_formed()) {
         let etcd = deployed();
@@ -40,7 +40,7 @@ pub fn between_hooks() {
     }
 }
 
-/// After every hook, round and round.
+/// Moves leadership round-robin after every hook.
 pub fn after_every_hook() {
     let etcd = deployed();
     for _ in 0..HOOKS_MAX {
@@ -50,12 +50,12 @@ pub fn after_every_hook() {
     becomes_one_cluster(&etcd, "moved after every hook");
 }
 
-/// The unit that founds the cluster is removed while it does: another one founds it, or the others
-/// join it before it goes. In the end there are two members and one cluster.
+/// The bootstrap unit is removed during bootstrap. Either another unit bootstraps, or the others join before it leaves.
+/// The result is one cluster with two members.
 pub fn founder_removed() {
     let formed = hooks_until_formed();
     for hooks in sample(formed + HOOKS_AFTER) {
-        // A leaver waits for others while their hooks run.
+        // Parallel mode, because a departing unit's hook waits for the other units' hooks.
         let options = Options { seed: 22, is_parallel: true, ..Options::default() };
         let etcd = Etcd::deployed_as(options, 3, &[], &[]);
         let founder = etcd.eventually("a founder and that many hooks", || {
@@ -70,7 +70,7 @@ pub fn founder_removed() {
     }
 }
 
-/// One hook at a time, so that a point means the same in every run.
+/// Deploys with sequential hooks, so that a point is the same in every run.
 fn deployed() -> Etcd {
     Etcd::deployed_as(Options { seed: 21, ..Options::default() }, 3, &[], &[])
 }
@@ -82,7 +82,7 @@ fn leader_and_next(etcd: &Etcd) -> (String, String) {
     (leader, units[(place + 1) % units.len()].clone())
 }
 
-/// A refused commit is what Juju does to a hook that lost the lease: the hook is run again.
+/// Tolerates rejected commits: Juju rejects and retries a hook that lost leadership.
 fn becomes_one_cluster(etcd: &Etcd, what: &str) {
     eprintln!("{what}");
     etcd.settle(&format!("{what}: one cluster"), |etcd| {
@@ -115,7 +115,7 @@ fn hooks_until_formed() -> usize {
     panic!("no cluster within {HOOKS_MAX} hooks");
 }
 
-/// All points of an extended run, evenly spread ones otherwise.
+/// All points in an extended run, otherwise an evenly spaced sample.
 fn sample(count: usize) -> Vec<usize> {
     if is_extended() || count <= POINTS {
         return (0..count).collect();

@@ -1,4 +1,4 @@
-//! Machines that are used again, and storage that comes when it comes.
+//! Reused machines, and storage that is mounted late.
 
 use std::time::{Duration, Instant};
 
@@ -6,7 +6,7 @@ use model::Options;
 
 use crate::common::{APP, Etcd, tree};
 
-/// How long after the services a slow disk comes.
+/// How long after the services start a slow disk appears.
 const SLOW: Duration = Duration::from_secs(5);
 
 /// A new application on the machine of a removed one is a cluster of its own.
@@ -14,7 +14,7 @@ pub fn redeployed_one() {
     redeployed(71, 1);
 }
 
-/// The same with three: none of them may take up what it was before.
+/// Three units are redeployed on the same machines. None may resume its old membership.
 pub fn redeployed_three() {
     redeployed(72, 3);
 }
@@ -34,8 +34,7 @@ fn redeployed(seed: u64, count: u32) {
     assert_ne!(etcd.peer_bag(APP)["cluster-id"], before, "it is another cluster");
 }
 
-/// The member of a unit that was removed by force comes back with its machine, and has the ports that the
-/// next unit needs.
+/// A force-removed unit's member restarts with its machine and holds the ports that the next unit needs.
 pub fn after_force() {
     let options = Options { seed: 79, is_parallel: true, ..Options::default() };
     let etcd = Etcd::deployed_as(options, 3, &[], &[]);
@@ -52,23 +51,22 @@ pub fn after_force() {
     assert_eq!(etcd.store().get_everywhere("before"), vec![Some("kept".to_owned()); 3]);
 }
 
-/// A lone member whose disk is mounted after its service goes on with its data. The mount is one
-/// that systemd knows of.
+/// A single member keeps its data when its disk is mounted after its service starts. The disk has a systemd mount unit.
 pub fn late_disk_of_one() {
     late_disk(73, 1, "data");
 }
 
-/// The same with a bind mount, which nothing can wait for.
+/// Like [`late_disk_of_one`], with a bind mount, which has no mount unit to wait for.
 pub fn late_directory_of_one() {
     late_disk(74, 1, "data=rootfs");
 }
 
-/// One of three keeps its place in the cluster.
+/// One of three members keeps its membership when its disk is mounted late.
 pub fn late_disk_of_three() {
     late_disk(75, 3, "data");
 }
 
-/// One of three keeps its place in the cluster, with a bind mount.
+/// Like [`late_disk_of_three`], with a bind mount.
 pub fn late_directory_of_three() {
     late_disk(76, 3, "data=rootfs");
 }

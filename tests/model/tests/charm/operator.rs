@@ -1,5 +1,5 @@
-//! What an operator asks of the charm: options, releases, storage, relations, actions. Real hooks and
-//! members in a stand-in for Juju.
+//! Operator tasks in the charm: options, releases, storage, relations and actions. Runs real hooks and members in the
+//! Juju simulator.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
@@ -26,27 +26,27 @@ use common::Suite;
 fn main() -> ExitCode {
     let mut suite = Suite::new();
     suite.case("config_change_rolls_one_by_one_and_never_stops_writing", config::change_rolls);
-    suite.case("config_each_bad_value_is_named_with_its_fix_and_forgiven", config::bad_values);
+    suite.case("config_each_invalid_value_is_reported_with_its_fix", config::bad_values);
     suite.case("config_bad_at_deploy_waits_for_a_good_one", config::bad_at_deploy);
     suite.case("config_extra_args_reach_the_member_or_change_nothing", config::extra_arguments);
     suite.case("config_new_ports_are_served_opened_and_published", config::ports);
     suite.case("config_port_that_is_taken_is_rolled_back", config::taken_port);
-    suite.case("config_more_room_for_a_full_store_rolls_one_by_one", config::more_room);
+    suite.case("config_raising_an_exceeded_quota_restarts_members_one_by_one", config::more_room);
     suite.case("config_machine_addresses_change_one_after_another", config::addresses);
     suite.case("config_juju_without_leader_election_is_refused_by_name", config::old_juju);
     suite.case("upgrade_good_release_rolls_and_data_are_intact", upgrade::good);
     suite.extended("upgrade_waits_while_a_member_is_down", upgrade::with_a_member_down);
-    suite.case("upgrade_wrong_sum_blocks_with_both_sums_and_changes_nothing", upgrade::bad_sum);
+    suite.case("upgrade_checksum_mismatch_blocks_and_changes_nothing", upgrade::bad_sum);
     suite.case("upgrade_damaged_and_harmful_archives_change_nothing", upgrade::bad_archives);
-    suite.case("upgrade_release_that_ends_at_once_is_tried_by_one_unit", upgrade::crashing);
+    suite.case("upgrade_release_that_crashes_is_tried_by_one_unit", upgrade::crashing);
     suite.extended("upgrade_release_that_is_never_ready_is_rolled_back", upgrade::silent);
     suite.case("upgrade_release_that_refuses_the_options_is_not_started", upgrade::unwilling);
-    suite.case("upgrade_resource_release_waits_for_its_sum", upgrade::resource);
+    suite.case("upgrade_resource_release_waits_for_its_checksum", upgrade::resource);
     suite.case("upgrade_release_of_etcd_is_named_with_what_to_reset", upgrade::of_etcd);
-    suite.case("upgrade_charm_brings_its_store_and_the_same_one_restarts_nobody", upgrade::refresh);
+    suite.case("upgrade_charm_restarts_members_only_for_a_new_binary", upgrade::refresh);
     suite.case("machines_of_a_removed_unit_serve_none_of_its_data", machines::redeployed_one);
     suite.case("machines_of_three_removed_units_become_a_new_cluster", machines::redeployed_three);
-    suite.case("machines_of_a_unit_removed_by_force_take_the_next", machines::after_force);
+    suite.case("machines_of_a_force_removed_unit_can_be_reused", machines::after_force);
     suite.case("machines_disk_after_the_service_one_unit", machines::late_disk_of_one);
     suite.case("machines_bind_mount_after_the_service_one_unit", machines::late_directory_of_one);
     suite.case("machines_disk_after_the_service_one_of_three", machines::late_disk_of_three);
@@ -54,31 +54,31 @@ fn main() -> ExitCode {
         "machines_bind_mount_after_the_service_one_of_three",
         machines::late_directory_of_three,
     );
-    suite.case("machines_storage_on_its_way_fails_no_hook", machines::storage_on_its_way);
+    suite.case("machines_pending_storage_fails_no_hook", machines::storage_on_its_way);
     suite.case("statuses_of_a_deploy_are_right_at_its_last_hook", statuses::deploy);
     suite.case("statuses_follow_the_scale", statuses::scale);
-    suite.case("statuses_tell_who_is_missed_and_forget_it", statuses::lost_and_back);
+    suite.case("statuses_report_an_unreachable_member_until_it_returns", statuses::lost_and_back);
     suite.case("statuses_follow_a_restart_and_tls", statuses::restarts);
-    suite.case("statuses_of_all_units_have_the_alarm_and_lose_it", statuses::alarm);
-    suite.case("statuses_refuse_a_quota_that_counts_something_else", statuses::small_quota);
-    suite.case("statuses_after_four_of_five_units_went_at_once", statuses::four_of_five);
+    suite.case("statuses_of_all_units_show_an_alarm_until_it_is_cleared", statuses::alarm);
+    suite.case("statuses_reject_an_implausibly_small_quota", statuses::small_quota);
+    suite.case("statuses_after_four_of_five_units_are_removed_at_once", statuses::four_of_five);
     suite.case("storage_of_one_unit_is_taken_over_with_its_data", storage::one_unit);
     suite.case("storage_scale_to_zero_and_back_keeps_the_data", storage::to_zero_and_back);
     suite.case("storage_all_units_removed_at_once_come_back", storage::all_at_once);
-    suite.case("storage_of_a_member_that_left_is_put_aside", storage::one_of_three);
-    suite.case("storage_that_is_forgotten_is_asked_for", storage::forgotten);
+    suite.case("storage_of_a_removed_member_is_archived", storage::one_of_three);
+    suite.case("storage_that_was_not_reattached_is_requested", storage::forgotten);
     suite.case("relations_proxy_text_leads_to_the_cluster_and_follows_it", relations::proxy);
-    suite.case("relations_client_and_db_have_the_ancestors_keys", relations::client_and_db);
+    suite.case("relations_client_and_db_have_the_earlier_charms_keys", relations::client_and_db);
     suite.case("relations_that_end_leave_nothing_behind", relations::broken);
     suite.case("relations_cos_agent_leads_to_the_metrics", collector::reads_every_unit);
     suite.case("actions_on_a_healthy_cluster_answer_by_key_and_text", actions::healthy_cluster);
     suite.case("actions_compact_and_what_it_refuses", actions::compact);
-    suite.case("actions_refuse_what_is_not_described", actions::parameters);
+    suite.case("actions_reject_undeclared_parameters", actions::parameters);
     suite.case("actions_with_members_down_say_why_and_what_to_do", actions::members_down);
-    suite.case("actions_show_and_take_back_the_alarm_of_a_full_store", actions::alarms);
-    suite.case("actions_rollback_release_stays_back", actions::rollback);
+    suite.case("actions_show_and_clear_the_nospace_alarm", actions::alarms);
+    suite.case("actions_rollback_release_is_not_undone", actions::rollback);
     suite
-        .case("backups_restore_three_units_also_without_a_majority", backups::restore::three_units);
+        .case("backups_restore_three_units_even_after_quorum_loss", backups::restore::three_units);
     suite.case("backups_restore_into_a_fresh_application", backups::restore::fresh_application);
     suite.case("backups_restore_that_is_killed_is_undone", backups::restore::killed);
     suite.case(

@@ -1,4 +1,4 @@
-//! The archive that is deployed: unpacked somewhere else, it works from its own files.
+//! The packed charm is self-contained: it works when unpacked outside the workspace.
 
 use std::fs::File;
 use std::os::unix::fs::PermissionsExt;
@@ -10,13 +10,13 @@ use zip::ZipArchive;
 
 use super::common::{APP, Etcd};
 
-/// Names another packed charm.
+/// The variable that overrides the packed charm's location.
 const VARIABLE: &str = "QUORATE_TEST_PACKED_CHARM";
-/// What makes the archive.
+/// The command that builds the packed charm.
 const COMMAND: &str = "cargo xtask charm --profile dev";
 
-/// The packed charm: `QUORATE_TEST_PACKED_CHARM`, else the one for tests below target/charm. `Err`
-/// says what to type.
+/// The packed charm: `QUORATE_TEST_PACKED_CHARM`, else the test build below target/charm. The error says how to build
+/// it.
 pub fn archive() -> Result<PathBuf, String> {
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let target =

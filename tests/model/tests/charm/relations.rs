@@ -1,4 +1,4 @@
-//! What related applications find, and what becomes of it when members come and go.
+//! The data published to related applications, and how it follows membership changes.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::common::{APP, Etcd, Store};
 
-/// A consumer's unit reaches the cluster by nothing but the text it finds in the relation, as an
-/// etcd proxy does: it asks a member's peer address for the members, then the members.
+/// A consumer reaches the cluster using only the relation data, as an etcd proxy does: it fetches the member list from
+/// a peer URL, then connects to the members.
 pub fn proxy() {
     let etcd = Etcd::healthy(41, 3);
     etcd.store().put("key", "value");
@@ -30,7 +30,7 @@ pub fn proxy() {
     etcd.hooks_never_failed();
 }
 
-/// `client` tells where each unit is, `db` where the cluster is.
+/// `client` publishes each unit's address; `db` publishes the whole cluster's.
 pub fn client_and_db() {
     let etcd = Etcd::deployed(42, 2);
     etcd.model.deploy_consumer("app", 1).unwrap();
@@ -64,7 +64,7 @@ pub fn client_and_db() {
     etcd.hooks_never_failed();
 }
 
-/// What is in the databags of `client` and `db`, for a cluster with this port.
+/// Asserts the databags of `client` and `db` for a cluster on `port`.
 fn is_told(etcd: &Etcd, port: u16) {
     let urls: Vec<String> =
         etcd.client_urls().iter().map(|url| url.replace(":2379", &format!(":{port}"))).collect();
@@ -85,7 +85,7 @@ fn is_told(etcd: &Etcd, port: u16) {
     }
 }
 
-/// A relation that ends leaves nothing behind and disturbs nobody; it can be made again.
+/// Removing a relation leaves no state behind and does not affect the cluster. It can be added again.
 pub fn broken() {
     let etcd = Etcd::healthy(43, 2);
     etcd.model.deploy_consumer("app", 1).unwrap();
@@ -110,7 +110,7 @@ pub fn broken() {
     etcd.becomes_healthy();
 }
 
-/// Waits until every unit publishes the same `count` members: those there are.
+/// Waits until every unit publishes the `count` current members.
 fn every_unit_publishes(etcd: &Etcd, count: usize) {
     etcd.settle("every unit publishes the members", |etcd| {
         let units = etcd.units();

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::common::{APP, Etcd, Load};
 
-/// From one unit to five and back to one, while a client writes: it notices nothing but a change
-/// of the raft leader, and everything it wrote is there in the end.
+/// Scales from one unit to five and back while a client writes. The client sees errors only around raft leader changes,
+/// and no write is lost.
 pub fn to_five_and_back() {
     let etcd = Etcd::healthy(11, 1);
     let load = Load::start(etcd.client_urls());
@@ -26,7 +26,7 @@ pub fn to_five_and_back() {
     has_all(&etcd, report.acknowledged);
 }
 
-/// The unit that holds Juju's lease is removed like any other.
+/// The Juju leader can be removed like any other unit.
 pub fn without_juju_leader() {
     let etcd = Etcd::healthy(12, 3);
     etcd.store().put("before", "kept");
@@ -34,7 +34,7 @@ pub fn without_juju_leader() {
     assert_eq!(etcd.store().get_everywhere("before"), vec![Some("kept".to_owned()); 2]);
 }
 
-/// The member that leads hands over before it goes.
+/// The raft leader transfers leadership before it is removed.
 pub fn without_raft_leader() {
     let etcd = Etcd::healthy(13, 3);
     let load = Load::start(etcd.client_urls());
@@ -46,7 +46,7 @@ pub fn without_raft_leader() {
     has_all(&etcd, report.acknowledged);
 }
 
-/// `juju remove-unit` of several units at once, until they are gone and the others are well.
+/// Removes several units at once, and waits until they are gone and the others are healthy.
 fn remove(etcd: &Etcd, units: &[&str]) {
     for unit in units {
         etcd.model.remove_unit(unit).unwrap();

@@ -1,25 +1,24 @@
-//! The life of an application in an order that a seed decides: what is done when, and which unit
-//! hears of it first. A seed that fails is a case of its own: run it again by name, or any other
-//! one with `QUORATE_SEED`. The seeds take turns with Juju 2.9, 3.6 and 4.0.
+//! Randomised application lifecycles: a seed determines the order of operations and hooks. Each seed is its own test.
+//! Rerun one by name, or any other seed with `QUORATE_SEED`. Seeds cycle through Juju 2.9, 3.6 and 4.0.
 
 use model::{Options, Version};
 use serde_json::json;
 
 use crate::common::{APP, Etcd};
 
-/// Seeds of every run.
+/// The number of seeds in every run.
 pub const SEEDS: u64 = 12;
-/// Names one more seed.
+/// The variable that selects one additional seed.
 const VARIABLE: &str = "QUORATE_SEED";
 /// Hooks that run at most between two events.
 const HOOKS_BETWEEN_MAX: u64 = 20;
 
-/// The seed that was asked for.
+/// The seed in `QUORATE_SEED`, if set.
 pub fn asked() -> Option<u64> {
     std::env::var(VARIABLE).ok()?.parse().ok()
 }
 
-/// What a person does, or what happens.
+/// An operator action or an external event.
 #[derive(Clone, Copy, Debug)]
 enum Event {
     AddTwo,
@@ -61,7 +60,7 @@ fn happen(etcd: &Etcd, mut events: Vec<Event>, random: &mut Random, seed: u64) {
     }
 }
 
-/// Three of the five that are to come have a vote: any two may go.
+/// Whether three of the five planned members are voters, so that any two units can be removed.
 fn has_majority(etcd: &Etcd) -> bool {
     let votes = |unit: &&String| {
         let told = etcd.agent(unit).unwrap_or_default();
@@ -87,7 +86,7 @@ fn happens(etcd: &Etcd, event: Event, random: &mut Random) {
     }
 }
 
-/// At any moment: whoever is a member is a member of the same cluster.
+/// Asserts the invariant that all members belong to the same cluster.
 fn has_one_cluster(etcd: &Etcd, seed: u64) {
     let mut clusters: Vec<_> = etcd
         .units()
@@ -116,7 +115,7 @@ fn is_healthy_by_action(etcd: &Etcd) {
     assert!(outcome.results["result-map.message"].contains("is healthy"), "{outcome:?}");
 }
 
-/// Splitmix64: what happens when depends on the seed alone.
+/// A SplitMix64 generator, so that the order of events depends only on the seed.
 struct Random(u64);
 
 impl Random {

@@ -1,6 +1,5 @@
-//! What `juju status` shows, and related applications find, when no hook is due any more: `update-status`
-//! does not run here unless a case says so. It comes every five minutes, and nobody wants to read until
-//! then what was true for a moment.
+//! `juju status` and relation data once no hook is pending. `update-status` runs only where a test asks for it: it
+//! comes every five minutes, so the status must be correct without it.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +8,7 @@ use serde_json::json;
 use super::actions::fill;
 use super::common::{APP, Etcd, Load};
 
-/// Three units at once: each knows the others, and what is related then is told of all.
+/// Three units are deployed together. Each knows the others, and a later relation lists all of them.
 pub fn deploy() {
     let etcd = Etcd::deployed(81, 3);
     is_right(&etcd, "deployed");
@@ -26,7 +25,7 @@ pub fn deploy() {
     assert!(version.len() <= 15, "juju status cuts it: {version}");
 }
 
-/// Units come and go, the Juju leader and the last but one among them.
+/// Units are added and removed, including the Juju leader and the second-to-last unit.
 pub fn scale() {
     let etcd = Etcd::deployed(82, 1);
     etcd.model.deploy_consumer("app", 1).unwrap();
@@ -49,8 +48,7 @@ pub fn scale() {
     is_published(&etcd);
 }
 
-/// A machine without power is told of by all others once one of them has looked, and by none when it is
-/// back.
+/// Once one unit detects a powered-off machine, all others report it. None reports it after it returns.
 pub fn lost_and_back() {
     let etcd = Etcd::deployed(83, 3);
     is_right(&etcd, "deployed");
@@ -78,7 +76,7 @@ pub fn lost_and_back() {
     is_right(&etcd, "power is back");
 }
 
-/// A new configuration and TLS restart every member: nobody goes on showing that.
+/// A configuration change and enabling TLS restart every member. No status mentions the restart afterwards.
 pub fn restarts() {
     let etcd = Etcd::deployed(84, 3);
     is_right(&etcd, "deployed");
@@ -91,8 +89,8 @@ pub fn restarts() {
     }
 }
 
-/// The alarm of a full store is shown by all units once one has seen it, nobody is called dead for it,
-/// and what takes it back takes it out of every status.
+/// Once one unit sees the NOSPACE alarm, all units show it, and no member is reported as unreachable. Clearing the
+/// alarm clears every status.
 pub fn alarm() {
     let etcd = Etcd::deployed(85, 3);
     etcd.model.set_config(APP, &[("quota-backend-bytes", "1048576")]).unwrap();
@@ -123,7 +121,7 @@ pub fn alarm() {
     etcd.store().put("key", "value");
 }
 
-/// `quota-backend-bytes=8`, meant as GiB, refused every write while all units were active.
+/// Regression test: `quota-backend-bytes=8`, meant as GiB, rejected every write while all units showed active.
 pub fn small_quota() {
     let etcd = Etcd::deployed(86, 1);
     is_right(&etcd, "deployed");
@@ -157,7 +155,7 @@ pub fn four_of_five() {
     }
 }
 
-/// Runs the hooks that are due, and nothing else; then everything has to be as it should.
+/// Runs only the pending hooks, then asserts that every status is correct.
 fn is_right(etcd: &Etcd, when: &str) {
     etcd.model.drain().unwrap();
     assert_eq!(etcd.what_is_wrong(), None, "{when}");
@@ -166,7 +164,7 @@ fn is_right(etcd: &Etcd, when: &str) {
     etcd.hooks_never_failed();
 }
 
-/// Every unit tells the addresses of all.
+/// Asserts that every unit publishes the addresses of all units.
 fn is_published(etcd: &Etcd) {
     for unit in etcd.units() {
         let told = etcd.model.databag("etcd:db", &unit)["connection_string"].clone();

@@ -1,4 +1,4 @@
-//! Data on storage: kept when units go, found again by those that come.
+//! Data on Juju storage survives unit removal and is reused by new units.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use model::Options;
 
 use super::common::{APP, Etcd};
 
-/// One unit with storage goes, and another one goes on with its data.
+/// A unit with storage is removed, and a new unit resumes with its data.
 pub fn one_unit() {
     let etcd = on_storage(1);
     let location = etcd.model.storage_location("data/0").unwrap();
@@ -26,7 +26,7 @@ pub fn one_unit() {
     etcd.store().put("key", "and on");
 }
 
-/// Three units go one after another, and three come back with their storages, in any order.
+/// Three units are removed one by one, then three new units attach their storage in any order.
 pub fn to_zero_and_back() {
     let etcd = on_storage(3);
     etcd.store().put("key", "value");
@@ -54,7 +54,7 @@ pub fn all_at_once() {
     comes_back(&etcd, &["data/1", "data/0", "data/2"], &cluster);
 }
 
-/// New units take the storages over; what was written is there, and nothing else of the old ones.
+/// Attaches the storage to new units. The data must survive, and the old members must be gone.
 fn comes_back(etcd: &Etcd, storages: &[&str], cluster: &str) {
     let kept = etcd.model.storages();
     assert!(kept.values().all(Option::is_none), "{kept:?}");
@@ -70,7 +70,7 @@ fn comes_back(etcd: &Etcd, storages: &[&str], cluster: &str) {
     }
 }
 
-/// One of three goes and its storage comes back with a new unit: what it had is put aside, not lost.
+/// One of three units is removed and a new unit attaches its storage. The old data is archived, not deleted.
 pub fn one_of_three() {
     let etcd = on_storage(3);
     etcd.store().put("key", "value");
@@ -86,7 +86,8 @@ pub fn one_of_three() {
     assert!(has_archive(&location.join("quorate")), "the old data are put aside");
 }
 
-/// New units beside kept storage cannot know the data: they say so, and storage mends it.
+/// New units without the retained storage cannot recover the data. They report this, and attaching the storage fixes
+/// it.
 pub fn forgotten() {
     let etcd = on_storage(1);
     etcd.store().put("key", "value");

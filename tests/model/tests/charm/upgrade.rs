@@ -1,4 +1,4 @@
-//! Another release: by `bin-source`, by the resource, with another charm; and what must not be taken.
+//! Upgrades through `bin-source`, the resource or a charm refresh, and releases that must be rejected.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use super::config_watch::{Watch, main_pid};
 use super::upgrade_archive as archive;
 use super::upgrade_server::WebServer;
 
-/// All units take the release, one after another; writing goes on and nothing is lost.
+/// All units upgrade one at a time. Writes continue and none is lost.
 pub fn good() {
     let etcd = Etcd::healthy(21, 3);
     etcd.store().put("key", "value");
@@ -43,7 +43,7 @@ pub fn good() {
     }
 }
 
-/// Nobody restarts for a release while a member is down; all take it when that one is back.
+/// No member restarts for an upgrade while another is down. All upgrade once it is back.
 pub fn with_a_member_down() {
     let etcd = Etcd::healthy(29, 3);
     let down = etcd.others(&etcd.juju_leader()).remove(0);
@@ -70,7 +70,7 @@ pub fn with_a_member_down() {
     assert!(etcd.units().iter().all(|unit| current(&etcd, unit) == sum[..12]));
 }
 
-/// A wrong sum blocks with both sums and changes nothing; the right one mends it.
+/// A checksum mismatch blocks the unit, shows both checksums and changes nothing. The correct checksum unblocks it.
 pub fn bad_sum() {
     let etcd = Etcd::healthy(22, 1);
     etcd.store().put("key", "value");
@@ -95,7 +95,7 @@ pub fn bad_sum() {
     assert_eq!(etcd.store().get("key").as_deref(), Some("value"));
 }
 
-/// Archives that are damaged or mean harm are refused as a whole, whatever their sum.
+/// Corrupt or malicious archives are rejected entirely, even with a matching checksum.
 pub fn bad_archives() {
     let etcd = Etcd::healthy(23, 1);
     etcd.store().put("key", "value");
@@ -133,7 +133,7 @@ pub fn bad_archives() {
     assert_eq!(etcd.store().get("key").as_deref(), Some("value"));
 }
 
-/// A release that ends at once is taken back on the unit that tries it, and on no other one.
+/// A release that exits immediately is rolled back on the first unit, and no other unit tries it.
 pub fn crashing() {
     let etcd = Etcd::healthy(24, 3);
     etcd.store().put("key", "value");
@@ -146,7 +146,7 @@ pub fn crashing() {
     assert_eq!(etcd.store().get_everywhere("key"), vec![Some("value".to_owned()); 3]);
 }
 
-/// A release that runs and never says that it is ready is taken back as well.
+/// A release that starts but never reports readiness is rolled back too.
 pub fn silent() {
     let etcd = Etcd::healthy(25, 1);
     etcd.store().put("key", "value");
@@ -156,7 +156,7 @@ pub fn silent() {
     assert_eq!(etcd.store().get("key").as_deref(), Some("value"));
 }
 
-/// One unit tries the release; the others hear of it and restart for nothing.
+/// One unit tries the release. The others learn of the failure and do not restart.
 fn never_ready(etcd: &Etcd, archive: &[u8], carried: &str) {
     let sum = archive::sha256(archive);
     let web = WebServer::start();
@@ -193,7 +193,7 @@ fn never_ready(etcd: &Etcd, archive: &[u8], carried: &str) {
     etcd.hooks_never_failed();
 }
 
-/// A release that says itself that it cannot run with these options is never started.
+/// A release whose own configuration check rejects the options is never started.
 pub fn unwilling() {
     let etcd = Etcd::healthy(26, 1);
     let before = Picture::of(&etcd);
@@ -208,7 +208,7 @@ pub fn unwilling() {
     assert_eq!(main_pid(&etcd.model, "etcd/0"), before.pid);
 }
 
-/// The resource `release` is run when its sum is known, and given back with it.
+/// The resource `release` is used once its checksum is configured, and dropped when the checksum is removed.
 pub fn resource() {
     let etcd = Etcd::healthy(27, 1);
     etcd.store().put("key", "value");
@@ -246,7 +246,7 @@ pub fn resource() {
     etcd.hooks_never_failed();
 }
 
-/// Lets time pass until the unit is well and says what the attached release waits for.
+/// Waits until the unit is healthy and reports that the attached release needs a checksum.
 fn waits_for_its_sum(etcd: &Etcd) {
     etcd.settle("the resource waits for its sum", |etcd| {
         let shown = etcd.model.status().units["etcd/0"].status.clone();
@@ -256,7 +256,8 @@ fn waits_for_its_sum(etcd: &Etcd) {
     });
 }
 
-/// A bundle of the earlier charm pins an archive of etcd: the application runs, and says what to reset.
+/// A bundle for the earlier charm pins an etcd archive. The application runs, and its status says which option to
+/// reset.
 pub fn of_etcd() {
     let web = WebServer::start();
     let archive = archive::of_etcd();
@@ -280,7 +281,7 @@ pub fn of_etcd() {
     }
 }
 
-/// Another charm brings its store along; one with the same store restarts nobody.
+/// A charm refresh upgrades to the bundled binary. A charm with the same binary restarts no member.
 pub fn refresh() {
     let etcd = Etcd::healthy(28, 3);
     etcd.store().put("key", "value");
@@ -292,7 +293,7 @@ pub fn refresh() {
     let dir = tempfile::tempdir().unwrap();
     let charm = dir.path().join("charm");
     copy(&tree().unwrap(), &charm);
-    // The same program with other bytes: what lies behind an executable's sections is not read.
+    // Change the checksum but not the behaviour: the loader ignores bytes after an executable's sections.
     let mut member = std::fs::read(tree().unwrap().join("bin/quorate")).unwrap();
     member.extend_from_slice(b"another build");
     std::fs::write(charm.join("bin/quorate"), member).unwrap();
@@ -308,7 +309,7 @@ pub fn refresh() {
     assert_eq!(etcd.store().get_everywhere("key"), vec![Some("value".to_owned()); 3]);
 }
 
-/// What must not change when a release is refused.
+/// The unit state that must not change when a release is rejected.
 #[derive(Debug, PartialEq, Eq)]
 struct Picture {
     current: String,
@@ -377,7 +378,7 @@ fn names(dir: &Path) -> Vec<String> {
     names
 }
 
-/// Files that an archive has written where it must not.
+/// Files that an archive wrote outside its target directory.
 fn escaped(etcd: &Etcd) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut folders = vec![etcd.model.root("etcd/0").unwrap()];

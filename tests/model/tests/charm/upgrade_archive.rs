@@ -17,7 +17,7 @@ pub fn of_member() -> Vec<u8> {
     pack(&[("quorate-9.9.9/quorate", &member), ("quorate-9.9.9/README.md", b"text")])
 }
 
-/// A release that is the member, under another sum: a script that becomes it.
+/// A working release with a different checksum: a script that execs the member binary.
 pub fn of_wrapper(word: &str) -> Vec<u8> {
     let member = tree().unwrap().join("bin/quorate");
     of_script(&format!("# {word}\nexec {} \"$@\"", member.display()))
@@ -33,7 +33,7 @@ pub fn of_etcd() -> Vec<u8> {
     pack(&[("etcd-v2.0.11-linux-amd64/etcd", b"x"), ("etcd-v2.0.11-linux-amd64/etcdctl", b"x")])
 }
 
-/// A good release beside a file that is to be written somewhere else.
+/// A valid release plus an entry whose path points outside the archive.
 pub fn with_path(path: &str) -> Vec<u8> {
     pack(&[("quorate", b"#!/bin/sh\nexit 0\n"), (path, b"escaped")])
 }
@@ -60,7 +60,7 @@ fn hex(bytes: &[u8]) -> String {
     })
 }
 
-/// A `.tar.gz`. Names go in as they are, also those that a careful packer would refuse.
+/// Builds a `.tar.gz` without validating entry names, so that tests can include unsafe paths.
 fn pack(files: &[(&str, &[u8])]) -> Vec<u8> {
     let mut tar = Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
     for (name, content) in files {

@@ -6,10 +6,10 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// How long a client may take to ask.
+/// Timeout for reading a request.
 const READ_MAX: Duration = Duration::from_secs(10);
 
-/// Serves bytes by path, over http; anything else is not found. Ends with the test's process.
+/// Serves registered paths over HTTP and 404 for all others, until the test process exits.
 pub struct WebServer {
     address: SocketAddr,
     shared: Arc<Mutex<Shared>>,
@@ -31,14 +31,14 @@ impl WebServer {
         std::thread::spawn(move || {
             for stream in listener.incoming().map_while(Result::ok) {
                 let shared = Arc::clone(&serving);
-                // A client that goes away early is its own business.
+                // Ignore errors from clients that disconnect early.
                 std::thread::spawn(move || drop(answer(&shared, stream)));
             }
         });
         Self { address, shared }
     }
 
-    /// Puts a page there; gives its address.
+    /// Serves `content` at `path` and returns its URL.
     pub fn publish(&self, path: &str, content: Vec<u8>) -> String {
         let mut shared = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
         shared.pages.insert(path.to_owned(), content);

@@ -1,4 +1,4 @@
-//! Options: which changes units hear of, and how often.
+//! Which option changes trigger config-changed, and how often.
 
 use model::{Model, Version};
 
@@ -9,7 +9,7 @@ fn changes(model: &Model, unit: &str) -> usize {
 }
 
 #[test]
-fn a_reset_option_is_heard_of_before_juju_4_and_seen_by_any_hook() {
+fn resetting_an_option_triggers_a_hook_only_before_juju_4_but_is_always_visible() {
     let look = [("config-changed", "config-get port"), ("update-status", "config-get port")];
     for juju in [Version::V3_6, Version::V4_0] {
         let charm = charm(&look);

@@ -1,4 +1,4 @@
-//! The order of hooks, what they run in, and what comes of one that fails.
+//! Hook order, the hook environment, and failed hooks.
 
 use model::{End, Fault, FaultKind, Model, Options, Version};
 
@@ -38,7 +38,7 @@ fn the_same_seed_gives_the_same_order_and_another_seed_another_one() {
 }
 
 #[test]
-fn the_environment_is_built_from_nothing() {
+fn the_hook_environment_inherits_nothing() {
     let model = deployed(
         &[("install", "env | cut -d= -f1 | sort; pwd; echo $JUJU_HOOK_NAME $JUJU_DISPATCH_PATH")],
         1,
@@ -127,9 +127,9 @@ fn refresh_and_reboot_run_their_hooks() {
     assert_eq!(model.hooks("tiny/0")[seen + 3..], ["start"]);
 }
 
-/// A hook that waits for another unit's hook used to hold up all of them.
+/// Regression test: a hook that waited for another unit's hook blocked all hooks.
 #[test]
-fn in_parallel_a_hook_that_waits_for_another_unit_holds_nobody_up() {
+fn in_parallel_mode_a_waiting_hook_does_not_block_other_machines() {
     let waits = "go=\"$QUORATE_CHARM_ROOT/../go\"\n\
                  if [ $JUJU_UNIT_NAME = tiny/0 ]; then until [ -e $go ]; do sleep 0.02; done; fi";
     let lets_go = "if [ $JUJU_UNIT_NAME = tiny/1 ]; then touch \"$QUORATE_CHARM_ROOT/../go\"; fi";
@@ -145,7 +145,7 @@ fn in_parallel_a_hook_that_waits_for_another_unit_holds_nobody_up() {
 }
 
 #[test]
-fn machines_in_parallel_come_to_the_same_end() {
+fn parallel_mode_reaches_the_same_final_state() {
     let charm = charm(&[(
         "config-changed",
         "relation-set -r $(relation-ids cluster) name=$JUJU_UNIT_NAME",

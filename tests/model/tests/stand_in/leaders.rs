@@ -1,4 +1,4 @@
-//! Who leads, and who hears of it.
+//! Leader election and leadership hooks.
 
 use model::{End, Fault, FaultKind, Model, Options, Version};
 
@@ -49,7 +49,7 @@ fn leadership_lost_in_the_middle_refuses_the_whole_commit() {
     );
 }
 
-/// Who tries a charm by hand without a seed is not to learn that unit 0 leads and comes first.
+/// The default seed must not suggest that unit 0 is always the leader or always runs first.
 #[test]
 fn by_default_neither_the_leader_nor_the_first_hook_is_that_of_unit_0() {
     let charm = charm(&[]);

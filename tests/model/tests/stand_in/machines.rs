@@ -75,7 +75,7 @@ fn services_really_run_and_die_with_their_machine() {
 }
 
 #[test]
-fn a_machine_that_loses_power_in_a_hook_goes_on_there_when_it_is_back() {
+fn a_hook_interrupted_by_power_loss_is_rerun_after_boot() {
     let charm = charm(&[("start", "relation-ids cluster >/dev/null; status-set active ready")]);
     let model = model(1, Version::V4_0);
     model.deploy(charm.path(), "tiny", 1, &[], &[]).unwrap();

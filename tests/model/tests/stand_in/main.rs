@@ -1,4 +1,4 @@
-//! The stand-in for Juju itself, played with tiny charms of shell scripts.
+//! Tests of the Juju simulator itself, using tiny shell script charms.
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 

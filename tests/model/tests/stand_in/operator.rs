@@ -1,4 +1,4 @@
-//! What a person types: actions, and mistakes.
+//! Operator commands: actions, queries and invalid input.
 
 use model::{Model, Options, Version};
 use serde_json::json;
@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::tiny::{charm, deployed, model};
 
 #[test]
-fn actions_get_defaults_and_refuse_what_the_schema_does_not_name() {
+fn actions_get_defaults_and_reject_undeclared_parameters() {
     let greet = "action-log hello; action-set text=\"hi $(action-get name)\" result-map.message=ok; echo out";
     let model = deployed(
         &[("action:greet", greet), ("action:broken", "action-set a=b; action-fail 'no luck'")],
@@ -52,7 +52,7 @@ fn options_are_shown_with_their_values_and_where_they_come_from() {
 }
 
 #[test]
-fn the_leader_is_named_as_such_and_a_relation_by_its_ends() {
+fn leader_aliases_and_relation_endpoints_are_resolved() {
     let model = deployed(&[], 2);
     model.deploy_consumer("user", 1).unwrap();
     let id = model.relate("tiny:db", "user:any").unwrap();
@@ -69,7 +69,7 @@ fn the_leader_is_named_as_such_and_a_relation_by_its_ends() {
 }
 
 #[test]
-fn what_a_person_mistypes_is_refused_by_name() {
+fn mistyped_names_are_rejected_and_quoted_in_the_error() {
     let charm = charm(&[]);
     let model = model(1, Version::V3_6);
     let deploy = |config: &[(&str, &str)]| model.deploy(charm.path(), "tiny", 1, config, &[]);
@@ -85,9 +85,9 @@ fn what_a_person_mistypes_is_refused_by_name() {
     assert!(said("tiny/0", "sing").contains("there are: broken, greet"));
 }
 
-/// A person looks at the model while an action takes its time, and other machines go on.
+/// While an action runs, the status stays available and other machines keep running hooks.
 #[test]
-fn an_action_that_takes_long_holds_up_its_own_machine_alone() {
+fn a_slow_action_blocks_only_its_own_machine() {
     let waits = "until [ -e \"$QUORATE_CHARM_ROOT/../go\" ]; do sleep 0.02; done";
     let lets_go = "if [ $(config-get port) = 8 ]; then touch \"$QUORATE_CHARM_ROOT/../go\"; fi";
     let charm = charm(&[("action:greet", waits), ("config-changed", lets_go)]);
@@ -114,6 +114,6 @@ fn an_action_that_takes_long_holds_up_its_own_machine_alone() {
     let place = |unit: &str, hook: &str| {
         journal.iter().rposition(|entry| entry.unit == unit && entry.hook == hook).unwrap()
     };
-    // So it was the hook of the other machine that let it go; which of those two ends first is open.
+    // This shows that the other machine's hook unblocked the action. Either of those two may finish first.
     assert!(place("tiny/0", "action:greet") < place("tiny/0", "config-changed"));
 }

@@ -1,4 +1,4 @@
-//! Relations: who joins and departs, and what is heard of databags.
+//! Relation hooks for joins, departures and databag changes.
 
 use model::{Model, Version};
 
@@ -33,7 +33,7 @@ fn joined_is_followed_by_changed_of_the_same_unit() {
 }
 
 #[test]
-fn many_commits_are_one_changed_and_unchanged_values_are_none() {
+fn several_commits_trigger_one_changed_hook_and_unchanged_values_none() {
     let scripts =
         [("config-changed", "relation-set -r $(relation-ids cluster) port=$(config-get port)")];
     let model = deployed(&scripts, 2);
@@ -54,7 +54,7 @@ fn many_commits_are_one_changed_and_unchanged_values_are_none() {
 }
 
 #[test]
-fn an_address_change_is_heard_at_the_unit_and_by_its_peers() {
+fn an_address_change_triggers_hooks_on_the_unit_and_its_peers() {
     let model = deployed(&[], 2);
     let (own, peer) = (model.hooks("tiny/0").len(), model.hooks("tiny/1").len());
     let address = model.change_address("tiny/0").unwrap().to_string();
@@ -65,7 +65,7 @@ fn an_address_change_is_heard_at_the_unit_and_by_its_peers() {
 }
 
 #[test]
-fn a_consumer_is_heard_and_shows_what_it_was_given() {
+fn a_consumer_triggers_hooks_and_can_read_databags() {
     let relation = "relation-set given=$(relation-get word)-$JUJU_REMOTE_UNIT";
     let model = deployed(&[("db-relation-changed", relation)], 2);
     model.deploy_consumer("user", 1).unwrap();

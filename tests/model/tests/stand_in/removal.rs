@@ -1,4 +1,4 @@
-//! Units and applications that go.
+//! Removal of units and applications.
 
 use model::{Model, Version};
 use serde_json::json;
@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::tiny::{charm, deployed, model};
 
 #[test]
-fn a_removed_unit_leaves_in_order_and_the_others_see_it_depart() {
+fn a_removed_unit_leaves_gracefully_and_the_others_see_it_depart() {
     let charm = charm(&[("cluster-relation-departed", "echo $JUJU_DEPARTING_UNIT")]);
     let model = model(5, Version::V3_6);
     model.deploy(charm.path(), "tiny", 3, &[], &["data"]).unwrap();
@@ -38,15 +38,15 @@ fn a_removed_unit_leaves_in_order_and_the_others_see_it_depart() {
     );
 }
 
-/// What a unit's hooks are told: the peers in the relation, and the units Juju works towards.
+/// The peers and the goal state as a unit's hooks see them.
 fn told(model: &Model, unit: &str) -> (String, bool) {
     let told = model.run_action(unit, "greet", &json!({})).unwrap();
     (told.results["peers"].clone(), told.results["goal"].contains("tiny/1"))
 }
 
-/// juju/juju#23326: an ordinary relation is told, the peer relation is not.
+/// juju/juju#23326: ordinary relations get the departed hook, but the peer relation does not.
 #[test]
-fn peers_of_a_removed_unit_hear_of_it_before_juju_4_and_after_a_restart_of_their_agent() {
+fn peers_see_a_departure_before_juju_4_or_after_an_agent_restart() {
     let greet = "action-set peers=\"$(relation-list -r $(relation-ids cluster) --format=json)\" \
                  goal=\"$(goal-state --format=json)\"";
     let departed = "cluster-relation-departed tiny/1".to_owned();
@@ -71,7 +71,7 @@ fn peers_of_a_removed_unit_hear_of_it_before_juju_4_and_after_a_restart_of_their
 }
 
 #[test]
-fn units_of_another_application_are_always_heard_departing() {
+fn departures_in_another_application_always_trigger_a_hook() {
     for juju in [Version::V3_6, Version::V4_0] {
         let charm = charm(&[]);
         let model = model(3, juju);
@@ -102,7 +102,7 @@ fn a_forced_removal_runs_nothing_on_the_unit() {
 }
 
 #[test]
-fn a_removed_application_goes_with_all_its_units() {
+fn removing_an_application_removes_all_its_units() {
     let model = deployed(&[], 3);
     model.remove_app("tiny").unwrap();
     model.drain().unwrap();

@@ -1,10 +1,10 @@
-//! Machines that are used again, and applications beside each other.
+//! Reused machines, and several applications on one machine.
 
 use model::{End, Model, Version};
 
 use crate::tiny::{charm, deployed, model};
 
-/// Tells who was on the machine before, and finds nothing of another unit in its charm directory.
+/// An install hook that reports the machine's previous unit, and checks that its charm directory is fresh.
 const INSTALL: &str = "test ! -e mark; touch mark\n\
                        left=$QUORATE_CHARM_ROOT/var/lib/left\n\
                        cat $left 2>/dev/null || echo nobody; echo $JUJU_UNIT_NAME >> $left";
@@ -20,7 +20,7 @@ fn installs(model: &Model) -> Vec<String> {
 }
 
 #[test]
-fn an_application_finds_what_the_one_before_left_on_its_machine() {
+fn a_new_application_finds_the_files_of_the_previous_one_on_its_machine() {
     let charm = charm(&[("install", INSTALL)]);
     let model = model(1, Version::V4_0);
     model.deploy(charm.path(), "tiny", 1, &[], &[]).unwrap();
@@ -43,7 +43,7 @@ fn an_application_finds_what_the_one_before_left_on_its_machine() {
 }
 
 #[test]
-fn two_applications_of_a_charm_live_beside_each_other() {
+fn two_applications_of_one_charm_coexist() {
     let charm = charm(&[("install", INSTALL)]);
     let model = model(3, Version::V4_0);
     model.deploy(charm.path(), "one", 2, &[], &[]).unwrap();
@@ -63,7 +63,7 @@ fn two_applications_of_a_charm_live_beside_each_other() {
 }
 
 #[test]
-fn a_service_that_the_charm_leaves_goes_on_and_starts_with_the_machine() {
+fn a_service_left_by_the_charm_keeps_running_and_starts_at_boot() {
     let service = "cat > $QUORATE_CHARM_ROOT/etc/systemd/system/ghost.service <<X\n\
                    [Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=multi-user.target\nX\n\
                    systemctl enable --now ghost";

@@ -1,4 +1,4 @@
-//! Secrets: revisions, and who reads which.
+//! Secret revisions, and which revision each unit reads.
 
 use model::Version;
 use serde_json::json;
@@ -38,9 +38,9 @@ fn a_secret_reaches_the_consumer_with_its_revisions() {
     assert_eq!(heard, 1, "the writer does not hear of its own application data");
 }
 
-/// An owner is like everybody else since Juju 3.1.7: it reads the revision it has seen first.
+/// Since Juju 3.1.7, an owner tracks the revision that it first read, like any consumer.
 #[test]
-fn an_owner_reads_the_revision_it_follows_unless_it_asks_for_the_newest() {
+fn an_owner_reads_its_tracked_revision_unless_it_asks_for_the_latest() {
     let scripts = [
         ("install", "secret-add --owner unit --label mine password=one"),
         (
@@ -77,7 +77,7 @@ fn an_owner_reads_the_revision_it_follows_unless_it_asks_for_the_newest() {
 
 /// The limits and texts of core/secrets/createsecret.go in 3.6.8 and 3.6.9.
 #[test]
-fn a_secret_holds_little_before_juju_3_6_9() {
+fn secrets_have_a_small_size_limit_before_juju_3_6_9() {
     let install = "text() { head -c $1 /dev/zero | tr '\\0' a; }\n\
         text 9000 > file; text 800000 > large\n\
         secret-add password=$(text 8192) || echo $?\n\

@@ -1,4 +1,4 @@
-//! What systemd makes of a unit file before it runs the service.
+//! The checks and setup that systemd performs before it runs a service.
 
 use std::path::PathBuf;
 
@@ -26,11 +26,11 @@ fn state(model: &Model) -> String {
 }
 
 #[test]
-fn a_start_with_an_unmet_condition_is_skipped_and_no_failure() {
+fn a_start_with_an_unmet_condition_is_skipped_without_failing() {
     let conditions = [
         ("ConditionPathExists=ROOT/marker", ""),
         ("", "ExecCondition=/bin/sh -c 'test -e ROOT/marker || exit 254'"),
-        // The process has no view of the files, and that is an exit code like any other.
+        // The namespace setup fails, which counts as an ordinary exit code.
         ("", "ExecCondition=/bin/true\nReadWritePaths=ROOT/marker"),
     ];
     for (unit, service) in conditions {
@@ -85,8 +85,8 @@ fn a_boot_makes_the_folders_that_tmpfiles_describes() {
 }
 
 #[test]
-fn a_condition_that_is_not_played_is_refused_by_name() {
+fn an_unsupported_condition_is_rejected_by_name() {
     let (model, _) = machine("ConditionHost=here", "");
     let (code, text) = systemctl(&model, &["start", "s"]);
-    assert!(code != 0 && text.contains("ConditionHost= is not known"), "{code} {text}");
+    assert!(code != 0 && text.contains("does not support ConditionHost="), "{code} {text}");
 }

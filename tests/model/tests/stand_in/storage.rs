@@ -1,4 +1,4 @@
-//! Storage on its way to a unit, at a boot, and back.
+//! Attaching, mounting at boot, and detaching storage.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::tiny::{charm, deployed, model};
 const LIMIT: Duration = Duration::from_secs(20);
 
 const ATTACHED: &str = "echo kept > $JUJU_STORAGE_LOCATION/note";
-/// A service that tells what it finds on the storage, and stays there.
+/// A service that records the files that it finds on the storage, and keeps running.
 const START: &str = "dir=$(storage-get -s $(storage-list) location)\n\
     cat > $QUORATE_CHARM_ROOT/etc/systemd/system/s.service <<X\n\
     [Unit]\nREQUIRES\n[Service]\nWorkingDirectory=-$dir\n\
@@ -31,7 +31,7 @@ fn with_service(storage: &str, is_required: bool) -> Model {
     model
 }
 
-/// Waits until the service tells that it has found this, and forgets it.
+/// Waits until the service has recorded `files`, then deletes the record.
 fn found(model: &Model, files: &str) {
     let path = model.root("tiny/0").unwrap().join("found");
     let tells = |_: &Model| std::fs::read_to_string(&path).is_ok_and(|text| text == files);
@@ -50,8 +50,8 @@ fn reboot_without_disk(model: &Model) {
 }
 
 #[test]
-fn at_a_boot_a_service_is_there_before_its_storage() {
-    // A bind mount of Juju's has no mount unit that could be waited for.
+fn at_boot_a_service_starts_before_its_storage_is_mounted() {
+    // Juju's bind mounts have no mount unit to wait for.
     for (storage, is_required) in [("data", false), ("data=rootfs", true)] {
         let model = with_service(storage, is_required);
         let location = model.storage_location("data/0").unwrap();
@@ -77,7 +77,7 @@ fn a_service_waits_for_the_mount_unit_it_requires() {
 }
 
 #[test]
-fn a_service_whose_mount_does_not_come_is_not_started() {
+fn a_service_whose_mount_never_appears_is_not_started() {
     let model = with_service("data", true);
     reboot_without_disk(&model);
     let (code, text) = model.systemctl("tiny/0", &["start", "s"]).unwrap();
@@ -132,7 +132,7 @@ fn detached_storage_goes_to_another_unit_once_nobody_uses_it() {
 }
 
 #[test]
-fn storage_of_the_root_disk_goes_with_its_unit_and_leaves_its_files() {
+fn rootfs_storage_is_removed_with_its_unit_but_its_files_remain() {
     let model = with_service("data=rootfs", false);
     let refused = model.detach_storage("data/0").unwrap_err().to_string();
     assert!(refused.contains("storage is not detachable"), "{refused}");

@@ -1,4 +1,4 @@
-//! The course of time: when update-status comes.
+//! The scheduling of update-status.
 
 use std::time::Duration;
 
@@ -34,9 +34,9 @@ fn update_status_comes_every_five_minutes_of_the_models_clock() {
     assert!(steps > 39, "after {steps} tenths of a minute");
 }
 
-/// A condition that only update-status brings about does not come about by waiting for it.
+/// Waiting alone never satisfies a condition that depends on update-status.
 #[test]
-fn nobody_waits_for_an_update_status_unless_in_a_hurry() {
+fn settle_runs_update_status_only_if_the_option_is_set() {
     let charm = charm(&[("update-status", "status-set active done")]);
     let is_done = |model: &Model| model.status().units["tiny/0"].status.message == "done";
     for is_hurried in [false, true] {

@@ -5,7 +5,7 @@ use model::{End, Version};
 use crate::tiny::{charm, deployed, model};
 
 #[test]
-fn a_tool_called_after_its_hook_has_a_bad_context() {
+fn a_tool_called_after_its_hook_exited_fails_with_bad_context() {
     let model = deployed(&[("install", "env > $JUJU_CHARM_DIR/context")], 1);
     let root = model.root("tiny/0").unwrap();
     let context =
@@ -26,7 +26,7 @@ fn a_tool_called_after_its_hook_has_a_bad_context() {
 }
 
 #[test]
-fn a_hook_is_asked_which_tools_it_called() {
+fn the_journal_records_the_tools_that_a_hook_called() {
     let install = "systemctl list-units >/dev/null || true; resource-get file || true\n\
                    is-leader; echo a=b | relation-set -r $(relation-ids cluster) --file -";
     let model = deployed(&[("start", install)], 1);
@@ -37,7 +37,7 @@ fn a_hook_is_asked_which_tools_it_called() {
 }
 
 #[test]
-fn tools_that_a_juju_lacks_are_not_there() {
+fn tools_that_a_juju_version_lacks_are_not_on_path() {
     let charm = charm(&[(
         "install",
         "for t in is-leader leader-get secret-add goal-state; do command -v $t >/dev/null && echo $t; done; true",
@@ -57,7 +57,7 @@ fn tools_that_a_juju_lacks_are_not_there() {
 }
 
 #[test]
-fn tool_outputs_errors_and_exit_codes_are_jujus() {
+fn tool_outputs_errors_and_exit_codes_match_juju() {
     let install = "config-get --format=json; config-get nothing --format json; config-get word; goal-state --format=json\n\
         network-get cluster --bind-address; relation-list -r 99 || echo $?; status-set bad || echo $?; config-get --what || echo $?\n\
         juju-log -- -dash; status-set --application=True active -- -dash; status-get --format=json --application=true\n\

@@ -1,4 +1,4 @@
-//! Commands about applications on machines that are there, and about storage.
+//! Commands for applications, machines and storage.
 
 use std::path::PathBuf;
 
@@ -7,25 +7,25 @@ use model::{Error, Model, Result};
 
 use super::pairs;
 
-/// Where new units go, and what they get.
+/// Placement and storage of new units.
 #[derive(Args)]
 pub struct Placement {
     /// How many units.
     #[arg(short, long, default_value_t = 1)]
     n: u32,
-    /// Machines that are there, one for each unit: `--to 0,1`.
+    /// Existing machines, one for each unit: `--to 0,1`.
     #[arg(long, value_delimiter = ',')]
     to: Vec<u32>,
     /// Storage for each unit: `data`, `data=rootfs`.
     #[arg(long)]
     storage: Vec<String>,
-    /// A kept storage for the one new unit: `data/0`.
+    /// A detached storage instance for the single new unit: `data/0`.
     #[arg(long, conflicts_with_all = ["to", "storage"])]
     attach_storage: Option<String>,
 }
 
 impl Placement {
-    /// Adds the units and tells their names.
+    /// Adds the units and returns their names.
     pub fn add(&self, model: &Model, app: &str) -> Result<String> {
         let storage: Vec<&str> = self.storage.iter().map(String::as_str).collect();
         let names = match &self.attach_storage {
@@ -36,21 +36,21 @@ impl Placement {
         Ok(format!("{}\n", names.join(" ")))
     }
 
-    /// `-n 3 --to 0` means one unit there and two on new machines; here each is named.
+    /// In Juju, `-n 3 --to 0` puts two of the units on new machines. Here `--to` must list a machine for each unit.
     fn machines(&self) -> Result<Vec<u32>> {
         if self.n > 1 && self.n as usize != self.to.len() {
-            return Err(Error::new(format!("-n {}: name as many machines with --to", self.n)));
+            return Err(Error::new(format!("-n {}: list one machine per unit in --to", self.n)));
         }
         Ok(self.to.clone())
     }
 }
 
-/// What a running model is told about applications and storage.
+/// Commands for a running model's applications and storage.
 #[derive(Subcommand)]
 pub enum Command {
     /// Deploy an unpacked charm: `deploy DIR etcd2 -n 3 --to 0,1,2`.
     Deploy {
-        /// Its directory.
+        /// Directory of the unpacked charm.
         charm: PathBuf,
         /// Name of the application.
         app: String,
@@ -70,7 +70,7 @@ pub enum Command {
     },
     /// Show machines, also those without a unit.
     Machines,
-    /// Show storage, also what no unit has.
+    /// Show storage, including detached instances.
     Storage,
     /// Give a unit new storage: `add-storage etcd/0 data=rootfs`.
     AddStorage {
@@ -79,7 +79,7 @@ pub enum Command {
         /// Storage name, and a pool.
         storage: String,
     },
-    /// Give a unit a kept storage: `attach-storage etcd/0 data/1`.
+    /// Attach a detached storage instance to a unit: `attach-storage etcd/0 data/1`.
     AttachStorage {
         /// Unit.
         unit: String,
@@ -87,7 +87,7 @@ pub enum Command {
         #[arg(required = true)]
         storage: Vec<String>,
     },
-    /// Take storage away from its unit: `detach-storage data/0`.
+    /// Detach storage from its unit: `detach-storage data/0`.
     DetachStorage {
         /// Storage.
         #[arg(required = true)]
@@ -95,7 +95,7 @@ pub enum Command {
     },
 }
 
-/// Does it and gives the text to show.
+/// Executes the command and returns its output.
 pub fn run(model: &Model, command: Command) -> Result<String> {
     match command {
         Command::Deploy { charm, app, config, placement } => {

@@ -1,8 +1,8 @@
-//! What is wrong with a command, in one line that says what to type.
+//! Condenses a command-line error to one line that says what to type.
 
 use clap::error::{Error, ErrorKind};
 
-/// The line, with its end.
+/// Formats the error as one newline-terminated line.
 pub fn line(error: &Error) -> String {
     let text = error.to_string();
     let words = |part: &str| part.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -29,7 +29,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_one_line_that_says_what_to_type() {
+    fn a_usage_error_is_one_line_that_says_what_to_type() {
         for (words, parts) in [
             ("run etcd/0", ["<ACTION>", "type: run <UNIT> <ACTION>"]),
             ("statsu", ["'statsu'", "'status'"]),

@@ -1,22 +1,22 @@
-//! `config`: options shown, set and reset.
+//! The `config` command: shows, sets and resets options.
 
 use clap::Args;
 use model::{Error, Model, Result, Setting};
 
 use super::{APP, pairs};
 
-/// What `config` takes.
+/// Arguments of `config`.
 #[derive(Args)]
 pub struct Config {
-    /// The application, which may be left out; then nothing, a name, or `name=value`.
+    /// An optional application, then nothing (show all), an option name, or `name=value`.
     values: Vec<String>,
-    /// Options that get their defaults again: `--reset port,tls`.
+    /// Options to reset to their defaults: `--reset port,tls`.
     #[arg(long, value_delimiter = ',')]
     reset: Vec<String>,
 }
 
 impl Config {
-    /// Does it and gives the text to show.
+    /// Executes the command and returns its output.
     pub fn run(&self, model: &Model) -> Result<String> {
         let app = self.values.first().filter(|word| !word.contains('='));
         let values = &self.values[usize::from(app.is_some())..];

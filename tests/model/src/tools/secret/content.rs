@@ -1,14 +1,14 @@
-//! What a secret holds: keys, values, and how large they may be.
+//! Secret content: parsing and size limits.
 
 use crate::state::Bag;
 use crate::tools::args::Args;
 use crate::tools::{Job, Stop, usage};
 
-/// How much fits into a secret, and how its sizes are told.
+/// A Juju version's size limits for secrets.
 struct Room {
     value_bytes_max: usize,
     content_bytes_max: usize,
-    /// Base64 is what counts, not the text itself.
+    /// Whether the limits apply to the base64-encoded size.
     is_encoded: bool,
 }
 
@@ -67,7 +67,7 @@ fn of_file(job: &Job<'_>, name: &str, room: &Room) -> Result<String, Stop> {
 }
 
 impl Room {
-    /// The size of a value that fits.
+    /// Checks a value against the limit and returns its size.
     fn admit(&self, key: &str, value: &str, is_base64: bool) -> Result<usize, Stop> {
         let grows = self.is_encoded && !is_base64;
         let bytes = if grows { value.len().div_ceil(3) * 4 } else { value.len() };

@@ -1,4 +1,4 @@
-//! `secret-get`: which revision a unit reads, and which it follows from then on.
+//! `secret-get`: which revision a unit reads, and which it tracks afterwards.
 
 use serde_json::json;
 
@@ -28,7 +28,7 @@ pub(super) fn get(job: &mut Job<'_>) -> Outcome {
     }
 }
 
-/// The id, by URI or by label; what is left in `rest` is the key that is asked for.
+/// Resolves the secret ID from a URI or label. Leaves the requested key, if any, in `rest`.
 fn named(job: &Job<'_>, args: &Args, rest: &mut Vec<String>) -> Result<String, Stop> {
     let is_uri = |arg: &String| arg.starts_with("secret:") || find(job, &bare(arg)).is_some();
     if rest.first().is_some_and(is_uri) {
@@ -52,7 +52,7 @@ fn named(job: &Job<'_>, args: &Args, rest: &mut Vec<String>) -> Result<String, S
     }
 }
 
-/// What this hook has written: a new secret is read as it is, a new revision of an old one only
+/// Reads this hook's uncommitted content. A new secret is always visible; a new revision of an existing secret only
 /// with `--peek` or `--refresh`.
 fn uncommitted(job: &mut Job<'_>, id: &str, args: &Args) -> Option<Bag> {
     let written = job.context.pending.secrets.iter().rev().find_map(|change| match change {
@@ -72,8 +72,8 @@ fn uncommitted(job: &mut Job<'_>, id: &str, args: &Args) -> Option<Bag> {
     (args.is_set("peek") || args.is_set("refresh")).then_some(written)
 }
 
-/// A committed revision. The first read makes the unit follow the newest; an owner does not follow
-/// in versions that always give it the newest.
+/// Reads a committed revision. The first read makes the unit track the latest one. In older Juju versions, an owner
+/// always reads the latest revision and tracks none.
 fn committed(job: &mut Job<'_>, id: &str, args: &Args) -> Result<Bag, Stop> {
     let found = job.state.secrets.get(id).filter(|secret| can_read(job, secret));
     let Some(secret) = found else { return failed(format!("secret \"{id}\" not found")) };

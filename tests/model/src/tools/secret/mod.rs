@@ -83,7 +83,7 @@ pub(crate) fn run_removals(state: &mut State) {
     }
 }
 
-/// Who owns what a change is about.
+/// The owner of the secret that `change` affects.
 pub(crate) fn owner(state: &State, change: &SecretChange) -> String {
     let id = match change {
         SecretChange::Add(_, secret) => return secret.owner.clone(),
@@ -134,7 +134,7 @@ fn bare(uri: &str) -> String {
     rest.rsplit('/').next().unwrap_or(rest).to_owned()
 }
 
-/// A secret of this hook: committed, or added in it.
+/// Finds a secret that is committed or was added by this hook.
 fn find<'a>(job: &'a Job<'_>, id: &str) -> Option<&'a Secret> {
     let added = job.context.pending.secrets.iter().find_map(|change| match change {
         SecretChange::Add(own, secret) if own == id => Some(secret),

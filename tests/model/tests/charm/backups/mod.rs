@@ -1,4 +1,4 @@
-//! Backups and restores, and what their cases share.
+//! Backup and restore tests, and their shared helpers.
 
 pub mod restore;
 pub mod s3;
@@ -13,7 +13,7 @@ use crate::common::Etcd;
 
 /// Backups on request only.
 const NO_SCHEDULE: (&str, &str) = ("backup-full-every", "0");
-/// A schedule that a case can wait for.
+/// A schedule short enough for a test to wait for.
 const EVERY_SECOND: (&str, &str) = ("backup-incremental-every", "1s");
 
 /// A healthy application whose machines share `directory` for backups.
@@ -39,7 +39,7 @@ fn saved(etcd: &Etcd, revision: i64) -> Value {
     })
 }
 
-/// Waits until the application is healthy; every member has to have `value` at `key` then.
+/// Waits until the application is healthy, then asserts that every member has `value` at `key`.
 fn all_have(etcd: &Etcd, value: &str) {
     etcd.becomes_healthy();
     assert_eq!(

@@ -9,8 +9,8 @@ use super::{NO_SCHEDULE, all_have, create, with_directory};
 use crate::actions::{done, failed};
 use crate::common::{APP, Etcd, is_extended};
 
-/// Three units go back; then once more, from one of them, while the others are away. Those return as a
-/// majority of the replaced cluster.
+/// Restores three units. Then restores again on one unit while the other two are down. Those two come back with a
+/// quorum of the replaced cluster.
 pub fn three_units() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(71, 3, &directory, &[NO_SCHEDULE]);
@@ -39,8 +39,8 @@ pub fn three_units() {
     all_have(&etcd, "alone");
 }
 
-/// A new application on storage takes the data of one that is gone, and grows; what cannot be restored
-/// changes nothing.
+/// A new application with storage restores a removed application's backup, then scales up. A failed restore changes
+/// nothing.
 pub fn fresh_application() {
     let directory = tempfile::tempdir().unwrap();
     let (wanted, backup) = {
@@ -56,7 +56,7 @@ pub fn fresh_application() {
     let place = ("backup-directory", directory.path().to_str().unwrap());
     etcd.model.set_config(APP, &[place]).unwrap();
     etcd.model.drain().unwrap();
-    // Its own schedule must not push the other cluster's backups out.
+    // The new cluster's schedule must not prune the old cluster's backups.
     super::saved(&etcd, revision);
     for params in [json!({}), json!({ "backup-id": "x", "revision": 2 })] {
         assert!(refusal(params).starts_with("give one of"));
@@ -73,7 +73,7 @@ pub fn fresh_application() {
     all_have(&etcd, "saved");
 }
 
-/// Wherever the action dies, the next hook brings the data from before it back.
+/// Wherever the action is killed, the next hook brings back the data from before the restore.
 pub fn killed() {
     let directory = tempfile::tempdir().unwrap();
     let etcd = with_directory(74, 1, &directory, &[NO_SCHEDULE]);
@@ -100,7 +100,8 @@ pub fn killed() {
         etcd.settle("the unit is well", |etcd| etcd.what_is_wrong().is_none());
         assert_eq!(etcd.store().get("key").as_deref(), Some(value));
     };
-    // The directories are exchanged in the middle, and the restore is announced before the last quarter.
+    // The action swaps the directories about halfway through its tool calls, and announces the restore before the last
+    // quarter.
     let late = calls * 3 / 4;
     for place in (calls * 2 / 5..late).filter(|_| is_extended()) {
         die(place, FaultKind::KillHook);

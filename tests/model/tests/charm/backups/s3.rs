@@ -1,4 +1,4 @@
-//! Relation `s3-credentials`, with MinIO on loopback and the provider played between hooks.
+//! The `s3-credentials` relation, with MinIO on loopback and a provider that is simulated between hooks.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -14,7 +14,7 @@ use crate::common::{APP, Etcd};
 const UNIT: &str = "etcd/0";
 const KEYS: [(&str, &str); 2] = [("access-key", "charm-key"), ("secret-key", "charm/secret+key")];
 
-/// The server's executable; `Err` says how to get it.
+/// The MinIO executable. The error says how to install it.
 pub fn minio() -> Result<PathBuf, String> {
     let installed = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("s3/bin/minio");
     let program = std::env::var_os("QUORATE_TEST_MINIO").map_or(installed, PathBuf::from);
@@ -24,7 +24,7 @@ pub fn minio() -> Result<PathBuf, String> {
         .ok_or_else(|| "no MinIO: `cargo xtask test` installs it".into())
 }
 
-/// From the request for a bucket to the end of the relation.
+/// Covers the relation's lifecycle, from the bucket request to its removal.
 pub fn relation() {
     let etcd = Etcd::healthy(76, 1);
     let (port, root) = (Port::claim(), etcd.model.root(UNIT).unwrap());
@@ -64,7 +64,7 @@ pub fn relation() {
     etcd.becomes_healthy();
 }
 
-/// Runs MinIO as a service of the unit's machine, so that it ends with the model; returns its URL.
+/// Runs MinIO as a service on the unit's machine, so that it stops with the model, and returns its URL.
 fn serve(etcd: &Etcd, port: &Port) -> String {
     let root = etcd.model.root(UNIT).unwrap();
     let address =

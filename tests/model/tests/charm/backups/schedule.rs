@@ -1,4 +1,4 @@
-//! Scheduled backups, and what the status says of them.
+//! Scheduled backups and their status messages.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use crate::common::{APP, Etcdctl, unpacked};
 /// With characters that an environment file has to quote.
 const ROOT: &str = "root:a \"b\" $c:d";
 
-/// Certificates are demanded, and then authentication is enabled.
+/// Scheduled backups work with mandatory client certificates, and after authentication is enabled.
 pub fn with_tls_and_authentication() {
     let directory = tempfile::tempdir().unwrap();
     let config = [

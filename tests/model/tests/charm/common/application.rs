@@ -13,29 +13,27 @@ use super::{Store, tree};
 
 /// Name of the application.
 pub const APP: &str = "etcd";
-/// How long a cluster may take to become what it should be.
+/// Timeout for the cluster to reach the expected state.
 pub const SETTLE: Duration = Duration::from_secs(120);
 /// Lines of each service's log that a failed test shows.
 const LOG_LINES: usize = 25;
 /// Lines of the model's log that a failed test shows.
 const JOURNAL_LINES: usize = 80;
-/// Set to 1: no update-status comes to the help of a case that waits, as in Juju, where it would
-/// take five minutes.
+/// If this variable is 1, update-status does not run while a test waits. In real Juju it would take five minutes.
 const PATIENT: &str = "QUORATE_PATIENT";
-/// A number that is added to the seed of every case: the same life in another order.
+/// This variable's value is added to every test's seed, to run the same scenario in a different hook order.
 const ORDER: &str = "QUORATE_ORDER";
-/// What the application's bag has while clients are given time to hear of something (`tls-grace`),
-/// which nothing but update-status ends.
+/// Application databag keys that are set during a `tls-grace` period. Only update-status ends such a period.
 const CLIENTS_TIME: [&str; 3] = ["tls-told-since", "tls-new-since", "tls-unneeded-since"];
-/// Pause between two looks at a condition that no hook brings about.
+/// Poll interval for a condition that does not depend on hooks.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
-/// The charm, deployed as `etcd`. A panic while it lives shows status, journal and logs.
+/// The charm, deployed as `etcd`. If it is dropped during a panic, it prints the status, journal and logs.
 pub struct Etcd {
     /// The model it is deployed in.
     pub model: Model,
     is_patient: bool,
-    /// Set once something has happened that no hook tells.
+    /// Set after an event that triggers no hook, so that only update-status can detect it.
     needs_time: Cell<bool>,
 }
 
@@ -46,7 +44,7 @@ impl Etcd {
         Self::deployed_as(options, count, &[], &[])
     }
 
-    /// The same in a model of another kind, with config and storage.
+    /// Deploys the charm with custom model options, config and storage.
     pub fn deployed_as(
         options: Options,
         count: u32,
@@ -65,7 +63,7 @@ impl Etcd {
         etcd
     }
 
-    /// The application of a model in which it is deployed.
+    /// Wraps a model in which the charm is already deployed.
     pub fn of(model: Model) -> Self {
         Self { model, is_patient: is_patient(), needs_time: Cell::new(false) }
     }
@@ -77,8 +75,8 @@ impl Etcd {
         etcd
     }
 
-    /// Lets time pass until every unit is an active member, the store's members are the units,
-    /// and no hook is due. Panics after [`SETTLE`].
+    /// Runs hooks until every unit is active, the cluster's members match the units, and no hook is pending. Panics
+    /// after [`SETTLE`].
     pub fn becomes_healthy(&self) {
         self.settle("all units are active members of one cluster", |etcd| {
             etcd.what_is_wrong().is_none()
@@ -86,7 +84,7 @@ impl Etcd {
         self.hooks_never_failed();
     }
 
-    /// Lets time pass until the condition holds. Panics after [`SETTLE`].
+    /// Runs hooks until the condition holds. Panics after [`SETTLE`].
     pub fn settle(&self, what: &str, mut holds: impl FnMut(&Self) -> bool) {
         let mut looks = || {
             let is_so = holds(self);
@@ -102,8 +100,8 @@ impl Etcd {
         }
     }
 
-    /// To say after what no hook tells any unit: a death, a mount, a full store, and on Juju 4.0 a
-    /// removal. From now on update-status runs while a case waits, also with `QUORATE_PATIENT=1`.
+    /// Lets update-status run during later waits, even with `QUORATE_PATIENT=1`. Call this after an event that triggers
+    /// no hook: a crash, a mount, a full database, or a unit removal on Juju 4.0.
     pub fn only_time_tells(&self) {
         self.needs_time.set(true);
     }
@@ -113,8 +111,7 @@ impl Etcd {
         CLIENTS_TIME.iter().any(|key| bag.contains_key(*key))
     }
 
-    /// Looks until the condition gives a value, without letting any hook run. Panics after
-    /// [`SETTLE`].
+    /// Polls until the condition returns a value, without running any hook. Panics after [`SETTLE`].
     pub fn eventually<T>(&self, what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
         let until = Instant::now() + SETTLE;
         loop {
@@ -126,8 +123,8 @@ impl Etcd {
         }
     }
 
-    /// The first thing that keeps the application from being healthy: every unit active with the
-    /// right number of peers, one cluster id everywhere, members named exactly as the units.
+    /// Returns the first violated health condition. Healthy means: every unit is active with the right peer count, all
+    /// share one cluster ID, and the member names match the units.
     pub fn what_is_wrong(&self) -> Option<String> {
         let units = self.units();
         let status = self.model.status();
@@ -174,7 +171,7 @@ impl Etcd {
         }
     }
 
-    /// Panics when a hook has failed for another reason than that it had lost Juju's lease.
+    /// Panics if a hook failed for any reason other than losing Juju leadership.
     pub fn hooks_were_only_refused(&self) {
         let failed = |end: &End| matches!(end, End::Failed(_));
         if let Some(entry) = self.model.journal().iter().find(|entry| failed(&entry.end)) {
@@ -192,7 +189,7 @@ impl Etcd {
         self.model.leader(APP).expect("a live application has a Juju leader")
     }
 
-    /// The unit whose member leads the store.
+    /// The unit whose member is the raft leader.
     pub fn raft_leader(&self) -> String {
         self.eventually("one member is the raft leader", || {
             let leads =
@@ -201,13 +198,13 @@ impl Etcd {
         })
     }
 
-    /// What the unit's agent says on its admin socket; none when it does not answer.
+    /// The member's status from the unit's admin socket; `None` if it does not respond.
     pub fn agent(&self, unit: &str) -> Option<Value> {
         let (code, answer) = self.admin(unit, &["status"]);
         (code == Some(0)).then_some(answer)
     }
 
-    /// `quorate admin` at a unit: exit code and answer.
+    /// Runs `quorate admin` on a unit and returns the exit code and JSON output.
     pub fn admin(&self, unit: &str, words: &[&str]) -> (Option<i32>, Value) {
         let Ok(root) = self.model.root(unit) else { return (None, Value::Null) };
         let name = unit.replace('/', "-");
@@ -224,7 +221,7 @@ impl Etcd {
         (output.status.code(), serde_json::from_slice(&output.stdout).unwrap_or_default())
     }
 
-    /// The unit's data directory, without storage.
+    /// The unit's data directory when it has no Juju storage.
     pub fn data_dir(&self, unit: &str) -> PathBuf {
         let root = self.model.root(unit).expect("the unit has a machine");
         root.join("var/lib/quorate").join(unit.replace('/', "-"))
@@ -235,7 +232,7 @@ impl Etcd {
         self.model.databag("etcd:cluster", of)
     }
 
-    /// Names of the units but one.
+    /// Names of all units except `unit`.
     pub fn others(&self, unit: &str) -> Vec<String> {
         self.units().into_iter().filter(|other| other != unit).collect()
     }
@@ -250,7 +247,7 @@ impl Etcd {
         self.units().iter().map(|unit| self.client_url(unit)).collect()
     }
 
-    /// A client of some units.
+    /// A client that connects only to `units`.
     pub fn store_of(&self, units: &[String]) -> Store {
         Store::new(&units.iter().map(|unit| self.client_url(unit)).collect::<Vec<_>>())
     }

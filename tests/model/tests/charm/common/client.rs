@@ -1,4 +1,4 @@
-//! A client of the store: requests that go to the next member when one does not answer.
+//! A client that fails over to the next member when a request fails.
 
 use std::time::{Duration, Instant};
 
@@ -6,14 +6,14 @@ use quorate_tests::{Client, pb};
 use tokio::runtime::{Builder, Runtime};
 use tonic::Status;
 
-/// How long one try of a request may take.
+/// Timeout of one attempt.
 const TRY_MAX: Duration = Duration::from_secs(3);
-/// How long a request is tried again at other members.
+/// Total time for which a request is retried.
 const TRIES_MAX: Duration = Duration::from_secs(20);
-/// Between two tries.
+/// Delay between attempts.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// A client that goes to the next member when one does not answer.
+/// A client that fails over to the next member when a request fails.
 pub struct Store {
     runtime: Runtime,
     clients: Vec<Client>,
@@ -31,7 +31,7 @@ impl Store {
         Self { runtime, clients }
     }
 
-    /// Writes; gives the revision. Panics when no member takes it for 20 s.
+    /// Writes a key and returns the revision. Panics if no member accepts the write within 20 s.
     pub fn put(&self, key: &str, value: &str) -> i64 {
         let request = pb::PutRequest {
             key: key.as_bytes().to_vec().into(),
@@ -50,7 +50,7 @@ impl Store {
         self.any(&format!("get {key}"), |client| self.get_from(client, key))
     }
 
-    /// A linearizable read at every member: what each of them found.
+    /// Returns the result of a linearizable read on each member.
     pub fn get_everywhere(&self, key: &str) -> Vec<Option<String>> {
         let read = |client| retried(&format!("get {key}"), || self.get_from(client, key));
         self.clients.iter().map(read).collect()

@@ -1,4 +1,4 @@
-//! `etcdctl` as a client: with credentials as they are handed out, and writing all the time.
+//! `etcdctl` as a client that uses the charm's published credentials, and a continuous writer built on it.
 
 use std::fs;
 use std::path::Path;
@@ -12,24 +12,24 @@ use tempfile::TempDir;
 
 use super::Etcd;
 
-/// How long one write may take, tries included: an election on a busy machine and a half.
+/// Timeout of one write, including retries: 1.5 times an election on a busy machine.
 const WRITE_MAX: Duration = Duration::from_secs(12);
-/// Between two writes.
+/// Delay between writes.
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// A client with an address list and, for https, its files.
+/// A client with its endpoints and, for https, its TLS files.
 pub struct Etcdctl {
     endpoints: String,
     files: Option<TempDir>,
 }
 
 impl Etcdctl {
-    /// With files that are already there, moved into its care.
+    /// Creates a client that takes ownership of existing TLS files.
     pub fn new(endpoints: &str, files: Option<TempDir>) -> Self {
         Self { endpoints: endpoints.to_owned(), files }
     }
 
-    /// With the texts a related application finds in a unit's databag.
+    /// Creates a client from the endpoints and credentials in a unit's relation databag.
     pub fn of_relation(etcd: &Etcd, endpoint: &str, unit: &str) -> Self {
         let bag = etcd.model.databag(endpoint, unit);
         let text = |key: &str| bag.get(key).cloned().unwrap_or_default();
@@ -39,13 +39,13 @@ impl Etcdctl {
         Self::new(&text("connection_string"), files)
     }
 
-    /// The same client that shows no certificate.
+    /// A copy of this client without a client certificate.
     pub fn without_certificate(&self) -> Self {
         let ca = fs::read_to_string(self.files.as_ref().unwrap().path().join("ca.crt")).unwrap();
         Self::new(&self.endpoints, Some(with_files(&ca, "", "")))
     }
 
-    /// Runs it; its standard output, or what it says.
+    /// Runs etcdctl and returns its standard output or its error message.
     pub fn run(&self, words: &[&str]) -> Result<String, String> {
         let mut command = Command::new("etcdctl");
         command.env_clear().env("ETCDCTL_API", "3").env("PATH", std::env::var_os("PATH").unwrap());
@@ -77,7 +77,7 @@ impl Etcdctl {
     }
 }
 
-/// The files of a client from their texts; one that shows no certificate has none.
+/// Writes PEM texts to a client's TLS files. A client without a certificate gets only the CA file.
 pub fn with_files(ca: &str, certificate: &str, key: &str) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
@@ -103,7 +103,7 @@ pub fn unpacked(archive: &Path) -> TempDir {
     folder
 }
 
-/// A client that writes `load/<n>` one after another, as whatever it was told last.
+/// A client that writes `load/<n>` sequentially, using the most recently published endpoints and credentials.
 pub struct SteadyWrites {
     client: Arc<Mutex<Arc<Etcdctl>>>,
     must_end: Arc<AtomicBool>,
@@ -111,17 +111,17 @@ pub struct SteadyWrites {
     seen: Mutex<Told>,
 }
 
-/// What a databag told, to notice a change.
+/// A copy of the databag, kept to detect changes.
 type Told = std::collections::BTreeMap<String, String>;
 
-/// What came of it.
+/// The results of a continuous writer.
 #[derive(Debug, Default)]
 pub struct Written {
-    /// `load/0` up to this number are there.
+    /// The number of acknowledged writes, from `load/0` on.
     pub acknowledged: usize,
-    /// Writes that nobody took in time.
+    /// Writes that timed out.
     pub failures: Vec<String>,
-    /// The longest one.
+    /// The duration of the slowest write.
     pub slowest: Duration,
 }
 
@@ -135,7 +135,7 @@ impl SteadyWrites {
         Self { client, must_end, thread, seen: Mutex::default() }
     }
 
-    /// Does what a related application does in its hook: takes what is published now.
+    /// Switches to the currently published settings, as a related application's hook would.
     pub fn follow(&self, etcd: &Etcd) {
         let told = told(etcd);
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
@@ -145,10 +145,10 @@ impl SteadyWrites {
         }
     }
 
-    /// Stops; panics when a write failed. Gives what was written.
+    /// Stops the writer and returns its results. Panics if a write failed.
     pub fn end(mut self) -> Written {
         self.must_end.store(true, Ordering::Relaxed);
-        let thread = self.thread.take().expect("it ends once");
+        let thread = self.thread.take().expect("the writer is stopped only once");
         let written = thread.join().expect("the writer does not panic");
         assert!(written.failures.is_empty(), "writes failed: {:#?}", written.failures);
         assert!(written.acknowledged > 0, "nothing was written");

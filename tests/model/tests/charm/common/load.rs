@@ -1,4 +1,4 @@
-//! A client that writes while the cluster changes, and says what it noticed.
+//! A client that writes while the cluster changes, and reports errors and latency.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,13 +10,12 @@ use quorate_tests::{Answer, Client, pb};
 use tokio::runtime::{Builder, Runtime};
 use tonic::{Code, Status};
 
-/// How long one try may take: an election, and what a busy machine with two cores adds. One that
-/// takes longer without an election counts as a disturbance.
+/// Timeout of one attempt: an election, plus slack for a busy two-core machine. A timeout without an election counts as
+/// a disturbance.
 const TRY_MAX: Duration = Duration::from_secs(5);
-/// A write that is not acknowledged within this has failed, however often it was tried: two tries
-/// that were lost, and one more.
+/// A write that is not acknowledged within this time has failed. Allows for two timed-out attempts and a third.
 pub const WRITE_MAX: Duration = Duration::from_secs(15);
-/// Between two tries, and between two writes.
+/// Delay between attempts and between writes.
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// Writes `load/<n>` one after another until it is stopped.
@@ -26,33 +25,33 @@ pub struct Load {
     thread: Option<JoinHandle<Report>>,
 }
 
-/// What a load noticed.
+/// The results of a [`Load`].
 #[derive(Debug, Default)]
 pub struct Report {
     /// Writes that were acknowledged: `load/0` up to this number.
     pub acknowledged: usize,
     /// Tries that failed, each followed by an acknowledged one.
     pub disturbances: Vec<Disturbance>,
-    /// Writes that were never acknowledged, and errors no client can go on after.
+    /// Writes that were never acknowledged, and non-retryable errors.
     pub failures: Vec<String>,
     /// The longest a write took, tries included.
     pub slowest: Duration,
 }
 
-/// A try that failed.
+/// A failed write attempt.
 #[derive(Debug)]
 pub struct Disturbance {
-    /// The member that was asked.
+    /// The client URL of the member that was tried.
     pub url: String,
-    /// What it said.
+    /// The error message.
     pub error: String,
     /// True when the raft term had changed by the next acknowledged write.
     pub has_new_term: bool,
 }
 
 impl Report {
-    /// Panics when a write failed, or was disturbed without a change of the raft leader and by a
-    /// member that was there to stay.
+    /// Panics if a write failed, or if an attempt failed without a raft leader change on a member that is not in
+    /// `gone`.
     pub fn must_explain_all(&self, gone: &BTreeSet<String>) {
         assert!(self.failures.is_empty(), "writes failed: {:#?}", self.failures);
         let is_unexplained = |one: &&Disturbance| !one.has_new_term && !gone.contains(&one.url);
@@ -73,7 +72,7 @@ impl Load {
         Self { urls, must_end, thread }
     }
 
-    /// From now on, these are the members.
+    /// Replaces the list of endpoints.
     pub fn use_members(&self, urls: Vec<String>) {
         *self.urls.lock().unwrap_or_else(PoisonError::into_inner) = urls;
     }
@@ -81,7 +80,7 @@ impl Load {
     /// Stops writing.
     pub fn end(mut self) -> Report {
         self.must_end.store(true, Ordering::Relaxed);
-        let thread = self.thread.take().expect("a load ends once");
+        let thread = self.thread.take().expect("the writer is stopped only once");
         thread.join().expect("the writer does not panic")
     }
 }
@@ -148,7 +147,7 @@ impl Writer {
         }
     }
 
-    /// The term in the reply.
+    /// Tries one write. On success, the result is the raft term in the response.
     fn attempt(&mut self, number: usize) -> (String, Answer<u64>) {
         let (url, client) = self.client();
         let request = pb::PutRequest {
@@ -174,7 +173,7 @@ impl Writer {
     }
 }
 
-/// Errors after which etcd's clients go on: the member is away, has no leader, or was too slow.
+/// Whether etcd's clients retry this error: the member is unreachable, has no leader, or timed out.
 fn may_be_tried_again(error: &Status) -> bool {
     matches!(error.code(), Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled)
         || error.message().contains("transport error")

@@ -1,5 +1,5 @@
-//! What the charm's product suites share: the charm's tree, a model with the application `etcd` in
-//! it, a client of its members, and what a failed test shows.
+//! Helpers shared by the charm suites: the unpacked charm, a model with the application `etcd`, clients for its
+//! members, and diagnostics for failed tests.
 
 mod application;
 mod client;

@@ -1,5 +1,5 @@
-//! A provider of certificates, in either generation of interface `tls-certificates`: what such a
-//! charm's hooks do, done between the hooks of the units that ask.
+//! A simulated `tls-certificates` provider for both interface versions. It acts between the hooks of the requesting
+//! units.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,14 +15,14 @@ const NAME: &str = "ca";
 /// How long its certificates are valid.
 const DAYS: u32 = 30;
 
-/// Which generation it speaks.
+/// The interface version and behaviour of the provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Generation {
-    /// Reactive: it makes the keys.
+    /// Version 0 (reactive charms): the provider generates the keys.
     Zero,
-    /// It signs requests.
+    /// Version 1: the provider signs CSRs.
     One,
-    /// It signs requests with RSA keys only, and says why it does not sign others, as Vault's charm.
+    /// Like the Vault charm: signs only CSRs with RSA keys, and reports an error for others.
     Vault,
 }
 
@@ -31,9 +31,9 @@ pub struct Provider {
     generation: Generation,
     relation: u32,
     authority: RefCell<Authority>,
-    /// What was answered with the current authority, by request.
+    /// The responses issued by the current CA, by request.
     answered: RefCell<BTreeMap<String, String>>,
-    /// Why it signs nothing, if it does not.
+    /// If set, the error with which the provider rejects every request.
     refusal: RefCell<Option<String>>,
 }
 
@@ -47,7 +47,7 @@ impl Provider {
         Self { generation, relation, authority, answered, refusal }
     }
 
-    /// Answers what has been asked. To be called again and again, like hooks.
+    /// Responds to pending requests. Call it repeatedly, in place of the provider's hooks.
     pub fn answer(&self, etcd: &Etcd) {
         match self.generation {
             Generation::Zero => self.make(etcd),
@@ -55,25 +55,25 @@ impl Provider {
         }
     }
 
-    /// Replaces its authority: everything is issued anew, at once.
+    /// Replaces the CA, so that all certificates are reissued at once.
     pub fn replace_authority(&self) {
         *self.authority.borrow_mut() = authority();
         self.answered.borrow_mut().clear();
     }
 
-    /// From now on it says this to every request, or signs them again.
+    /// Rejects every later request with `why`, or resumes signing if it is `None`.
     pub fn refuse(&self, why: Option<&str>) {
         *self.refusal.borrow_mut() = why.map(str::to_owned);
     }
 
-    /// Why it does not sign a request, if so.
+    /// The reason for rejecting `request`, if any.
     fn refusal(&self, request: &str) -> Option<String> {
         let is_unfit = self.generation == Generation::Vault && !is_rsa(request);
         let other_key = || "role requires keys of type rsa".to_owned();
         self.refusal.borrow().clone().or_else(|| is_unfit.then(other_key))
     }
 
-    /// The certificate of its authority.
+    /// The CA certificate in PEM.
     pub fn authority_pem(&self) -> String {
         self.authority.borrow().cert_pem().to_owned()
     }
@@ -171,7 +171,7 @@ impl Provider {
     }
 }
 
-/// A request for a key of 2048 bits has some 900 characters, one for a key on P-256 some 500.
+/// A CSR for a 2048-bit RSA key has about 900 characters; one for a P-256 key about 500.
 fn is_rsa(request: &str) -> bool {
     request.len() > 800
 }

@@ -6,7 +6,7 @@ use libtest_mimic::{Arguments, Trial};
 
 use super::tree;
 
-/// A name, the reason why it cannot run here if there is one, and what it does.
+/// A test's name, its skip reason if any, and its body.
 type Case = (String, Option<String>, Box<dyn FnOnce() + Send>);
 
 /// Collects cases, then runs or lists them as the command line says.
@@ -16,17 +16,17 @@ pub struct Suite {
 }
 
 impl Suite {
-    /// No cases yet.
+    /// Creates an empty suite.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// One case; its panic is its failure.
+    /// Adds a test, which fails by panicking.
     pub fn case(&mut self, name: impl Into<String>, body: impl FnOnce() + Send + 'static) {
         self.trials.push((name.into(), tree().err(), Box::new(body)));
     }
 
-    /// One case that needs something more than the charm's tree; `Err` says what to type for it.
+    /// Adds a test with a prerequisite besides the charm. An `Err` skips the test and says how to provide it.
     pub fn case_with<T>(
         &mut self,
         name: impl Into<String>,
@@ -36,13 +36,13 @@ impl Suite {
         self.trials.push((name.into(), tree().err().or_else(|| need.err()), Box::new(body)));
     }
 
-    /// One case that takes long: it runs when `QUORATE_EXTENDED=1` asks for it.
+    /// Adds a slow test that runs only with `QUORATE_EXTENDED=1`.
     pub fn extended(&mut self, name: impl Into<String>, body: impl FnOnce() + Send + 'static) {
         let long = || (!is_extended()).then(|| "long: set QUORATE_EXTENDED=1".to_owned());
         self.trials.push((name.into(), tree().err().or_else(long), Box::new(body)));
     }
 
-    /// Says by name that something is left out, and why.
+    /// Lists a test as skipped, with the reason.
     pub fn skipped(&mut self, name: &str, reason: &str) {
         self.trials.push((name.to_owned(), Some(reason.to_owned()), Box::new(|| ())));
     }
@@ -51,7 +51,7 @@ impl Suite {
     pub fn main(self) -> ExitCode {
         let arguments = Arguments::from_args();
         std::panic::set_hook(Box::new(|panic| eprintln!("{panic}")));
-        // Runners list twice and then run each case by its exact name: say the reasons once.
+        // nextest lists the tests twice and then runs each by its exact name. Print the skip reasons only once.
         let speak = if arguments.list { !arguments.ignored } else { !arguments.exact };
         let trials = self.trials.into_iter().map(|(name, skip, body)| {
             if let Some(reason) = skip.as_ref().filter(|_| speak) {

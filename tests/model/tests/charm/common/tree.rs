@@ -1,14 +1,14 @@
-//! Where the unpacked charm is that the suites deploy.
+//! Locates the unpacked charm that the suites deploy.
 
 use std::env;
 use std::path::{Path, PathBuf};
 
-/// Names another unpacked charm.
+/// The variable that overrides the charm's location.
 const VARIABLE: &str = "QUORATE_TEST_CHARM";
-/// What makes the tree.
+/// The command that builds the unpacked charm.
 const COMMAND: &str = "cargo xtask charm --profile dev --unpacked target/charm/tests";
 
-/// The unpacked charm: `QUORATE_TEST_CHARM`, else `target/charm/tests`. `Err` says what to type.
+/// The unpacked charm: `QUORATE_TEST_CHARM`, else `target/charm/tests`. The error says how to build it.
 pub fn tree() -> Result<PathBuf, String> {
     let tree = env::var_os(VARIABLE).map_or_else(default_tree, PathBuf::from);
     if tree.join("metadata.yaml").is_file() && tree.join("bin/quorate").is_file() {

@@ -1,4 +1,4 @@
-//! What clients and operators get, and what becomes of those that have nothing.
+//! Client credentials for related applications and operators, and the handling of clients without a certificate.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -38,8 +38,8 @@ pub fn work() {
     assert_eq!(packaged(&etcd, "etcd/1", &members).get("key"), "value");
 }
 
-/// A client that reads one unit and then another finds the same, whoever is Juju leader: Calico restarts
-/// its pods when it does not.
+/// Asserts that every unit publishes the same credentials, whichever unit is Juju leader. Calico restarts its pods if
+/// they differ.
 fn same_from_every_unit(etcd: &Etcd) {
     let told = |unit: &str| {
         let bag = etcd.model.databag("etcd:db", unit);
@@ -58,7 +58,7 @@ fn same_from_every_unit(etcd: &Etcd) {
     }
 }
 
-/// With `client-cert-auth` whoever shows no certificate is refused; actions work as before.
+/// With `client-cert-auth`, a client without a certificate is rejected, and actions still work.
 pub fn demanded() {
     let etcd = deployed(82, 2, Version::V3_6);
     becomes_tls(&etcd);
@@ -95,7 +95,7 @@ pub fn demanded() {
     etcd.hooks_never_failed();
 }
 
-/// A client with what the collector of metrics is told, once that is TLS with or without a certificate.
+/// A client with the settings published to the metrics collector, once they use TLS and match `has_certificate`.
 fn collector(etcd: &Etcd, has_certificate: bool) -> Option<Etcdctl> {
     let bag = etcd.model.databag("etcd:cos-agent", "etcd/1");
     let config: Value = serde_json::from_str(bag.get("config")?).unwrap();
@@ -118,7 +118,7 @@ pub fn without_tls() {
     }
 }
 
-/// A client with what the action leaves on a unit.
+/// A client with the credentials that the action writes on a unit.
 fn packaged(etcd: &Etcd, unit: &str, members: &str) -> Etcdctl {
     let outcome = etcd.model.run_action(unit, "package-client-credentials", &Value::Null).unwrap();
     assert_eq!(outcome.status, "completed", "{}", outcome.message);

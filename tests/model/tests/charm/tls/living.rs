@@ -9,7 +9,7 @@ use super::{
 };
 use crate::common::{APP, Etcd, SteadyWrites};
 
-/// Turned on, and off again, while a client writes and follows what is published.
+/// TLS is enabled and disabled again while a client writes and follows the published settings.
 pub fn on_and_off() {
     let etcd = Etcd::deployed(65, 3);
     etcd.model.set_config(APP, &[GRACE]).unwrap();
@@ -39,7 +39,7 @@ pub fn on_and_off() {
     etcd.hooks_never_failed();
 }
 
-/// Juju 4.0 never stops to list units that are gone: nobody waits for a word of theirs.
+/// Juju 4.0 keeps listing removed units. The TLS rollout must not wait for their confirmation.
 pub fn after_removals() {
     let options =
         Options { seed: 67, is_parallel: true, juju: Version::V4_0, ..Options::default() };

@@ -1,4 +1,4 @@
-//! The cases, by what they are about, and what they look at.
+//! The TLS tests, by topic, and their shared helpers.
 
 pub mod credentials;
 pub mod living;
@@ -15,10 +15,10 @@ use model::{Options, Version};
 
 use crate::common::{APP, Etcd, Etcdctl};
 
-/// Time that clients get in these tests, in seconds.
+/// The grace period for clients in these tests, in seconds.
 const GRACE: (&str, &str) = ("tls-grace", "2");
 
-/// `juju deploy -n count` with TLS of its own, and a related client.
+/// `juju deploy -n count` with the application's own CA and a related client.
 fn deployed(seed: u64, count: u32, juju: Version) -> Etcd {
     let options = Options { seed, is_parallel: true, juju, ..Options::default() };
     let etcd = Etcd::deployed_as(options, count, &[("tls", "true"), GRACE], &[]);
@@ -31,7 +31,7 @@ fn relate_client(etcd: &Etcd) {
     etcd.model.relate("app:etcd", "etcd:db").unwrap();
 }
 
-/// Waits until the application is well and everything is by TLS alone.
+/// Waits until the application is healthy and uses only TLS.
 fn becomes_tls(etcd: &Etcd) {
     etcd.settle("all units are well and accept TLS only", is_all_tls);
     etcd.hooks_never_failed();
@@ -48,7 +48,7 @@ fn is_all_tls(etcd: &Etcd) -> bool {
         && etcd.what_is_wrong().is_none()
 }
 
-/// Waits until the application is well and there is nothing of TLS.
+/// Waits until the application is healthy and no TLS state remains.
 fn becomes_plain(etcd: &Etcd) {
     etcd.settle("all units are well and know nothing of TLS", |etcd| {
         let is_told = |unit: &String| {
@@ -70,7 +70,7 @@ fn tls_folder(etcd: &Etcd, unit: &str) -> std::path::PathBuf {
     etcd.model.root(unit).unwrap().join(format!("etc/quorate/{name}/tls"))
 }
 
-/// Where the units' members are, as they confirm it.
+/// The TLS rollout phase that each unit has confirmed.
 fn phases(etcd: &Etcd) -> Vec<String> {
     let phase = |unit: &String| etcd.peer_bag(unit).get("tls-phase").cloned().unwrap_or_default();
     etcd.units().iter().map(phase).collect()
@@ -81,7 +81,7 @@ fn client(etcd: &Etcd) -> Etcdctl {
     Etcdctl::of_relation(etcd, "etcd:db", &etcd.units()[0])
 }
 
-/// Authorities that the application trusts.
+/// The number of CA certificates that the application trusts.
 fn trusted(etcd: &Etcd) -> usize {
     let bag = etcd.peer_bag(APP);
     bag.get("tls-trust").map_or(0, |text| text.matches("BEGIN CERTIFICATE").count())
@@ -96,7 +96,7 @@ fn answers_plain(etcd: &Etcd, unit: &str, port: u16) -> bool {
     let request = "GET /version HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
     let mut answer = Vec::new();
     let asked = stream.write_all(request.as_bytes());
-    // What was read before a reset tells as much as an answer.
+    // Bytes read before a connection reset count as the response.
     drop(asked.and_then(|()| stream.read_to_end(&mut answer)));
     String::from_utf8_lossy(&answer).starts_with("HTTP/1.1 200")
 }

@@ -1,4 +1,4 @@
-//! The application's own authority.
+//! TLS with the application's own CA.
 
 use model::Version;
 use serde_json::json;
@@ -23,7 +23,7 @@ pub fn from_the_first_day() {
     client(&etcd).put("key", "value");
     assert_eq!(client(&etcd).get("key"), "value");
     for unit in etcd.units() {
-        // Followers hear of nobody but the leader, and ask the others with their own certificate.
+        // Followers get raft messages only from the leader, so they probe the other members with their own certificate.
         etcd.eventually(&format!("{unit} reaches all members"), || {
             let health = etcd.model.run_action(&unit, "health", &json!({})).unwrap();
             (health.results.get("members-reachable")? == "3").then_some(())
@@ -38,7 +38,7 @@ pub fn from_the_first_day() {
     }
 }
 
-/// Juju 2.9: the authority's key is in the peer databag, the units' keys on their machines.
+/// On Juju 2.9, the CA key is in the peer databag and each unit's key is on its machine.
 pub fn without_secrets() {
     let etcd = deployed(62, 2, Version::V2_9);
     becomes_tls(&etcd);
@@ -52,7 +52,7 @@ pub fn without_secrets() {
     assert_eq!(trusted(&etcd), 1, "the next leader goes on with the same authority");
 }
 
-/// Units come and go under TLS.
+/// Units are added and removed with TLS enabled.
 pub fn scale() {
     let etcd = deployed(63, 1, Version::V4_0);
     becomes_tls(&etcd);
@@ -64,8 +64,8 @@ pub fn scale() {
     assert_eq!(client(&etcd).get("key"), "value");
 }
 
-/// The authority is replaced while a client writes; the lease moves in the middle, and the machine
-/// of a Juju leader dies for good. Nobody is restarted.
+/// The CA is rotated while a client writes. Meanwhile Juju leadership moves, and a Juju leader's machine fails
+/// permanently. No member restarts.
 pub fn replaced() {
     let etcd = deployed(64, 3, Version::V3_6);
     becomes_tls(&etcd);

@@ -1,4 +1,4 @@
-//! Certificates of a related application, in both generations of the interface.
+//! Certificates from a related provider, with both interface versions.
 
 use model::{Options, Version};
 
@@ -20,14 +20,13 @@ fn becomes_tls_by(etcd: &Etcd, provider: &Provider) {
     etcd.hooks_never_failed();
 }
 
-/// True when the provider's authority, and no other, is trusted by all and told to clients.
+/// Whether all units trust only the provider's CA and publish it to clients.
 fn is_by(etcd: &Etcd, provider: &Provider) -> bool {
     let told = etcd.model.databag("etcd:db", &etcd.units()[0])["client_ca"].clone();
     trusted(etcd) == 1 && told.trim() == provider.authority_pem().trim()
 }
 
-/// Related to a running cluster, its authority replaced, and taken away again, while a client
-/// writes.
+/// While a client writes, a provider is related to a running cluster, rotates its CA, and is removed again.
 pub fn version_1() {
     let etcd = plain(71, 3, Version::V3_6);
     etcd.becomes_healthy();
@@ -61,8 +60,8 @@ pub fn version_1() {
     etcd.hooks_never_failed();
 }
 
-/// A provider takes over from the own authority, and later replaces its own: clients that were told
-/// the authorities before go on until they have had `tls-grace`.
+/// A provider replaces the application's own CA and later rotates its CA. Clients with the previously published CA
+/// certificates keep working for `tls-grace`.
 pub fn told_first() {
     let options = Options { seed: 75, is_parallel: true, ..Options::default() };
     let config = [("tls", "true"), ("tls-grace", "3600")];
@@ -94,7 +93,7 @@ pub fn told_first() {
     }
 }
 
-/// Vault's charm signs RSA keys only, and says what it does not sign.
+/// The Vault charm signs only RSA keys, and reports the requests that it rejects.
 pub fn vault() {
     let etcd = plain(76, 2, Version::V3_6);
     etcd.becomes_healthy();
@@ -116,7 +115,7 @@ pub fn vault() {
     assert_eq!(client(&etcd).get("key"), "value");
 }
 
-/// Related before the first hook, on Juju 2.9, to a provider that makes the keys.
+/// On Juju 2.9, a provider that generates the keys is related before the first hook.
 pub fn version_0() {
     let etcd = plain(72, 2, Version::V2_9);
     let provider = Provider::related(&etcd, Generation::Zero);
@@ -129,8 +128,7 @@ pub fn version_0() {
     assert_eq!(client(&etcd).get("key"), "value");
 }
 
-/// A provider is related to an application with its own authority, and taken away again: TLS stays
-/// on all the time.
+/// A provider is related to an application with its own CA, then removed. TLS stays on throughout.
 pub fn takes_over() {
     let etcd = super::deployed(73, 2, Version::V4_0);
     super::becomes_tls(&etcd);
@@ -148,8 +146,8 @@ pub fn takes_over() {
     assert_eq!(starts(&etcd), starts_before, "certificates change without a restart");
 }
 
-/// Nobody answers: a running cluster, which had TLS of its own once, goes on as it is and says what it
-/// waits for; without the relation all is as before.
+/// The provider never responds. A running cluster that once used its own CA keeps serving and reports what it is
+/// waiting for. Removing the relation restores the previous state.
 pub fn silent() {
     let etcd = super::deployed(74, 2, Version::V3_6);
     super::becomes_tls(&etcd);
@@ -183,7 +181,7 @@ pub fn leader_removed(juju: Version, tls: &str) {
     let config = [("tls", tls), ("client-cert-auth", "true"), ("tls-grace", "0")];
     let etcd = Etcd::deployed_as(options, 2, &config, &[]);
     let provider = Provider::related(&etcd, Generation::One);
-    // No client is related: the hooks of its relation could tell the unit first that it is dying.
+    // Relate no client: that relation's hooks could reveal first that the unit is dying.
     etcd.settle("TLS with the provider's certificates", |etcd| {
         provider.answer(etcd);
         let trust = etcd.peer_bag(APP).get("tls-trust").cloned().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The HTTP proxies of etcd and of Quorate (`--proxy on`) with nothing but what relation `proxy` gives.
+//! The HTTP proxies of etcd and Quorate (`--proxy on`), configured only from the `proxy` relation.
 
 use std::fs;
 use std::path::PathBuf;
@@ -13,18 +13,18 @@ use tempfile::TempDir;
 use super::{becomes_tls, client, deployed};
 use crate::common::{APP, Etcd, tree};
 
-/// The request for `key` in the JSON API, and how its value `value` stands in the answer: in base64.
+/// The JSON API request for `key`, and its value `value` as it appears in the response. Both are base64.
 const ASKED: &str = r#"{"key":"a2V5"}"#;
 const ANSWERED: &str = "dmFsdWU=";
 
-/// A real etcd that still has the proxy, or why there is none.
+/// A real etcd that still has proxy mode, or the reason why none is available.
 pub fn server() -> Result<Server, String> {
     let mut found = Server::references().into_iter();
     let why = "no etcd 3.4 or 3.5 on the PATH: install etcd-server, or set QUORATE_TEST_REFERENCE";
     found.find(|server| !server.at_least(3, 6)).ok_or_else(|| why.to_owned())
 }
 
-/// They find all members, serve, and find a new member by the ones they know.
+/// The proxies discover all members, serve requests, and discover a new member through the known ones.
 pub fn serves() {
     let etcd = deployed(84, 2, Version::V3_6);
     etcd.model.deploy_consumer("proxy", 1).unwrap();
@@ -57,7 +57,7 @@ struct Proxy {
 }
 
 impl Proxy {
-    /// Started as a related unit would, with the texts of one unit's databag.
+    /// Starts a proxy from one unit's databag, as a related unit would.
     fn start(etcd: &Etcd, unit: &str, program: PathBuf) -> Self {
         let bag = etcd.model.databag("etcd:proxy", unit);
         let (folder, port) = (tempfile::tempdir().unwrap(), Port::claim());
@@ -80,7 +80,7 @@ impl Proxy {
         Self { process, port, folder }
     }
 
-    /// Whether the key can be read through it.
+    /// Whether the key can be read through the proxy.
     fn serves(&self) -> bool {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let mut request =
@@ -91,7 +91,7 @@ impl Proxy {
         answer.is_some_and(|answer| answer["kvs"][0]["value"] == ANSWERED)
     }
 
-    /// How many members it passes requests on to.
+    /// The number of members that the proxy forwards to.
     fn members(&self) -> usize {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let page = WebRequest::get(&self.port.address(), "/v2/config/local/proxy");

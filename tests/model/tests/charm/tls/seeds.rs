@@ -1,5 +1,4 @@
-//! The life of an application under TLS in an order that a seed decides. The seeds take turns with
-//! Juju 2.9, 3.6 and 4.0.
+//! Randomised application lifecycles with TLS. Seeds cycle through Juju 2.9, 3.6 and 4.0.
 
 use model::{End, Entry, Options, Version};
 use serde_json::json;
@@ -7,14 +6,14 @@ use serde_json::json;
 use super::{GRACE, client, is_all_tls, relate_client, trusted};
 use crate::common::{APP, Etcd};
 
-/// Seeds of every run: one for each Juju. An extended run plays more.
+/// The number of seeds in a normal run: one per Juju version.
 pub const SEEDS: u64 = 3;
 /// Seeds of an extended run.
 pub const SEEDS_EXTENDED: u64 = 12;
 /// Hooks that run at most between two events.
 const HOOKS_BETWEEN_MAX: u64 = 15;
 
-/// What a person does, or what happens.
+/// An operator action or an external event.
 #[derive(Clone, Copy, Debug)]
 enum Event {
     TurnOn,
@@ -25,8 +24,8 @@ enum Event {
     RemoveOne,
 }
 
-/// Deploy 3, with or without TLS; then, in any order and from the first hook on, turn TLS on, add
-/// one, renew, replace the authority, move the lease, remove one.
+/// Deploys 3 units, with or without TLS. Then, in random order and from the first hook on: enables TLS, adds a unit,
+/// renews certificates, rotates the CA, moves Juju leadership and removes a unit.
 pub fn life(seed: u64) {
     let mut random = Random(seed);
     let juju = Version::of_seed(seed);
@@ -53,8 +52,7 @@ pub fn life(seed: u64) {
     hooks_failed_only_for_the_lease(&etcd);
 }
 
-/// Hooks run while the lease moves: one that was about to write as Juju leader fails, and is run
-/// again.
+/// Tolerates hooks that lost Juju leadership before their commit. Juju fails and retries those.
 fn hooks_failed_only_for_the_lease(etcd: &Etcd) {
     let has_lost = |entry: &Entry| {
         let text = format!("{entry} {}", entry.output);
@@ -69,7 +67,7 @@ fn hooks_failed_only_for_the_lease(etcd: &Etcd) {
 fn happens(etcd: &Etcd, event: Event, random: &mut Random) {
     let units = etcd.units();
     let one = &units[random.below(units.len() as u64) as usize];
-    // Actions of a unit that is not installed yet, or has no certificate, are refused: that is fine.
+    // The action may fail on a unit that is not installed yet or has no certificate.
     let renew = |unit: &str, authority: bool| {
         drop(etcd.model.run_action(unit, "renew-certificates", &json!({"authority": authority})));
     };
