@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_survives_the_peer_protocol() {
+    fn every_error_round_trips_through_the_peer_protocol() {
         for (index, error) in ALL.iter().enumerate() {
             assert_eq!(error.table_index(), Some(index as u16));
             assert_eq!(Error::from_table_index(index as u16).as_ref(), Some(error));
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_unique_so_that_clients_can_tell_them_apart() {
+    fn error_texts_are_unique() {
         let mut texts: Vec<&str> = ALL.iter().map(Error::text).collect();
         texts.sort_unstable();
         texts.dedup();

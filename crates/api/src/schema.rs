@@ -112,34 +112,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_have_both_spellings() {
+    fn fields_are_found_by_proto_and_json_name() {
         for name in ["range_end", "rangeEnd"] {
-            let (_, field) = ETCDSERVERPB_RANGEREQUEST.by_name(name).expect("etcd has it");
+            let (_, field) = ETCDSERVERPB_RANGEREQUEST.by_name(name).expect("the name is in etcd's schema");
             assert_eq!((field.number, field.name), (2, "range_end"));
             assert!(matches!(field.kind, Kind::Bytes) && !field.repeated && field.oneof.is_none());
         }
         // For a field such as `TTL`, the .proto name and the JSON name are equal.
-        let (_, field) = ETCDSERVERPB_LEASEGRANTREQUEST.by_name("TTL").expect("etcd has it");
+        let (_, field) = ETCDSERVERPB_LEASEGRANTREQUEST.by_name("TTL").expect("the name is in etcd's schema");
         assert_eq!(field.json_name, "TTL");
     }
 
     #[test]
     fn messages_may_contain_themselves() {
-        let (_, field) = ETCDSERVERPB_REQUESTOP.by_name("request_txn").expect("etcd has it");
+        let (_, field) = ETCDSERVERPB_REQUESTOP.by_name("request_txn").expect("the name is in etcd's schema");
         let Kind::Message(txn) = field.kind else { panic!("a message") };
         assert!(std::ptr::eq(txn, &ETCDSERVERPB_TXNREQUEST));
         assert_eq!(field.oneof, Some(0));
     }
 
     #[test]
-    fn calls_are_found_with_their_messages() {
-        let call = call("etcdserverpb.Lease", "LeaseRevoke").expect("etcd has it");
+    fn methods_resolve_to_their_request_and_response_messages() {
+        let call = call("etcdserverpb.Lease", "LeaseRevoke").expect("the name is in etcd's schema");
         assert_eq!(call.request.name, "etcdserverpb.LeaseRevokeRequest");
         assert_eq!(call.response.name, "etcdserverpb.LeaseRevokeResponse");
     }
 
     #[test]
-    fn enums_go_both_ways() {
+    fn enum_names_and_numbers_map_both_ways() {
         assert_eq!(ETCDSERVERPB_RANGEREQUEST_SORTORDER.number_of("DESCEND"), Some(2));
         assert_eq!(ETCDSERVERPB_RANGEREQUEST_SORTORDER.name_of(2), Some("DESCEND"));
         assert_eq!(ETCDSERVERPB_RANGEREQUEST_SORTORDER.name_of(7), None);

@@ -29,7 +29,7 @@ pub struct Version {
 impl Version {
     /// The etcd version that this release reports.
     pub fn own() -> Self {
-        Self::parse(ETCD_VERSION).expect("our own version is one")
+        Self::parse(ETCD_VERSION).expect("ETCD_VERSION is a valid version")
     }
 
     /// Parses `3.6.1`, optionally with a semver pre-release or build suffix, or the short form `3.6`.
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_is_etcds() {
+    fn version_page_matches_etcd() {
         let expected = r#"{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}"#;
         assert_eq!(version_page(Some(ETCD_CLUSTER_VERSION)), expected);
         assert!(version_page(None).contains(r#""etcdcluster":"not_decided""#));
@@ -89,10 +89,10 @@ mod tests {
     }
 
     #[test]
-    fn the_next_one_down_is_one_minor_version_below() {
+    fn previous_version_is_one_minor_version_lower() {
         let version = Version::parse("3.7.1").expect("a version");
         assert_eq!(version.below().map(Version::short).as_deref(), Some("3.6"));
         assert_eq!(Version::parse("4.0.0").and_then(Version::below), None);
-        assert!(Version::parse("3.10.0") > Version::parse("3.9.0"), "by number, not by letter");
+        assert!(Version::parse("3.10.0") > Version::parse("3.9.0"), "versions compare numerically, not as text");
     }
 }

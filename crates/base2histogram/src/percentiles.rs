@@ -69,7 +69,7 @@ mod tests {
     use crate::Histogram;
 
     #[test]
-    fn percentiles_are_ends_of_buckets() {
+    fn percentiles_are_bucket_upper_bounds() {
         let mut histogram = Histogram::<()>::new();
         histogram.record_n(5, 90);
         histogram.record_n(1000, 10);

@@ -1,7 +1,7 @@
-//! What a million rows cost: writing them behind, reading them back at start-up, streaming them; then
-//! what rows of each size cost and take on disk.
+//! Measures writing a million rows, loading them at start-up and streaming them as a snapshot, then the CPU time and
+//! disk space per row for each value size.
 //!
-//! `backend_bench [directory]`; build it in release and run it on the disk that is meant.
+//! Usage: `backend_bench [directory]`. Build in release mode and run on the disk to be measured.
 
 use std::error::Error;
 use std::path::Path;
@@ -16,15 +16,15 @@ const ROWS: i64 = 1_000_000;
 const BATCH_ROWS: i64 = 100;
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// From the smallest values that are common to the largest that are not rare.
+/// Value sizes in bytes, covering the common range.
 const SIZES: [usize; 10] = [100, 300, 500, 1_000, 1_500, 2_000, 4_000, 8_000, 20_000, 100_000];
-/// Bytes of values written of each size.
+/// Total bytes of values written for each size.
 const BYTES_OF_A_SIZE: usize = 64 << 20;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let directory = std::env::args().nth(1).unwrap_or_else(|| ".".to_owned());
     million(Path::new(&directory))?;
-    println!("value bytes | processor us/row | written bytes/row | on disk / records");
+    println!("value bytes | CPU us/row | written bytes/row | on disk / records");
     for value_bytes in SIZES {
         size(Path::new(&directory), value_bytes)?;
     }
@@ -42,7 +42,7 @@ fn million(directory: &Path) -> Result<(), Box<dyn Error>> {
     let (processor, written) = spent.since()?;
     println!("write {ROWS} rows: {took:?}, {} MB", backend.size_bytes() >> 20);
     println!(
-        "  {:.2} us of processor and {} bytes written per row",
+        "  {:.2} us of CPU time and {} bytes written per row",
         processor.as_secs_f64() * 1e6 / ROWS as f64,
         written / ROWS as u64
     );
@@ -93,7 +93,7 @@ fn write(backend: &Backend, rows: i64, value_bytes: usize) -> Result<(), Box<dyn
     Ok(())
 }
 
-/// What the process had used at one moment.
+/// The process's resource usage at one point in time.
 struct Spent {
     processor: Duration,
     written: u64,
@@ -105,11 +105,11 @@ impl Spent {
         let written = io.lines().find_map(|line| line.strip_prefix("write_bytes: "));
         Ok(Self {
             processor: Duration::try_from(clock_gettime(ClockId::ProcessCPUTime))?,
-            written: written.ok_or("the system does not count what is written")?.parse()?,
+            written: written.ok_or("the kernel does not report write_bytes for this process")?.parse()?,
         })
     }
 
-    /// Processor time and bytes handed to the disk since then.
+    /// Returns the CPU time and bytes written to disk since this sample.
     fn since(&self) -> Result<(Duration, u64), Box<dyn Error>> {
         let now = Self::now()?;
         Ok((now.processor - self.processor, now.written - self.written))

@@ -1,6 +1,6 @@
-//! What one durable batch costs: latency and CPU by batch size, against a bare write and sync.
+//! Measures the latency and CPU time of one durable batch by batch size, against a plain write and fsync.
 //!
-//! `log_bench [directory]`; build it in release and run it on the disk that is meant.
+//! Usage: `log_bench [directory]`. Build in release mode and run on the disk to be measured.
 
 use std::fs::File;
 use std::io;
@@ -27,7 +27,7 @@ fn main() -> io::Result<()> {
     Ok(())
 }
 
-/// One write and one sync of a file that was written before.
+/// Baseline: one write and one fsync of a preallocated file.
 fn bare(directory: &Path, batch: usize) -> io::Result<()> {
     let bytes = vec![1; PAYLOAD_BYTES * batch];
     let file = File::create(directory.join(format!("bare-{batch}")))?;

@@ -107,7 +107,7 @@ fn is_refused<T: PartialEq>(outcome: Result<T, BackendError>, sound: &[&T], flip
 }
 
 #[test]
-fn in_the_page_headers_of_a_stopped_member() {
+fn page_header_flips_in_a_stopped_member_are_detected_or_harmless() {
     let (original, continued) = (written(), written());
     write_more(&open(&continued));
     let (before, after) = (restarted(&original).unwrap(), restarted(&continued).unwrap());
@@ -143,7 +143,7 @@ fn cold_value(backend: &Backend, main: i64) -> Option<Vec<u8>> {
 }
 
 #[test]
-fn in_the_page_headers_of_a_running_member() {
+fn page_header_flips_in_a_running_member_are_detected_or_harmless() {
     let original = written();
     let sound = open(&original);
     let (snapshot, export) = (sample::snapshot(&sound).unwrap(), sample::export(&sound).unwrap());
@@ -176,7 +176,7 @@ fn in_the_page_headers_of_a_running_member() {
 /// SQLite drops a damaged frame and all after it. The state must then be that of an earlier commit, position
 /// included, from which the raft log replays.
 #[test]
-fn in_the_write_ahead_file_of_a_killed_member() {
+fn wal_flips_in_a_killed_member_never_yield_wrong_data() {
     let place = written();
     let mut commits = vec![restarted(&place).unwrap()];
     let backend = open(&place);
@@ -199,7 +199,7 @@ fn in_the_write_ahead_file_of_a_killed_member() {
 
 /// Damage in the very last write cannot be told from a write that a power cut tore, so that one entry may be cut.
 #[test]
-fn in_the_frames_of_the_raft_log() {
+fn raft_log_flips_never_yield_wrong_entries() {
     const ENTRIES: u64 = 60;
     let options = || LogOptions { segment_bytes: 4 << 10, ..LogOptions::new("/log") };
     let open = |fs: &Faulty| Log::open_in(Arc::new(fs.clone()), options());
@@ -246,7 +246,7 @@ fn in_the_frames_of_the_raft_log() {
 }
 
 #[test]
-fn in_the_identity_file() {
+fn identity_file_flips_are_detected() {
     let place = directory();
     let identity = DataDir::open(place.path()).unwrap().create_identity(7, MemberId(9)).unwrap();
     let path = place.path().join("member/identity");

@@ -20,7 +20,7 @@ fn open(directory: &Path) -> (Log, crate::LogState, Backend) {
 
 /// Writes until it is killed, printing each index when it is acknowledged.
 #[test]
-#[ignore = "the victim of the test below, which runs it"]
+#[ignore = "child process of the kill test below"]
 fn victim() {
     let directory = std::env::var(DIRECTORY).expect("set by the test below");
     let (log, _, backend) = open(Path::new(&directory));
@@ -43,7 +43,7 @@ fn victim() {
 }
 
 #[test]
-fn what_a_killed_process_acknowledged_is_in_the_log_or_the_database() {
+fn entries_acknowledged_before_a_kill_are_in_the_log_or_the_database() {
     for kill_after in ACKNOWLEDGED {
         let temporary = tempfile::tempdir().unwrap();
         let mut child = Command::new(std::env::current_exe().unwrap())

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn without_space_only_what_takes_space_is_refused() {
+    fn nospace_alarm_rejects_only_requests_that_use_space() {
         let mut alarms = Alarms::default();
         assert!(alarms.raise(alarm(7, AlarmType::Nospace)));
         assert!(!alarms.raise(alarm(7, AlarmType::Nospace)));
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_corrupt_cluster_answers_nothing_but_alarms() {
+    fn cluster_wide_corrupt_alarm_rejects_everything_but_alarm_requests() {
         let mut alarms = Alarms::default();
         alarms.raise(alarm(WHOLE_CLUSTER, AlarmType::Corrupt));
         assert_eq!(alarms.check_read(), Err(Error::Corrupt));
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_corrupt_member_that_is_named_does_not_stop_the_others() {
+    fn corrupt_alarm_for_one_member_does_not_stop_the_others() {
         let mut alarms = Alarms::default();
         alarms.raise(alarm(7, AlarmType::Corrupt));
         assert_eq!(alarms.check_read(), Ok(()));

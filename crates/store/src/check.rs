@@ -192,7 +192,7 @@ mod tests {
     const DUPLICATE: Result<(), Error> = Err(Error::DuplicateKey);
 
     #[test]
-    fn keys_changed_twice_are_refused_as_etcd_refuses_them() {
+    fn duplicate_keys_are_rejected_as_in_etcd() {
         assert_eq!(check(vec![put("a"), put("a")]), DUPLICATE);
         assert_eq!(check(vec![put("b"), delete("a", "c")]), DUPLICATE);
         assert_eq!(check(vec![delete("a", ""), put("a")]), DUPLICATE);
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_conflict_passes() {
+    fn non_conflicting_operations_pass() {
         assert_eq!(check(vec![delete("a", "c"), delete("b", "")]), Ok(()));
         assert_eq!(check(vec![put("a"), get("a"), delete("b", "")]), Ok(()));
         assert_eq!(check(vec![nested(vec![put("s")], vec![put("s")])]), Ok(()));
@@ -221,7 +221,7 @@ mod tests {
 
     /// Two gaps in etcd's check that clients may have come to rely on (observed on 3.4).
     #[test]
-    fn what_slips_through_in_etcd_slips_through_here() {
+    fn conflicts_that_etcd_accepts_are_accepted() {
         assert_eq!(check(vec![put("a"), delete("a", "\0")]), Ok(()));
         let put_then_delete =
             vec![nested(vec![put("s")], vec![]), nested(vec![delete("s", "")], vec![])];
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn nested_transactions_have_what_the_longest_list_leaves() {
+    fn nested_transactions_get_the_op_limit_minus_the_longest_list() {
         let txn = |compares: usize, inner: usize| TxnRequest {
             compare: vec![Compare { key: "k".into(), ..Default::default() }; compares],
             success: vec![nested(vec![get("k"); inner], vec![])],

@@ -159,7 +159,7 @@ pub enum CommandError {
     #[error("command kind {0} is unknown to this release; upgrade this member")]
     Kind(u8),
     /// The body does not parse.
-    #[error("command body does not parse: {0}")]
+    #[error("cannot parse command body: {0}")]
     Body(String),
 }
 
@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_survives_the_log() {
+    fn every_kind_round_trips() {
         let ops = [
             Op::Put(put()),
             Op::DeleteRange(DeleteRangeRequest { key: "k".into(), ..Default::default() }),
@@ -462,7 +462,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_behind_a_command_is_never_taken_from_what_is_cut_off() {
+    fn truncated_origin_is_rejected() {
         for origin in origins() {
             let command = Command::with_origin(ID, origin.clone(), Op::Put(PutRequest::default()));
             for length in HEADER_BYTES..command.encoded().len() {
@@ -474,7 +474,7 @@ mod tests {
 
     /// Log entries that predate authentication must still be applied, without a permission check.
     #[test]
-    fn a_command_without_an_origin_is_read_as_a_members() {
+    fn command_without_an_origin_is_read_as_a_member_command() {
         let with_origin = Command::new(ID, Op::Put(put()));
         let mut bytes = with_origin.encoded().to_vec();
         bytes.remove(HEADER_BYTES);
@@ -497,7 +497,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_newer_release_wrote_is_refused_not_guessed() {
+    fn commands_from_a_newer_release_are_rejected() {
         let mut bytes = Command::new(ID, Op::Put(put())).encoded().to_vec();
         bytes[0] = COMMAND_VERSION + 1;
         assert_eq!(

@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_costs_its_greater_branch() {
+    fn transaction_cost_is_that_of_its_larger_branch() {
         let nested = TxnRequest { failure: vec![put("abc")], ..Default::default() };
         let nested = RequestOp { request: Some(Request::RequestTxn(nested)) };
         let txn = TxnRequest {

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_lost_its_checkpoints_takes_none_until_a_reset() {
+    fn member_that_lost_its_checkpoints_accepts_none_until_a_reset() {
         let mut store = prepared();
         store.lease_checkpoints = LeaseCheckpoints::default();
         apply(&mut store, LeaseCheckpoint { prepared: vec![A.0], ..deadline(9) });

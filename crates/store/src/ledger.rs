@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_replaced_is_given_back_when_compaction_reaches_the_replacement() {
+    fn replaced_bytes_are_freed_when_compaction_reaches_the_replacement() {
         let mut ledger = Ledger::default();
         ledger.written(10);
         ledger.written(7);

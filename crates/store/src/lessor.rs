@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn leases_expire_in_order_and_are_named_again_until_removed() {
+    fn leases_expire_in_order_and_are_reported_until_removed() {
         let mut lessor = lessor();
         assert_eq!(lessor.expired(4_999, 10), []);
         assert_eq!(lessor.expired(20_000, 1), [A]);
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn renewal_gives_the_full_time_but_not_after_the_end() {
+    fn renewal_restores_the_full_ttl_unless_the_lease_has_expired() {
         let mut lessor = lessor();
         assert_eq!(lessor.renew(A, 4_000), Some(5));
         assert_eq!(lessor.expired(5_000, 10), []);
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_leader_gives_everything_its_full_time_and_more() {
+    fn new_leader_extends_every_lease_beyond_its_full_ttl() {
         let mut lessor = lessor();
         lessor.promote(100_000, [(A, 5)], 1_000);
         assert_eq!(lessor.remaining_ms(A, 100_000), Some(6_000));
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_granted_again_is_not_ended_by_its_predecessor() {
+    fn regranted_lease_id_ignores_the_old_deadline() {
         let mut lessor = lessor();
         lessor.removed(A);
         lessor.granted(A, 60, 1_000);

@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_a_limit_to_pins() {
+    fn number_of_pins_is_limited() {
         let pins = Arc::new(Pins::default());
         let held: Vec<_> = (0..PINS_MAX).map(|_| pins.pin(1).expect("room")).collect();
         assert!(pins.pin(1).is_none());

@@ -88,7 +88,7 @@ impl Record {
 
     /// The fields.
     pub fn view(&self) -> RecordView<'_> {
-        RecordView::parse(&self.0).expect("checked when the record was made")
+        RecordView::parse(&self.0).expect("validated when the record was created")
     }
 
     /// Decodes the record into a `KeyValue`, for responses that are built as structs.
@@ -235,7 +235,7 @@ mod tests {
         }
 
         #[test]
-        fn garbage_is_refused_or_read_but_never_panics(
+        fn parsing_garbage_never_panics(
             bytes in proptest::collection::vec(any::<u8>(), 0..60),
         ) {
             let _ = Record::from_encoded(&bytes);

@@ -190,7 +190,7 @@ impl Store {
             made = Some((new.record.clone(), new.lease, new.revision, new.version == 0));
             new
         });
-        let (record, lease, revision, deleted) = made.expect("the index asks for a version once");
+        let (record, lease, revision, deleted) = made.expect("the index requests the new version exactly once");
         let before = replaced.as_ref().map_or(LeaseId::NONE, |replaced| replaced.lease);
         self.leases.move_key(key, before, lease);
         self.count(&record, revision.main, deleted, replaced.as_ref());

@@ -92,7 +92,7 @@ impl Store {
         path: &mut std::slice::Iter<'_, bool>,
         check: &dyn Fn(&Self, &Request) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let holds = *path.next().expect("one step per transaction on the way");
+        let holds = *path.next().expect("the path has one step per nested transaction");
         for op in branch(request, holds) {
             match &op.request {
                 Some(Request::RequestTxn(nested)) => self.check_branch(nested, path, check)?,
@@ -139,7 +139,7 @@ fn execute(
     path: &mut std::slice::Iter<'_, bool>,
     collector: &mut Collector,
 ) -> Result<TxnResponse, HistoryError> {
-    let succeeded = *path.next().expect("one step per transaction on the way");
+    let succeeded = *path.next().expect("the path has one step per nested transaction");
     let ops = branch(request, succeeded);
     let mut responses = Vec::with_capacity(ops.len());
     for op in ops {

@@ -137,20 +137,20 @@ mod tests {
     }
 
     #[test]
-    fn it_is_let_in_where_its_authority_is_believed() {
+    fn client_is_accepted_by_a_server_that_trusts_its_ca() {
         let (site, other) = (Site::new(), Site::new());
         assert_eq!(echo(&site.client(), site.server(), "127.0.0.1").unwrap(), b"ping");
         assert!(echo(&other.client(), site.server(), "127.0.0.1").is_err());
     }
 
     #[test]
-    fn it_talks_to_nobody_else_than_it_wants_to() {
+    fn client_rejects_an_unexpected_server() {
         let site = Site::new();
         assert!(echo(&site.client(), site.server(), "127.0.0.2").is_err());
     }
 
     #[test]
-    fn what_is_no_certificate_is_refused() {
+    fn invalid_certificate_is_rejected() {
         let site = Site::new();
         let (chain, key) = site.pair(Usage::Client);
         let trust = site.authority.cert_pem();

@@ -115,7 +115,7 @@ impl FromStr for CipherSuite {
         let what =
             if OUTDATED.contains(&text) { "is outdated and not supported" } else { "is unknown" };
         let names: Vec<_> = Self::names().collect();
-        let why = format!("cipher suite {text:?} {what}: use some of {}", names.join(", "));
+        let why = format!("cipher suite {text:?} {what}: choose from {}", names.join(", "));
         Err(Error::Options(why))
     }
 }
@@ -123,7 +123,7 @@ impl FromStr for CipherSuite {
 impl fmt::Display for CipherSuite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let found = SPOKEN.iter().find(|(_, suite)| *suite == self.0);
-        f.write_str(found.expect("only made from this table").0)
+        f.write_str(found.expect("every CipherSuite comes from this table").0)
     }
 }
 
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_name_leads_to_a_suite_that_the_provider_speaks_and_back() {
+    fn every_name_maps_to_a_supported_suite_and_back() {
         for name in CipherSuite::names() {
             let suite: CipherSuite = name.parse().unwrap();
             assert_eq!(suite.to_string(), name);
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn an_earlier_name_of_go_is_the_same_suite() {
+    fn legacy_go_name_maps_to_the_same_suite() {
         let earlier: CipherSuite = "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305".parse().unwrap();
         assert_eq!(earlier, "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256".parse().unwrap());
     }
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outdated_suite_is_refused_with_those_to_use() {
+    fn outdated_suite_is_rejected_with_alternatives() {
         let text = "TLS_RSA_WITH_AES_128_CBC_SHA".parse::<CipherSuite>().unwrap_err().to_string();
         assert!(text.contains("\"TLS_RSA_WITH_AES_128_CBC_SHA\" is outdated"), "{text}");
         assert!(text.contains("TLS_AES_128_GCM_SHA256, "), "{text}");

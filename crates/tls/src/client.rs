@@ -125,7 +125,7 @@ fn load(files: &ClientFiles, policy: &Policy) -> Result<Loaded, Error> {
     let expiry = Expiry { leaf: identity.as_ref().map(|identity| identity.not_after), ca };
     let builder = ClientConfig::builder_with_provider(policy.provider())
         .with_protocol_versions(&policy.versions())
-        .map_err(|error| Error::Options(format!("TLS versions and cipher suites: {error}")))?
+        .map_err(|error| Error::Options(format!("invalid combination of TLS versions and cipher suites: {error}")))?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
     let mut config = match identity {

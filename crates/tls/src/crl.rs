@@ -41,9 +41,9 @@ impl Revoked {
 
 fn serials(list: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     let (rest, list) = CertificateRevocationList::from_der(list)
-        .map_err(|error| format!("the revocation list cannot be read: {error}"))?;
+        .map_err(|error| format!("cannot parse the CRL: {error}"))?;
     if !rest.is_empty() {
-        return Err("more follows the revocation list: write each as a PEM block".to_owned());
+        return Err("trailing data after the CRL: write each CRL as a separate PEM block".to_owned());
     }
     Ok(list.iter_revoked_certificates().map(|gone| number(gone.raw_serial())).collect())
 }

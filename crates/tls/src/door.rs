@@ -73,7 +73,7 @@ pub enum Refused {
     #[error(transparent)]
     Handshake(#[from] HandshakeError),
     /// The connection was closed or failed before the client sent any data.
-    #[error("the connection ended before it said anything: {0}")]
+    #[error("the connection closed before any data was received: {0}")]
     Ended(#[from] io::Error),
 }
 
@@ -116,7 +116,7 @@ impl Door {
             match (&self.tls, why) {
                 (None, _)
                 | (_, Refused::Ended(_) | Refused::Handshake(HandshakeError::Lost(_))) => {
-                    tracing::debug!(?ends, %why, "a connection ended before it began");
+                    tracing::debug!(?ends, %why, "connection closed before any data was received");
                 }
                 (Some(server), _) => server.refusals().tell(ends, why),
             }

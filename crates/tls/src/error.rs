@@ -42,7 +42,7 @@ pub enum HandshakeError {
         subject: Option<String>,
     },
     /// The peer rejected the handshake, for the given reason.
-    #[error("refused by the other side: {0}")]
+    #[error("TLS handshake rejected by the peer: {0}")]
     Refused(String),
     /// The peer did not send TLS, or shares no TLS version or cipher suite with this side.
     #[error("TLS handshake failed: {0}")]

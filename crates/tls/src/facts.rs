@@ -37,9 +37,9 @@ pub(crate) struct Facts {
 impl Facts {
     pub(crate) fn read(der: &[u8]) -> Result<Self, String> {
         let (rest, certificate) = X509Certificate::from_der(der)
-            .map_err(|error| format!("the certificate cannot be read: {error}"))?;
+            .map_err(|error| format!("cannot parse the certificate: {error}"))?;
         if !rest.is_empty() {
-            return Err("more follows the certificate: write each as a PEM block".to_owned());
+            return Err("trailing data after the certificate: write each certificate as a separate PEM block".to_owned());
         }
         let (dns_names, ip_addresses) = names(&certificate)?;
         let (for_servers, for_clients) = purposes(&certificate)?;
@@ -97,7 +97,7 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
 }
 
 fn names(certificate: &X509Certificate<'_>) -> Result<(Vec<String>, Vec<IpAddr>), String> {
-    let damaged = |error| format!("its alternative names cannot be read: {error}");
+    let damaged = |error| format!("cannot parse the certificate's SANs: {error}");
     let mut dns_names = Vec::new();
     let mut ip_addresses = Vec::new();
     let Some(names) = certificate.subject_alternative_name().map_err(damaged)? else {
@@ -122,7 +122,7 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
 
 /// Returns whether the certificate may issue others, and its path length constraint, by Go's rules.
 fn issuing(certificate: &X509Certificate<'_>) -> Result<(bool, Option<usize>), String> {
-    let damaged = |error| format!("its basic constraints or key usage cannot be read: {error}");
+    let damaged = |error| format!("cannot parse the certificate's basic constraints or key usage: {error}");
     let constraints = certificate.basic_constraints().map_err(damaged)?;
     let is_ca = match &constraints {
         Some(constraints) => constraints.value.ca,
@@ -137,7 +137,7 @@ fn issuing(certificate: &X509Certificate<'_>) -> Result<(bool, Option<usize>), S
 
 /// Returns whether the extended key usage allows (server, client) use. Without the extension, both are allowed.
 fn purposes(certificate: &X509Certificate<'_>) -> Result<(bool, bool), String> {
-    let damaged = |error| format!("its extended key usage cannot be read: {error}");
+    let damaged = |error| format!("cannot parse the certificate's extended key usage: {error}");
     match certificate.extended_key_usage().map_err(damaged)? {
         None => Ok((true, true)),
         Some(usage) => {

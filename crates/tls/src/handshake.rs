@@ -44,7 +44,7 @@ fn reason(error: &io::Error) -> HandshakeError {
             HandshakeError::Certificate { why: words(why), subject: REFUSED.with(Cell::take) }
         }
         Some(TlsError::NoCertificatesPresented) => {
-            HandshakeError::Certificate { why: "none was shown".to_owned(), subject: None }
+            HandshakeError::Certificate { why: "no certificate was presented".to_owned(), subject: None }
         }
         Some(TlsError::AlertReceived(alert)) => HandshakeError::Refused(alert_words(*alert)),
         Some(other) => HandshakeError::Protocol(other.to_string()),
@@ -56,15 +56,15 @@ fn reason(error: &io::Error) -> HandshakeError {
 fn alert_words(alert: AlertDescription) -> String {
     use AlertDescription as A;
     match alert {
-        A::CertificateRequired => "it requires a certificate".to_owned(),
-        A::UnknownCA => "it does not trust the authority of our certificate".to_owned(),
+        A::CertificateRequired => "the peer requires a client certificate".to_owned(),
+        A::UnknownCA => "the peer does not trust the CA of our certificate".to_owned(),
         A::CertificateExpired => "our certificate has expired".to_owned(),
         A::CertificateRevoked => "our certificate is revoked".to_owned(),
         A::BadCertificate | A::CertificateUnknown | A::UnsupportedCertificate => {
-            "it does not accept our certificate".to_owned()
+            "the peer does not accept our certificate".to_owned()
         }
-        A::ProtocolVersion => "no TLS version is common".to_owned(),
-        A::NoApplicationProtocol => "no application protocol is common".to_owned(),
+        A::ProtocolVersion => "no TLS version in common".to_owned(),
+        A::NoApplicationProtocol => "no application protocol (ALPN) in common".to_owned(),
         other => format!("alert {other:?}"),
     }
 }

@@ -30,7 +30,7 @@ impl Identity {
         let in_key = |why| at(key, why);
         let chain = certificates(&contents.read(cert, FILE_BYTES_MAX)?).map_err(in_cert)?;
         let secret = private_key(&contents.read(key, FILE_BYTES_MAX)?).map_err(in_key)?;
-        let leaf = chain.first().expect("a list of certificates has one");
+        let leaf = chain.first().expect("the certificate chain is not empty");
         let facts = Facts::read(leaf).map_err(in_cert)?;
         let signer = provider()
             .key_provider
@@ -42,12 +42,12 @@ impl Identity {
             let (shown, secret) = (cert.display(), key.display());
             return Err(match chain.iter().position(|der| has_key(der)) {
                 Some(index) => in_cert(format!(
-                    "certificate {} of the file is the one for {secret}: write it first, then the one \
-                     that issued it, and so on towards the authority",
+                    "certificate {} in the file matches the key {secret}: put that certificate first, \
+                     followed by its issuers up to the CA",
                     index + 1
                 )),
                 None => {
-                    in_key(format!("the key does not belong to {shown}: give both of one pair"))
+                    in_key(format!("the key does not match the certificate {shown}: use a matching certificate and key"))
                 }
             });
         }

@@ -15,7 +15,7 @@ pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, 
     const WHAT: &str = "certificate";
     if let Some(der) = binary(text) {
         let why =
-            |why| format!("{why}; if it is no DER, write it as PEM (openssl x509, or pkcs12)");
+            |why| format!("{why}; if the file is not DER, convert it to PEM (openssl x509, or pkcs12)");
         return Facts::read(der).map(|_| vec![der.to_vec().into()]).map_err(why);
     }
     let is_certificate = |block: &Block| {
@@ -40,7 +40,7 @@ pub(crate) fn revocation_lists<T>(
     text: &[u8],
     read: impl Fn(&[u8]) -> Result<T, String>,
 ) -> Result<Vec<T>, String> {
-    const WHAT: &str = "revocation list";
+    const WHAT: &str = "CRL";
     if let Some(der) = binary(text) {
         return Ok(vec![read(der)?]);
     }
@@ -55,7 +55,7 @@ pub(crate) fn private_key(text: &[u8]) -> Result<PrivateKeyDer<'static>, String>
     if let Some(der) = binary(text) {
         let key = PrivateKeyDer::try_from(der.to_vec());
         return key.map_err(|_| {
-            "binary, and no private key in DER: write it as PEM (openssl pkey, or pkcs12)"
+            "the file is binary but not a DER private key: convert it to PEM (openssl pkey, or pkcs12)"
                 .to_owned()
         });
     }
@@ -69,8 +69,8 @@ pub(crate) fn private_key(text: &[u8]) -> Result<PrivateKeyDer<'static>, String>
         "RSA PRIVATE KEY" => Ok(PrivateKeyDer::Pkcs1(der.into())),
         "EC PRIVATE KEY" => Ok(PrivateKeyDer::Sec1(der.into())),
         _ => Err(format!(
-            "line {line}: {label} is a form that is not read here: write it as PKCS#8 (openssl pkey, \
-             or ssh-keygen -p -m PKCS8)"
+            "line {line}: the {label} format is not supported: convert the key to PKCS#8 (openssl pkey, or \
+             ssh-keygen -p -m PKCS8)"
         )),
     }
 }
@@ -86,12 +86,12 @@ pub(crate) fn signing_request(
     let found = choose(blocks(text, WHAT)?, WHAT, "CERTIFICATE REQUEST", is_request, |_| false)?;
     match <[Block; 1]>::try_from(found) {
         Ok([block]) => Ok(block.der.into()),
-        Err(found) => Err(at(&found[1], "a second signing request: give one at a time")),
+        Err(found) => Err(at(&found[1], "more than one signing request: submit one at a time")),
     }
 }
 
 fn encrypted() -> String {
-    "the key is encrypted: write it without a passphrase (openssl pkey)".to_owned()
+    "the key is encrypted: remove its passphrase (openssl pkey)".to_owned()
 }
 
 /// The whole file, when it is not text but starts as DER does.
@@ -102,11 +102,11 @@ fn binary(file: &[u8]) -> Option<&[u8]> {
 /// Parses the PEM blocks of a text that must have at least one. The errors tell an empty file from a non-PEM file.
 fn blocks(text: &[u8], what: &str) -> Result<Vec<Block>, String> {
     if text.iter().all(u8::is_ascii_whitespace) {
-        return Err(format!("the file is empty: write a {what} into it"));
+        return Err(format!("the file is empty: expected a {what}"));
     }
     let blocks = pem::blocks(text)?;
     if blocks.is_empty() {
-        return Err(format!("not PEM: the {what} must stand between BEGIN and END lines"));
+        return Err(format!("not PEM: the {what} must be between BEGIN and END lines"));
     }
     Ok(blocks)
 }
@@ -125,13 +125,13 @@ fn choose(
     if let Some(other) = misplaced.or(others.first()).filter(|_| wanted.is_empty()) {
         let Block { label: found, line, .. } = other;
         return Err(format!(
-            "no {what} inside: it needs a BEGIN {label} block, and line {line} begins {found}{}",
+            "no {what} found: the file needs a BEGIN {label} block, but line {line} begins {found}{}",
             remedy(other)
         ));
     }
     match misplaced {
         Some(other) => {
-            let why = format!("{} does not count among {what}s: take it out", other.label);
+            let why = format!("unexpected {} block in a file of {what}s: remove it", other.label);
             Err(at(other, &(why + remedy(other))))
         }
         None => Ok(wanted),
@@ -145,9 +145,9 @@ fn at(block: &Block, why: &str) -> String {
 /// A hint for the error about a misplaced block, such as how to convert it to a plain certificate.
 fn remedy(block: &Block) -> &'static str {
     match &*block.label {
-        "TRUSTED CERTIFICATE" => ", or write it as a plain one (openssl x509 -in FILE)",
-        "PKCS7" | "CMS" => ", or write its certificates (openssl pkcs7 -print_certs -in FILE)",
-        "X509 CRL" => "; lists of revoked certificates have a file of their own",
+        "TRUSTED CERTIFICATE" => ", or convert it to a plain certificate (openssl x509 -in FILE)",
+        "PKCS7" | "CMS" => ", or extract its certificates (openssl pkcs7 -print_certs -in FILE)",
+        "X509 CRL" => "; CRLs belong in a separate file",
         _ => "",
     }
 }

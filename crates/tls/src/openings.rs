@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn who_says_nothing_gives_way_after_a_second() {
+    async fn silent_connection_is_evicted_after_a_second() {
         let openings = Openings::new(2);
         let silent = [openings.enter().await, openings.enter().await];
         let started = Instant::now();
@@ -127,12 +127,12 @@ mod tests {
         let [oldest, younger] = silent;
         assert_eq!(oldest.wait_for(pending::<()>()).await, None);
         let stays = tokio::time::timeout(GRACE / 2, younger.wait_for(pending::<()>())).await;
-        assert!(stays.is_err(), "the younger one goes on");
+        assert!(stays.is_err(), "the newer connection keeps its slot");
         assert_eq!(third.wait_for(ready(3)).await, Some(3));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_place_that_is_left_is_taken_at_once() {
+    async fn released_slot_is_reused_immediately() {
         let openings = Openings::new(1);
         let first = openings.enter().await;
         let started = Instant::now();

@@ -118,21 +118,21 @@ impl Policy {
         let refuse = |why: String| Err(Error::Options(why));
         if let Some(max) = self.max.filter(|max| *max < self.min) {
             let min = self.min;
-            return refuse(format!("oldest TLS version {min} is newer than the newest, {max}"));
+            return refuse(format!("minimum TLS version {min} is higher than the maximum, {max}"));
         }
         if self.min == Version::Tls13 && !self.cipher_suites.is_empty() {
-            return refuse("cipher suites cannot be chosen when only TLS1.3 is spoken".to_owned());
+            return refuse("cipher suites cannot be configured when only TLS1.3 is enabled".to_owned());
         }
         let newest = self.max.unwrap_or(Version::Tls13);
         if newest == Version::Tls12 && self.provider().cipher_suites.is_empty() {
-            return refuse("none of the cipher suites is for TLS1.2, the only version".to_owned());
+            return refuse("none of the cipher suites is for TLS1.2, the only enabled version".to_owned());
         }
         if !self.allowed_cn.is_empty() && !self.allowed_hostnames.is_empty() {
             return refuse("allow either common names or host names, not both".to_owned());
         }
         if self.handshake_timeout.is_zero() {
             return refuse(
-                "the time limit for handshakes is zero: give it some seconds".to_owned(),
+                "the TLS handshake timeout is zero: set it to a few seconds".to_owned(),
             );
         }
         Ok(())
@@ -181,17 +181,17 @@ mod tests {
     }
 
     #[test]
-    fn the_usual_policy_fits_together() {
+    fn default_policy_is_valid() {
         Policy::default().check().unwrap();
     }
 
     #[test]
-    fn contradictions_are_refused_in_words() {
+    fn contradictory_options_are_rejected_with_a_reason() {
         let usual = Policy::default;
         let upside_down = Policy { min: Version::Tls13, max: Some(Version::Tls12), ..usual() };
         assert_eq!(
             refused(&upside_down),
-            "oldest TLS version TLS1.3 is newer than the newest, TLS1.2"
+            "minimum TLS version TLS1.3 is higher than the maximum, TLS1.2"
         );
         let suite = vec!["TLS_AES_128_GCM_SHA256".parse().unwrap()];
         let only_13 = Policy { min: Version::Tls13, cipher_suites: suite.clone(), ..usual() };
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn suites_of_tls12_leave_those_of_tls13_as_they_are() {
+    fn tls12_suites_do_not_restrict_tls13() {
         let one = vec!["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256".parse().unwrap()];
         let policy = Policy { cipher_suites: one, ..Policy::default() };
         let suites = policy.provider().cipher_suites.clone();

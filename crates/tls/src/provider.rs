@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_certificate_is_told_from_a_connection_by_its_cause() {
+    fn certificate_errors_are_distinguished_from_connection_errors() {
         let refused = Error::InvalidCertificate(CertificateError::Expired);
         assert!(is_certificate_error(&refused));
         assert!(is_certificate_error(&io::Error::other(refused.clone())));

@@ -52,14 +52,14 @@ impl Refusals {
         let refusal = Refusal { from: from.map(|from| from.ip()), why: why.clone(), subject };
         if self.is_told(refusal, Instant::now()) {
             let (from, at) = (from.map(field::display), at.map(field::display));
-            tracing::warn!(from, at, why, subject = shown, "turned a connection away");
+            tracing::warn!(from, at, why, subject = shown, "rejected a connection");
         }
     }
 
     /// Logs the number of suppressed warnings once the period has ended.
     pub(crate) fn tell_left_out(&self) {
         if let Some(count) = self.left_out(Instant::now()) {
-            tracing::warn!(count, "turned more connections away, not told one by one");
+            tracing::warn!(count, "rejected more connections; individual warnings were suppressed");
         }
     }
 
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_is_a_few_lines_and_a_number() {
+    fn flood_logs_a_few_lines_and_a_count() {
         let (refusals, now) = (Refusals::default(), Instant::now());
         let told = (0..1000).filter(|from| refusals.is_told(refusal(*from), now)).count();
         assert_eq!(told, TOLD_MAX);
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn who_tries_again_and_again_hides_nobody_else() {
+    fn repeated_rejections_of_one_client_do_not_hide_others() {
         let (refusals, now) = (Refusals::default(), Instant::now());
         let told = (0..100).filter(|_| refusals.is_told(refusal(1), now)).count();
         assert_eq!(told, 1);

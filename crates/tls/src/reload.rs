@@ -70,7 +70,7 @@ impl Reloader {
         thread::Builder::new()
             .name("tls-reload".to_owned())
             .spawn(move || watch(watched, interval, &ordered, &reported))
-            .map_err(|error| Error::Options(format!("no thread to watch certificates: {error}")))?;
+            .map_err(|error| Error::Options(format!("cannot start the certificate reload thread: {error}")))?;
         Ok(Self { orders, last })
     }
 
@@ -118,14 +118,14 @@ fn report(side: &mut Watched, is_ordered: bool, now: i64) {
     match side.look(is_ordered) {
         Look::Nothing => {}
         Look::Changed => tracing::info!(%files, "certificates replaced; new connections use them"),
-        Look::Usable => tracing::info!(%files, "certificates can be read again"),
+        Look::Usable => tracing::info!(%files, "certificate files are valid again"),
         Look::Problem(why) => {
-            tracing::warn!(%why, "certificates not reloaded; those loaded before stay in use");
+            tracing::warn!(%why, "certificates not reloaded; the previous certificates stay in use");
         }
     }
     side.tell_left_out();
     for Worsened { whose, standing, end } in side.worsened(now) {
-        tracing::warn!(%files, whose, ?standing, not_after = end, "it ends; replace the file");
+        tracing::warn!(%files, whose, ?standing, not_after = end, "certificate expires soon or has expired; replace the file");
     }
 }
 

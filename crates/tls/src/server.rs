@@ -99,7 +99,8 @@ impl Server {
         policy.check()?;
         if files.client_ca.is_none() && files.client_auth != ClientAuth::None {
             let cert = files.cert.display();
-            tracing::warn!(%cert, "clients of every authority of the system are let in; name a CA file");
+            tracing::warn!(%cert, "no trusted CA file is set, so client certificates from any system CA are accepted; set a \
+             trusted CA file");
         }
         let loaded = RwLock::new(load(&files, &policy)?);
         let (refused, refusals) = (AtomicU64::new(0), Refusals::default());
@@ -169,7 +170,7 @@ fn load(files: &ServerFiles, policy: &Policy) -> Result<Loaded, Error> {
     let is_asking = verifier.is_some();
     let builder = ServerConfig::builder_with_provider(policy.provider())
         .with_protocol_versions(&policy.versions())
-        .map_err(|error| Error::Options(format!("TLS versions and cipher suites: {error}")))?;
+        .map_err(|error| Error::Options(format!("invalid combination of TLS versions and cipher suites: {error}")))?;
     let builder = match verifier {
         Some(verifier) => builder.with_client_cert_verifier(Arc::new(verifier)),
         None => builder.with_no_client_auth(),

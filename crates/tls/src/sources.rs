@@ -36,7 +36,7 @@ fn system(contents: &mut Contents) -> Result<Trust, Error> {
     let usable: Vec<_> =
         found.into_iter().filter(|der| Trust::from_der(vec![der.clone()]).is_ok()).collect();
     if usable.is_empty() {
-        let why = "the system has no trusted authorities: name a file of them";
+        let why = "no system CA certificates found: specify a CA file";
         return Err(Error::Options(why.to_owned()));
     }
     usable.iter().for_each(|der| contents.add(der));

@@ -26,14 +26,14 @@ pub(crate) enum Untrusted {
 impl std::fmt::Display for Untrusted {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Expired => f.write_str("it, or one it depends on, has expired"),
-            Self::NotYetValid => f.write_str("it is not valid yet: check the clocks"),
-            Self::UnknownIssuer => f.write_str("no trusted authority vouches for it"),
+            Self::Expired => f.write_str("the certificate or one of its issuers has expired"),
+            Self::NotYetValid => f.write_str("the certificate is not valid yet: check the clocks"),
+            Self::UnknownIssuer => f.write_str("the certificate is not signed by a trusted CA"),
             Self::WrongPurpose(Usage::Client) => {
-                f.write_str("it is not for clients (extended key usage clientAuth)")
+                f.write_str("the certificate is not valid for clients (extended key usage clientAuth)")
             }
             Self::WrongPurpose(_) => {
-                f.write_str("it is not for servers (extended key usage serverAuth)")
+                f.write_str("the certificate is not valid for servers (extended key usage serverAuth)")
             }
             Self::Unreadable(why) | Self::Other(why) => f.write_str(why),
         }
@@ -60,10 +60,10 @@ impl Trust {
         let mut anchors = Vec::with_capacity(certificates.len());
         let mut authorities = Vec::with_capacity(certificates.len());
         for (index, der) in certificates.iter().enumerate() {
-            let nth = |why: String| format!("certificate {} of the file: {why}", index + 1);
+            let nth = |why: String| format!("certificate {} in the file: {why}", index + 1);
             let facts = Facts::read(der).map_err(nth)?;
             let anchor = webpki::anchor_from_trusted_cert(der)
-                .map_err(|error| nth(format!("cannot be trusted: {error}")))?;
+                .map_err(|error| nth(format!("cannot be used as a trusted CA: {error}")))?;
             anchors.push(anchor.to_owned());
             authorities.push(facts);
         }
@@ -232,23 +232,23 @@ fn reason(error: webpki::Error, usage: Usage) -> Untrusted {
         E::UnknownIssuer => Untrusted::UnknownIssuer,
         E::EmptyEkuExtension => Untrusted::WrongPurpose(usage),
         E::BadDer | E::BadDerTime | E::TrailingData(_) => {
-            Untrusted::Unreadable(format!("it cannot be read ({error})"))
+            Untrusted::Unreadable(format!("cannot parse the certificate ({error})"))
         }
         E::UnsupportedCertVersion => Untrusted::Other(
-            "one between it and the authority is not of X.509 version 3: issue it again".to_owned(),
+            "an intermediate certificate is not X.509 version 3: reissue it".to_owned(),
         ),
         E::EndEntityUsedAsCa => {
-            Untrusted::Other("what vouches for it is not an authority's certificate".to_owned())
+            Untrusted::Other("the issuer is not a CA certificate".to_owned())
         }
         E::UnsupportedSignatureAlgorithmContext(_)
         | E::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => Untrusted::Other(
-            "it is signed in a way that is not supported (SHA-1 and others): have it issued with SHA-256"
+            "unsupported signature algorithm (such as SHA-1): reissue the certificate with SHA-256"
                 .to_owned(),
         ),
         E::InvalidSignatureForPublicKey => Untrusted::Other(
-            "no trusted authority of that name signed it, or with an RSA key below 2048 bits"
+            "the signature does not match a trusted CA of that name, or the CA has an RSA key below 2048 bits"
                 .to_owned(),
         ),
-        other => Untrusted::Other(format!("it does not verify ({other})")),
+        other => Untrusted::Other(format!("certificate verification failed ({other})")),
     }
 }

@@ -131,7 +131,7 @@ impl Allowed {
                 let is_for =
                     |host: &ServerName<'_>| parsed.verify_is_valid_for_subject_name(host).is_ok();
                 let is_allowed = hosts.iter().any(is_for);
-                if is_allowed { Ok(()) } else { Err("it is for no allowed host name".to_owned()) }
+                if is_allowed { Ok(()) } else { Err("no SAN matches an allowed host name".to_owned()) }
             }
         }
     }
@@ -142,7 +142,7 @@ pub(crate) fn server_name(host: &str) -> Result<ServerName<'static>, crate::Erro
     let bare = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
     let bare = bare.strip_suffix('.').unwrap_or(bare);
     ServerName::try_from(bare.to_owned()).map_err(|_| {
-        crate::Error::Options(format!("{host:?} is neither a host name nor an address"))
+        crate::Error::Options(format!("{host:?} is neither a host name nor an IP address"))
     })
 }
 
@@ -167,14 +167,14 @@ pub(crate) fn words(error: &CertificateError) -> String {
         CertificateError::Expired => Untrusted::Expired.to_string(),
         CertificateError::NotValidYet => Untrusted::NotYetValid.to_string(),
         CertificateError::UnknownIssuer => Untrusted::UnknownIssuer.to_string(),
-        CertificateError::BadEncoding => "it cannot be read".to_owned(),
+        CertificateError::BadEncoding => "cannot parse the certificate".to_owned(),
         // These concern the handshake signature; errors in the chain's signatures already arrive as messages.
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
         | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            format!("its kind of key is not supported: use {KEYS}")
+            format!("unsupported key type: use {KEYS}")
         }
         CertificateError::BadSignature => {
-            "its key did not sign the handshake, or is an RSA key below 2048 bits".to_owned()
+            "the handshake signature does not match the certificate's key, or the key is RSA below 2048 bits".to_owned()
         }
         CertificateError::Other(OtherError(why)) => why.to_string(),
         other => other.to_string(),
@@ -281,5 +281,5 @@ fn verify_name(leaf: &CertificateDer<'_>, host: &ServerName<'_>) -> Result<(), S
     let names: Vec<_> = facts.dns_names.iter().cloned().chain(addresses).collect();
     let names =
         if names.is_empty() { "no subject alternative name".into() } else { names.join(", ") };
-    Err(format!("it is not for {:?} but for {names}", host.to_str()))
+    Err(format!("the certificate is not valid for {:?}; it has {names}", host.to_str()))
 }

@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_problem_is_told_once_and_its_end_too() {
+    fn error_and_its_resolution_are_each_reported_once() {
         let directory = tempfile::tempdir().unwrap();
         let (mut side, files) = watched(&directory);
         assert_eq!(side.look(true), Look::Nothing, "the content is what was loaded");
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_write_within_one_tick_is_noticed_at_the_next_look() {
+    fn second_write_within_one_tick_is_noticed_at_the_next_poll() {
         let directory = tempfile::tempdir().unwrap();
         let (mut side, files) = watched(&directory);
         let renew = || {
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_is_told_at_each_step_and_anew_after_a_replacement() {
+    fn expiry_is_reported_at_each_stage_and_again_after_a_replacement() {
         let directory = tempfile::tempdir().unwrap();
         let (mut side, files) = watched(&directory);
         let end = NOW + 40 * DAY_S;
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn an_authority_that_ended_does_not_hide_the_end_of_the_certificate() {
+    fn expired_ca_does_not_hide_the_leaf_expiry() {
         let directory = tempfile::tempdir().unwrap();
         let (_, files) = watched(&directory);
         let old = Authority::new("old", Validity::days(NOW, 1)).unwrap();

@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_is_lone_until_there_is_another_connection_or_a_second_call() {
+    fn client_is_alone_until_there_is_another_connection_or_a_second_call() {
         let [one, other] = <[Arc<Activity>; 2]>::default();
         let _first = Call::open(one.clone());
         let woken = [&one, &one, &other, &one, &one].map(|it| it.wakes_in_company());
@@ -177,7 +177,7 @@ mod tests {
     /// never arrived, because activity was recorded only once, when the library accepted the whole response, and the
     /// call then counted as finished.
     #[test]
-    fn an_answer_counts_as_it_is_written_and_its_call_is_open_as_long() {
+    fn response_counts_as_activity_and_keeps_its_call_open_while_written() {
         let activity = Arc::<Activity>::default();
         let answer = Answer::Full(Bytes::from_static(&[7; 1000]));
         let mut body = Call::open(activity.clone()).answer(answer);

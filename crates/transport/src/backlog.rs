@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_are_small_while_too_much_waits() {
+    fn pieces_are_small_while_the_backlog_is_high() {
         assert_eq!(piece_bytes(), PIECE_BYTES);
         let much = UnsentBytes::count(WAITING_BYTES_MAX);
         let little = UnsentBytes::count(COUNTED_BYTES_MIN - 1);
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn long_whole_answers_wait_for_each_other_and_not_for_ever() {
+    async fn large_unstreamed_responses_queue_with_a_timeout() {
         const ALL: usize = PERMITS_KILOBYTES << 10;
         let bytes = || Bytes::from_static(b"an answer");
         assert!(matches!(MemoryPermit::take(2 * ALL).await, Err(Error::ResourceExhausted(_))));

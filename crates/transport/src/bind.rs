@@ -61,9 +61,9 @@ fn listen(address: SocketAddr, reuse_port: bool, v6_only: bool) -> io::Result<Tc
 fn explain(address: SocketAddr, error: &io::Error) -> io::Error {
     let hint = match error.kind() {
         io::ErrorKind::AddrInUse => {
-            "another process or another flag of this one has it: choose another port"
+            "another process or another flag of this process uses the port: choose another port"
         }
-        io::ErrorKind::AddrNotAvailable => "this machine does not have that address",
+        io::ErrorKind::AddrNotAvailable => "this machine has no such local address",
         io::ErrorKind::PermissionDenied => "a port below 1024 needs privileges",
         _ => "check the address",
     };

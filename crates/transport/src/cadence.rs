@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_row_of_single_calls_without_pauses_is_back_to_back() {
+    fn only_consecutive_single_calls_without_pauses_are_back_to_back() {
         assert_eq!(["cacaca", "c.ac.ac.a", &"ca".repeat(256)].map(after), [true; 3]);
         assert_eq!(["", "caca", "cacaca.", "cacacac", "cacaccaa"].map(after), [false; 5]);
     }

@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_protocols_are_told_apart_and_nothing_is_lost() {
+    async fn protocol_is_detected_without_losing_bytes() {
         for (opening, protocol) in [
             (&b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0\0"[..], Protocol::Http2),
             (b"GET / HTTP/1.1\r\n\r\n", Protocol::Http1),
@@ -148,14 +148,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_client_that_says_nothing_is_an_end_of_file() {
+    async fn silent_client_yields_end_of_file() {
         assert_eq!(open(b"PR").await.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
     }
 
     /// Regression test: a connection with an incomplete opening stayed open until the keepalive ping two hours later.
     /// etcd closes it after two minutes.
     #[tokio::test]
-    async fn a_client_that_stops_after_the_preface_has_not_said_what_it_speaks() {
+    async fn preface_alone_does_not_determine_the_protocol() {
         let (mut client, server) = tokio::io::duplex(64);
         client.write_all(PREFACE).await.expect("there is room");
         let mut recognizing = std::pin::pin!(recognize(server));

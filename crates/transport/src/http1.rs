@@ -118,7 +118,7 @@ mod tests {
 
     /// Regression test: idle connections were closed after 10 s, so clients that reuse them saw occasional failures.
     #[tokio::test(start_paused = true)]
-    async fn an_idle_connection_is_kept_for_long_and_from_its_last_answer_on() {
+    async fn idle_timeout_runs_from_the_last_response() {
         for pace in PACES {
             let mut client = client(pace);
             for _ in 0..5 {
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_head_that_comes_slowly_ends_the_connection_whichever_request_it_is_of() {
+    async fn slow_headers_close_the_connection_on_any_request() {
         for (pace, before) in [(PACES[0], 0), (PACES[0], 1), (PACES[0], 3), (PACES[1], 3)] {
             let mut client = client(pace);
             for _ in 0..before {
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_head_in_pieces_is_served_if_it_is_complete_in_time() {
+    async fn fragmented_headers_are_served_if_complete_in_time() {
         let mut client = client(Duration::ZERO);
         for _ in 0..3 {
             let (one, other) = GET.split_at(7);
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_head_sent_ahead_of_an_answer_counts_from_its_next_byte() {
+    async fn pipelined_header_timeout_starts_at_the_next_byte() {
         let mut client = client(SECOND);
         client.send(&[GET, &GET[..9]].concat()).await;
         client.hear().await;
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_answer_and_a_slow_body_are_waited_for() {
+    async fn slow_response_and_slow_body_do_not_time_out() {
         let mut client = client(3 * IDLE_MAX);
         client.send(b"POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 3\r\n\r\n").await;
         for _ in 0..3 {
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_idle_connection_ends_with_the_member() {
+    async fn idle_connection_closes_on_shutdown() {
         for pace in PACES {
             let mut client = client(pace);
             client.ask().await;

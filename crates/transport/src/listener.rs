@@ -135,7 +135,7 @@ impl<S: Service> Acceptor<S> {
                     self.spawn(stream, handshake.clone(), opening, permit);
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "could not accept a connection");
+                    tracing::warn!(%error, "cannot accept a connection");
                     tokio::time::sleep(ACCEPT_RETRY).await;
                 }
             }
@@ -199,7 +199,7 @@ async fn slot(slots: &Slots, port: Port, warned_at: &mut Option<Instant>) -> Own
         permit = probes.permits.clone().acquire_owned(), if port == Port::Metrics => permit,
         permit = clients.permits.clone().acquire_owned() => permit,
     };
-    permit.expect("the pools are never closed")
+    permit.expect("the semaphores are never closed")
 }
 
 /// The steps that a connection goes through before its first request.

@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_task_lets_others_go_first_only_when_it_expects_more() {
+    fn task_yields_only_when_it_expects_more_work() {
         for (expects_more, first) in [(true, None), (false, Some(Ok(7)))] {
             let (sender, receiver) = tokio::sync::oneshot::channel();
             let mut task = pin!(in_turn_if(|| expects_more, receiver));

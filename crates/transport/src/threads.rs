@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-    async fn connections_are_spread_evenly_and_counted_out_again() {
+    async fn connections_are_spread_evenly_and_uncounted_on_close() {
         let threads = ConnectionThreads::start(1).expect("a thread");
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("bound");

@@ -98,7 +98,7 @@ fn set_mode(path: &Path, mode: Option<u32>) -> io::Result<()> {
 
 /// Returns the socket's directory and the temporary path under which it is bound first.
 fn draft(path: &Path) -> io::Result<(&Path, PathBuf)> {
-    let name = path.file_name().ok_or_else(|| invalid("expected the path of a file"))?;
+    let name = path.file_name().ok_or_else(|| invalid("expected a file path"))?;
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     let directory = directory.unwrap_or(Path::new("."));
     let mut draft = OsString::from(".");
@@ -125,7 +125,7 @@ async fn lock(directory: &Path) -> io::Result<File> {
 async fn check_free(path: &Path, flag: &str) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.file_type().is_socket() => {}
-        Ok(_) => return Err(invalid("there is something that is no socket; choose another path")),
+        Ok(_) => return Err(invalid("the path exists and is not a socket; choose another path")),
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(error),
     }
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_socket_is_private_and_goes_with_its_owner() {
+    async fn socket_is_private_and_removed_on_drop() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("it.sock");
         let (listener, file) = listen(&path).await.unwrap();
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn of_several_at_once_one_gets_the_socket() {
+    async fn only_one_concurrent_listener_gets_the_socket() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("it.sock");
         let (one, other) = tokio::join!(listen(&path), listen(&path));
@@ -205,11 +205,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_no_socket_stays() {
+    async fn non_socket_file_is_left_in_place() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("notes");
         fs::write(&path, "text").unwrap();
-        assert!(listen(&path).await.unwrap_err().to_string().contains("no socket"));
+        assert!(listen(&path).await.unwrap_err().to_string().contains("not a socket"));
         assert_eq!(fs::read_to_string(&path).unwrap(), "text");
         let nowhere = directory.path().join("missing/it.sock");
         assert_eq!(listen(&nowhere).await.unwrap_err().kind(), io::ErrorKind::NotFound);

@@ -166,7 +166,7 @@ mod tests {
 
     /// Many of them, so that they do not fit one chunk.
     #[test]
-    fn users_and_roles_travel_in_a_snapshot() {
+    fn users_and_roles_are_included_in_a_snapshot() {
         let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (source, target) = (open(&here), open(&there));
         let mut all = changes(2_000);
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_database_and_its_snapshot_have_nobody_and_ask_nobody() {
+    fn new_database_and_its_snapshot_have_no_users_and_auth_disabled() {
         let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (source, target) = (open(&here), open(&there));
         source.enqueue(batch(1, vec![row(2, 10)]));
@@ -211,7 +211,7 @@ mod tests {
 
     /// Databases from before auth support lack the tables.
     #[test]
-    fn a_database_without_the_tables_gets_them() {
+    fn missing_auth_tables_are_created() {
         let temporary = tempfile::tempdir().unwrap();
         let backend = open(&temporary);
         backend.enqueue(batch(1, vec![row(2, 10)]));
@@ -233,7 +233,7 @@ mod tests {
 
     /// Skipping a damaged row could leave a user with revoked permissions, or lock the user out.
     #[test]
-    fn a_damaged_user_or_role_stops_the_start() {
+    fn corrupt_user_or_role_prevents_startup() {
         for table in ["auth_user(name, user)", "auth_role(name, role)"] {
             let temporary = tempfile::tempdir().unwrap();
             open(&temporary).close();

@@ -22,7 +22,7 @@ pub enum BackendError {
         reason: String,
     },
     /// The disk is full. The write is kept and retried.
-    #[error("no room on the disk for {}", path.display())]
+    #[error("disk full: cannot write {}; free disk space", path.display())]
     DiskFull {
         /// The file that could not grow.
         path: PathBuf,
@@ -36,7 +36,7 @@ pub enum BackendError {
         reason: String,
     },
     /// Written by a newer release.
-    #[error("{} has database format {version}, newer than this release reads; upgrade this member", path.display())]
+    #[error("{} has database format {version}, which this release cannot read; upgrade this member", path.display())]
     Version {
         /// The file.
         path: PathBuf,

@@ -153,7 +153,7 @@ pub(super) fn read_row(row: &Row<'_>) -> rusqlite::Result<StoredRow> {
 /// Returns `next` if it follows `last`. A damaged page can show a row twice or in the wrong place.
 pub(crate) fn in_order(last: Revision, next: Revision) -> rusqlite::Result<Revision> {
     if next <= last {
-        return Err(damaged(0, &format!("the row of revision {next} follows that of {last}")));
+        return Err(damaged(0, &format!("rows are out of order: revision {next} follows revision {last}")));
     }
     Ok(next)
 }
@@ -162,12 +162,12 @@ pub(super) fn row_kind(kind: i64) -> rusqlite::Result<RowKind> {
     match kind {
         schema::KIND_PUT => Ok(RowKind::Put),
         schema::KIND_DELETE => Ok(RowKind::Delete),
-        _ => Err(damaged(2, "unknown kind of row")),
+        _ => Err(damaged(2, "unknown row kind")),
     }
 }
 
 pub(super) fn no_record(_: MalformedRecord) -> rusqlite::Error {
-    damaged(3, "not a record")
+    damaged(3, "the row does not contain a valid record")
 }
 
 pub(super) fn damaged(column: usize, reason: &str) -> rusqlite::Error {

@@ -60,7 +60,7 @@ fn read_verified(generation: &Generation, options: Options) -> Result<Loaded, Ba
     let loaded = thread::scope(|scope| {
         let checking = scope.spawn(|| check_pages(path));
         let loaded = read_all(connection, options).map_err(at)?;
-        checking.join().expect("it returns its errors").map(|()| loaded)
+        checking.join().expect("the checking thread does not panic").map(|()| loaded)
     })?;
     baseline.set(loaded.found.clone());
     Ok(loaded)

@@ -271,7 +271,7 @@ impl Backend {
     pub fn enqueue(&self, batch: Batch) {
         let removals = batch.changes.iter().filter(|it| matches!(it, Change::RowsRemoved(_)));
         let removals = removals.count();
-        assert!(removals == 0 || removals == batch.changes.len(), "removals come alone");
+        assert!(removals == 0 || removals == batch.changes.len(), "a batch with removals contains no other changes");
         let shared = &self.0.shared;
         let _taken = shared.queue.push(batch, &shared.view);
     }

@@ -123,7 +123,7 @@ impl View {
 impl Overlay {
     fn push(&mut self, row: &Row) {
         let ascending = self.0.back().is_none_or(|(last, ..)| *last < row.revision);
-        assert!(ascending, "rows are handed over in order of revision");
+        assert!(ascending, "rows are enqueued in revision order");
         self.0.push_back((row.revision, row.kind, row.record.clone()));
     }
 
@@ -403,7 +403,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn steps_of_a_compaction_that_wait_are_committed_one_by_one() {
+    fn queued_compaction_steps_are_committed_one_by_one() {
         let changes = vec![Change::RowsRemoved(vec![Revision::default(); COMMIT_REMOVALS])];
         let step = Batch { position: LogPosition::default(), membership: None, changes };
         let mut state =

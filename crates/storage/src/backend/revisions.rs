@@ -130,7 +130,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_finds_the_missing_row_that_a_plain_set_finds(
+        fn first_missing_row_matches_a_plain_set(
             all in prop::collection::btree_set((1..12_i64, 0..3_i64), 0..36),
             hidden in prop::collection::btree_set((1..12_i64, 0..3_i64), 0..3),
             bounds in prop::array::uniform3((0..13_i64, -1..4_i64)),

@@ -90,7 +90,7 @@ impl<'a> Tails<'a> {
             return Ok((kind, head));
         }
         let mut found = self.select.query([kind >> 2])?;
-        let tail = found.next()?.ok_or_else(|| damaged(3, "the end of a record is missing"))?;
+        let tail = found.next()?.ok_or_else(|| damaged(3, "the tail of a record is missing"))?;
         head.clone_into(&mut self.joined);
         self.joined.extend_from_slice(tail.get_ref(0)?.as_blob()?);
         Ok((kind & 3, &self.joined))

@@ -111,12 +111,12 @@ pub(crate) fn open_writer(path: &Path) -> Result<Connection, BackendError> {
     let connection = connect(path, OpenFlags::SQLITE_OPEN_READ_WRITE).map_err(at)?;
     let pragma = |name: &str| connection.pragma_query_value(None, name, |row| row.get::<_, i64>(0));
     if pragma("application_id").map_err(at)? != APPLICATION_ID {
-        let reason = "it was not made by this product".to_owned();
+        let reason = "it is not a Quorate database".to_owned();
         return Err(BackendError::Corrupt { path: path.to_owned(), reason });
     }
     let version = pragma("user_version").map_err(at)?;
     if version < FORMAT_VERSION {
-        return Err(BackendError::corrupt(path, format!("no release writes format {version}")));
+        return Err(BackendError::corrupt(path, format!("unknown database format {version}")));
     }
     if version > FORMAT_WITH_V2 {
         return Err(BackendError::Version { path: path.to_owned(), version });

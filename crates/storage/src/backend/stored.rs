@@ -80,7 +80,7 @@ impl Backend {
         let at = |error: rusqlite::Error| BackendError::sqlite("writing", &path, &error);
         let connection = Tables::new(schema::open_writer(&path)?, Baseline::default());
         let current: Option<i64> = schema::meta(&connection, schema::META_CURRENT).map_err(at)?;
-        assert!(current.is_none_or(|current| current <= revision), "revisions never go back");
+        assert!(current.is_none_or(|current| current <= revision), "the revision never decreases");
         Migration::begin(&connection).map_err(at)?;
         connection.begin().map_err(at)?;
         schema::set_meta(&connection, schema::META_CURRENT, revision).map_err(at)?;
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stored_database_is_looked_at_copied_and_raised_and_the_original_stays() {
+    fn offline_database_is_inspected_copied_and_bumped_without_changing_the_original() {
         let (place, copy) = (directory(), directory());
         assert_eq!(Backend::look(place.path()).unwrap(), None);
         let backend = open(&place);

@@ -42,7 +42,7 @@ pub(crate) fn batch(index: u64, changes: Vec<Change>) -> Batch {
 
 pub(crate) fn flush(backend: &Backend) -> Option<LogPosition> {
     let (sender, receiver) = mpsc::channel();
-    backend.flush(Box::new(move |outcome| sender.send(outcome).expect("somebody waits")));
+    backend.flush(Box::new(move |outcome| sender.send(outcome).expect("the receiver is alive")));
     receiver.recv_timeout(DEADLINE).expect("in time").expect("flushed")
 }
 
@@ -84,7 +84,7 @@ fn rows_are_readable_before_and_after_they_are_committed() {
 }
 
 #[test]
-fn what_is_enqueued_is_committed_without_being_asked() {
+fn enqueued_rows_are_committed_without_a_flush() {
     let temporary = directory();
     let backend = open(&temporary);
     backend.enqueue(batch(1, vec![row(2, 10)]));
@@ -92,7 +92,7 @@ fn what_is_enqueued_is_committed_without_being_asked() {
 }
 
 #[test]
-fn a_scan_sees_every_row_once_while_commits_go_on() {
+fn scan_sees_every_row_once_during_concurrent_commits() {
     let temporary = directory();
     let backend = open(&temporary);
     const ROWS: i64 = 6_000;
@@ -116,7 +116,7 @@ fn a_scan_sees_every_row_once_while_commits_go_on() {
 }
 
 #[test]
-fn a_scan_stops_when_told() {
+fn scan_stops_when_the_visitor_asks() {
     let temporary = directory();
     let backend = open(&temporary);
     backend.enqueue(batch(1, (1..2_000).map(|main| row(main, 1)).collect()));
@@ -189,7 +189,7 @@ pub(crate) fn image(directory: &TempDir) -> TempDir {
 }
 
 #[test]
-fn rows_and_position_are_never_apart_after_a_kill() {
+fn rows_and_applied_position_are_consistent_after_a_kill() {
     let temporary = directory();
     let backend = open(&temporary);
     for index in 1..=30 {
@@ -207,7 +207,7 @@ fn rows_and_position_are_never_apart_after_a_kill() {
 }
 
 #[test]
-fn durable_moves_with_flushes_not_with_commits() {
+fn durable_position_advances_on_flush_not_on_commit() {
     let temporary = directory();
     let backend = open(&temporary);
     backend.enqueue(batch(1, vec![row(1, 10)]));
@@ -218,7 +218,7 @@ fn durable_moves_with_flushes_not_with_commits() {
 }
 
 #[test]
-fn durable_moves_and_the_write_ahead_file_stays_bounded_under_load() {
+fn durable_position_advances_and_wal_stays_bounded_under_load() {
     let temporary = directory();
     let backend = open(&temporary);
     for index in 1..=80 {
@@ -241,7 +241,7 @@ fn pages(backend: &Backend, pragma: &str) -> i64 {
 }
 
 #[test]
-fn removed_rows_go_in_chunks_and_their_pages_are_given_back() {
+fn rows_are_removed_in_chunks_and_their_pages_are_released() {
     let temporary = directory();
     let backend = open(&temporary);
     const ROWS: i64 = 25_000;
@@ -253,13 +253,13 @@ fn removed_rows_go_in_chunks_and_their_pages_are_given_back() {
     flush(&backend);
     assert_eq!(scan(&backend, 1, i64::MAX), [ROWS]);
     assert!(backend.in_use_bytes().unwrap() < full / 20);
-    until("free pages are given back", || pages(&backend, "page_count") <= 1_200);
+    until("free pages are released", || pages(&backend, "page_count") <= 1_200);
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 2)));
 }
 
 pub(crate) fn shrink(backend: &Backend) -> Option<LogPosition> {
     let (sender, receiver) = mpsc::channel();
-    backend.shrink(Box::new(move |outcome| sender.send(outcome).expect("somebody waits")));
+    backend.shrink(Box::new(move |outcome| sender.send(outcome).expect("the receiver is alive")));
     receiver.recv_timeout(DEADLINE).expect("in time").expect("shrunk")
 }
 
@@ -278,7 +278,7 @@ fn fill_and_empty(backend: &Backend, rows: i64, value_bytes: usize) {
 /// Regression test: defragmentation only flushed, so a quarter of the file stayed free and the write-ahead file
 /// kept its peak length.
 #[test]
-fn a_shrunk_database_is_as_large_as_what_it_holds() {
+fn shrunk_database_has_no_free_pages() {
     let temporary = directory();
     let backend = open(&temporary);
     fill_and_empty(&backend, 25_000, 4_000);
@@ -300,13 +300,13 @@ fn a_shrunk_database_is_as_large_as_what_it_holds() {
 }
 
 #[test]
-fn a_kill_while_it_shrinks_loses_nothing() {
+fn kill_during_shrink_loses_nothing() {
     let temporary = directory();
     let backend = open(&temporary);
     fill_and_empty(&backend, 6_000, 4_000);
     flush(&backend);
     let (sender, receiver) = mpsc::channel();
-    backend.shrink(Box::new(move |outcome| sender.send(outcome).expect("somebody waits")));
+    backend.shrink(Box::new(move |outcome| sender.send(outcome).expect("the receiver is alive")));
     loop {
         let is_done = receiver.try_recv().is_ok();
         let image = image(&temporary);
@@ -320,12 +320,12 @@ fn a_kill_while_it_shrinks_loses_nothing() {
 }
 
 #[test]
-fn rows_are_committed_while_it_shrinks() {
+fn rows_are_committed_during_shrink() {
     let temporary = directory();
     let backend = open(&temporary);
     fill_and_empty(&backend, 25_000, 4_000);
     let (sender, receiver) = mpsc::channel();
-    backend.shrink(Box::new(move |outcome| sender.send(outcome).expect("somebody waits")));
+    backend.shrink(Box::new(move |outcome| sender.send(outcome).expect("the receiver is alive")));
     let mut flushed = 0;
     while receiver.try_recv().is_err() {
         flushed += 1;
@@ -339,7 +339,7 @@ fn rows_are_committed_while_it_shrinks() {
 /// Regression test: shrinking waited for readers up to the lock timeout, and blocked writers meanwhile. In tests
 /// that timeout is longer than [`DEADLINE`], so anything that finishes in time has not waited for it.
 #[test]
-fn a_snapshot_that_is_read_does_not_hold_it_up_and_stays_whole() {
+fn open_snapshot_does_not_block_shrink_and_stays_intact() {
     assert!(schema::BUSY_TIMEOUT > 2 * DEADLINE);
     let (temporary, elsewhere) = (directory(), directory());
     let backend = open(&temporary);
@@ -350,7 +350,7 @@ fn a_snapshot_that_is_read_does_not_hold_it_up_and_stays_whole() {
     backend.enqueue(batch(1_000_001, vec![row(30_000, 10)]));
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 1_000_001)));
     let wal = readers::wal_path(&backend.generation().path);
-    assert!(std::fs::metadata(wal).unwrap().len() > 0, "the snapshot held all of it off");
+    assert!(std::fs::metadata(wal).unwrap().len() > 0, "the snapshot blocked all shrinking");
 
     let copy = open(&elsewhere);
     let mut incoming = copy.receive().unwrap();
@@ -371,7 +371,7 @@ fn a_snapshot_that_is_read_does_not_hold_it_up_and_stays_whole() {
 /// Regression test: during a read, every released page made the write-ahead file longer. Once that was bounded, the
 /// first shrink after the read released nothing, because the file was still long.
 #[test]
-fn shrinking_adds_nothing_to_a_long_write_ahead_file_and_does_its_work_once_nobody_reads() {
+fn shrink_does_not_grow_a_long_wal_and_finishes_after_readers_close() {
     let temporary = directory();
     let backend = open(&temporary);
     fill_and_empty(&backend, 1_000, 10);
@@ -388,13 +388,13 @@ fn shrinking_adds_nothing_to_a_long_write_ahead_file_and_does_its_work_once_nobo
     flush(&backend);
     // Automatic vacuuming reduces the free pages to a quarter, however long the write-ahead file is.
     let quarter = || pages(&backend, "page_count") / 4;
-    until("it comes to rest", || pages(&backend, "freelist_count") <= quarter());
+    until("the writer becomes idle", || pages(&backend, "freelist_count") <= quarter());
     let wal = readers::wal_path(&backend.generation().path);
     let bytes = || std::fs::metadata(&wal).unwrap().len();
     let long = bytes();
     assert!(long > 32 << 20, "{long} bytes for 40 MB of rows");
     shrink(&backend);
-    assert_eq!(bytes(), long, "for the pages that are left to give back");
+    assert_eq!(bytes(), long, "the WAL file does not grow while free pages remain");
     drop(snapshot);
     shrink(&backend);
     assert_eq!(backend.size_bytes(), backend.in_use_bytes().unwrap());
@@ -409,13 +409,13 @@ fn a_closed_database_is_not_shrunk() {
     flush(&backend);
     backend.close();
     let (sender, receiver) = mpsc::channel();
-    backend.shrink(Box::new(move |outcome| sender.send(outcome).expect("somebody waits")));
+    backend.shrink(Box::new(move |outcome| sender.send(outcome).expect("the receiver is alive")));
     let refused = receiver.recv_timeout(DEADLINE).expect("in time");
     assert!(matches!(refused, Err(BackendError::Closed)));
 }
 
 #[test]
-fn a_revision_that_compaction_emptied_does_not_go_back() {
+fn revision_does_not_decrease_when_compaction_removes_its_rows() {
     let temporary = directory();
     {
         let backend = open(&temporary);
@@ -428,7 +428,7 @@ fn a_revision_that_compaction_emptied_does_not_go_back() {
 }
 
 #[test]
-fn enqueue_holds_back_what_the_writer_cannot_keep_up_with() {
+fn enqueue_blocks_when_the_writer_falls_behind() {
     let temporary = directory();
     let backend = open(&temporary);
     for index in 1..=60 {
@@ -440,7 +440,7 @@ fn enqueue_holds_back_what_the_writer_cannot_keep_up_with() {
 }
 
 #[test]
-fn a_flush_is_not_held_up_by_what_comes_after_it() {
+fn flush_is_not_delayed_by_later_writes() {
     let temporary = directory();
     let backend = open(&temporary);
     let stop = Arc::new(std::sync::atomic::AtomicBool::new(false));
@@ -463,7 +463,7 @@ fn a_flush_is_not_held_up_by_what_comes_after_it() {
 }
 
 #[test]
-fn orders_after_the_end_are_refused() {
+fn requests_after_close_are_rejected() {
     let temporary = directory();
     let backend = open(&temporary);
     backend.close();
@@ -475,7 +475,7 @@ fn orders_after_the_end_are_refused() {
 }
 
 #[test]
-fn a_file_that_is_no_database_is_refused_and_left_alone() {
+fn non_database_file_is_rejected_and_left_unchanged() {
     let temporary = directory();
     let path = files::state_path(temporary.path(), 1);
     std::fs::write(&path, vec![7; 8_192]).unwrap();
@@ -504,13 +504,13 @@ impl Shared {
 }
 
 #[test]
-fn a_full_disk_shows_loses_nothing_and_passes_by_itself() {
+fn full_disk_is_reported_loses_nothing_and_clears_automatically() {
     let temporary = directory();
     let backend = open(&temporary);
     backend.0.shared.pages_max.store(50, Ordering::Relaxed);
     backend.enqueue(batch(1, vec![row(1, 10)]));
     backend.enqueue(batch(2, (2..2_000).map(|main| row(main, 400)).collect()));
-    until("the full disk shows", || backend.health() == Health::DiskFull);
+    until("the full disk is reported", || backend.health() == Health::DiskFull);
     assert_eq!(scan(&backend, 1, i64::MAX).len(), 1_999, "reads are served");
     backend.0.shared.pages_max.store(1_000_000, Ordering::Relaxed);
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 2)));
@@ -527,7 +527,7 @@ fn a_backend_on_a_full_disk_can_be_closed_and_keeps_what_was_committed() {
         flush(&backend);
         backend.0.shared.pages_max.store(1, Ordering::Relaxed);
         backend.enqueue(batch(2, (2..2_000).map(|main| row(main, 400)).collect()));
-        until("the full disk shows", || backend.health() == Health::DiskFull);
+        until("the full disk is reported", || backend.health() == Health::DiskFull);
         backend.close();
     }
     let backend = open(&temporary);
@@ -541,7 +541,7 @@ fn a_failure_stops_the_writer_and_is_reported_once() {
     let (sender, receiver) = mpsc::channel();
     let backend = Backend::open(BackendOptions {
         on_fatal: Some(Arc::new(move |error| {
-            sender.send(error.to_string()).expect("somebody waits")
+            sender.send(error.to_string()).expect("the receiver is alive")
         })),
         ..BackendOptions::new(temporary.path())
     })
@@ -552,7 +552,7 @@ fn a_failure_stops_the_writer_and_is_reported_once() {
     backend.enqueue(batch(1, vec![row(1, 1)]));
     let reason = receiver.recv_timeout(DEADLINE).expect("reported");
     assert!(reason.contains("version"), "{reason}");
-    until("the writer has ended", || matches!(backend.health(), Health::Failed(_)));
+    until("the writer has exited", || matches!(backend.health(), Health::Failed(_)));
     backend.close();
     assert!(receiver.try_recv().is_err(), "once");
 }
@@ -562,7 +562,7 @@ fn every_transaction_is_observed_once() {
     let temporary = directory();
     let (sender, receiver) = mpsc::channel();
     let backend = Backend::open(BackendOptions {
-        commit_observer: Some(Arc::new(move |took| sender.send(took).expect("somebody waits"))),
+        commit_observer: Some(Arc::new(move |took| sender.send(took).expect("the receiver is alive"))),
         ..BackendOptions::new(temporary.path())
     })
     .unwrap();
@@ -579,11 +579,11 @@ fn every_transaction_is_observed_once() {
 }
 
 #[test]
-fn a_transaction_is_due_after_the_rows_it_was_told() {
+fn transaction_commits_at_the_configured_row_count() {
     let temporary = directory();
     let (sender, receiver) = mpsc::channel();
     let backend = Backend::open(BackendOptions {
-        commit_observer: Some(Arc::new(move |took| sender.send(took).expect("somebody waits"))),
+        commit_observer: Some(Arc::new(move |took| sender.send(took).expect("the receiver is alive"))),
         batching: Batching { delay: Duration::from_secs(86_400), rows: 2 },
         ..BackendOptions::new(temporary.path())
     })
@@ -602,7 +602,7 @@ fn a_transaction_is_due_after_the_rows_it_was_told() {
 /// Removals are spread over several commits. Rows beside them would be committed first, under the
 /// position of the batch before, and applied a second time after a crash.
 #[test]
-#[should_panic(expected = "removals come alone")]
+#[should_panic(expected = "a batch with removals contains no other changes")]
 fn rows_and_removals_never_share_a_batch() {
     let temporary = directory();
     let removed = Change::RowsRemoved(vec![Revision::new(1, 0)]);

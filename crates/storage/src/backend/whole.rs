@@ -72,7 +72,7 @@ impl WritingBack {
 
     /// Waits for the background fsync. The kernel reports a write error only once, so it must be propagated.
     fn wait(&mut self) -> io::Result<()> {
-        let outcome = self.0.take().map(|running| running.join().expect("it only syncs"));
+        let outcome = self.0.take().map(|running| running.join().expect("the fsync thread does not panic"));
         outcome.unwrap_or(Ok(()))
     }
 }
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_database_made_whole_opens_as_one_that_grew() {
+    fn bulk_loaded_database_opens_like_a_normal_one() {
         let place = tempfile::tempdir().expect("a directory");
         let mut database = WholeDatabase::create(place.path()).expect("made");
         // Some records use the `tail` table, and some are written with a multi-row insert.
@@ -239,7 +239,7 @@ mod tests {
         database.rows(&rows).expect("written");
         database.lease(LeaseId(7), 60).expect("written");
         database.auth(false, 5).expect("written");
-        database.finish(&standing()).expect("in force");
+        database.finish(&standing()).expect("the database is installed");
 
         let backend = Backend::open(BackendOptions::new(place.path())).expect("opens");
         assert_eq!(backend.position(), Some(LogPosition::new(0, 1)));
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_given_up_leaves_nothing() {
+    fn abandoned_build_leaves_no_files() {
         let place = tempfile::tempdir().expect("a directory");
         drop(WholeDatabase::create(place.path()).expect("made"));
         assert_eq!(fs::read_dir(place.path()).expect("readable").count(), 0);

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_archives_whose_data_the_cluster_has_are_emptied_and_only_when_space_is_short() {
+    fn only_redundant_archives_are_emptied_and_only_when_disk_space_is_low() {
         let place = tempfile::tempdir().unwrap();
         let open = || DataDir::open(place.path()).unwrap();
         let archives = [

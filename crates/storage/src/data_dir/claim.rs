@@ -49,7 +49,7 @@ pub(super) fn read(member: &Path, purpose: Purpose) -> Result<Option<Incarnation
     let incarnation = lines.next().and_then(|line| line.strip_prefix(INCARNATION)?.parse().ok());
     incarnation.map(Some).ok_or_else(|| DataDirError::Damaged {
         path,
-        reason: "no incarnation where one is due".to_owned(),
+        reason: "the incarnation is missing or invalid".to_owned(),
     })
 }
 

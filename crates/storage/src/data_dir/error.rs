@@ -25,7 +25,7 @@ pub enum DataDirError {
         reason: String,
     },
     /// A running process has it locked.
-    #[error("data directory {} is in use by another process; stop that one first", path.display())]
+    #[error("data directory {} is in use by another process; stop that process first", path.display())]
     InUse {
         /// The directory.
         path: PathBuf,
@@ -50,7 +50,7 @@ pub enum DataDirError {
         reason: String,
     },
     /// The identity was written by a newer release.
-    #[error("{} has a format newer than this release reads; upgrade this member", path.display())]
+    #[error("{} has a newer format, which this release cannot read; upgrade this member", path.display())]
     Newer {
         /// The file.
         path: PathBuf,
@@ -62,15 +62,15 @@ pub enum DataDirError {
         path: PathBuf,
     },
     /// The log was to be opened before the identity was written.
-    #[error("data directory {} belongs to no member yet", path.display())]
+    #[error("data directory {} has no member identity yet", path.display())]
     NoIdentity {
         /// The directory.
         path: PathBuf,
     },
     /// The database lacks entries that were purged from the log.
     #[error(
-        "database in {} ends at {} but the log begins after {purged}: the database was lost or \
-         replaced by an older copy; replace this member",
+        "database in {} ends at {} but the raft log begins after {purged}: the database was lost or replaced \
+         by an older copy; replace this member",
         path.display(),
         held.map_or("nothing".to_owned(), |held| held.to_string())
     )]
@@ -84,8 +84,8 @@ pub enum DataDirError {
     },
     /// The log exists in a different directory than the configured one.
     #[error(
-        "the raft log of this member is in {} and not in {}: stop the member, move it there and \
-         put a link in its place, or give --wal-dir as before",
+        "the raft log of this member is in {} and not in {}: restore the previous --wal-dir, or stop the \
+         member, move the log and leave a symbolic link in its place",
         is.display(), wanted.display()
     )]
     LogElsewhere {
@@ -113,8 +113,8 @@ impl DataDirError {
 pub enum PinMismatch {
     /// Another one is pinned: the member's disk was lost or exchanged.
     #[error(
-        "member {member} answers from a different data directory than before (pinned {pinned}, \
-         offered {offered}); remove that member and add it again"
+        "member {member} now uses a different data directory (pinned incarnation {pinned}, offered \
+         {offered}); remove that member and add it again"
     )]
     Different {
         /// The peer.

@@ -39,7 +39,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
         |what: &str| Err(DataDirError::Foreign { path: path.to_owned(), what: what.to_owned() });
     if is_there(&database_of_etcd(path))? {
         return foreign(
-            "holds the data of an etcd member; start quorate on it, which imports them, or choose an empty \
+            "holds the data of an etcd member; start quorate on it to import the data, or choose an empty \
              directory",
         );
     }
@@ -51,7 +51,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
         );
     }
     if !is_there(&member)? && is_there(&path.join(replacement::UNFINISHED))? {
-        return foreign("was being recovered; run quorate recover once more to finish that");
+        return foreign("was being recovered; run quorate recover again to finish the recovery");
     }
     let known = |name: &String| {
         is_harmless(name)
@@ -68,7 +68,7 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     }
     if is_there(&path.join(UNFINISHED))? {
         return foreign(&format!(
-            "holds a restore that was interrupted; run it again, or delete {}",
+            "holds a restore that was interrupted; run the restore again, or delete {}",
             path.join(UNFINISHED).display()
         ));
     }
@@ -82,8 +82,8 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
             && let Some(found) = search.find(&path.join(name), 1)?
         {
             return foreign(&format!(
-                "is not empty and has no identity file, and {} looks like the data of a member; set \
-                 --data-dir to the directory that contains member/, or move those data away",
+                "is not empty and has no identity file, and {} looks like a member's data; set --data-dir to \
+                 the directory that contains member/, or move that data elsewhere",
                 found.display()
             ));
         }
@@ -103,7 +103,7 @@ impl DataSearch<'_> {
         self.entries_left = self.entries_left.checked_sub(1).ok_or_else(|| {
             let what = format!(
                 "is not empty (over {SEARCH_ENTRIES_MAX} other files) and has no identity file; choose a \
-                 directory of its own"
+                 dedicated directory"
             );
             DataDirError::Foreign { path: self.root.to_owned(), what }
         })?;

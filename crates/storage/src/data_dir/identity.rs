@@ -110,28 +110,28 @@ impl Identity {
         match lines.next().and_then(|line| line.strip_prefix(TITLE)) {
             Some(version) if version.trim() == VERSION => {}
             Some(_) => return Err(DataDirError::Newer { path: path.to_owned() }),
-            None => return Err(damaged("it does not begin as an identity file")),
+            None => return Err(damaged("the identity file header is missing")),
         }
         let mut field = |name: &str| {
             let line = lines.next().and_then(|line| line.strip_prefix(name));
-            line.map(str::trim).ok_or_else(|| damaged(&format!("no {name} where one is due")))
+            line.map(str::trim).ok_or_else(|| damaged(&format!("the {name} line is missing")))
         };
         let number = |text: &str| {
-            u64::from_str_radix(text, 16).map_err(|_| damaged(&format!("{text:?} is no number")))
+            u64::from_str_radix(text, 16).map_err(|_| damaged(&format!("{text:?} is not a valid number")))
         };
         Ok(Self {
             cluster_id: number(field("cluster")?)?,
             member_id: MemberId(number(field("member")?)?),
             incarnation: field("incarnation")?
                 .parse()
-                .map_err(|_| damaged("the incarnation is no number"))?,
+                .map_err(|_| damaged("the incarnation is not a valid number"))?,
             has_log: match field("log")? {
                 "begun" => true,
                 "none" => false,
-                _ => return Err(damaged("the log is neither begun nor none")),
+                _ => return Err(damaged("the log field must be \"begun\" or \"none\"")),
             },
             standing: Standing::parse(field("state")?)
-                .ok_or_else(|| damaged("the state is none of member, removed and left"))?,
+                .ok_or_else(|| damaged("the state field must be \"member\", \"removed\" or \"left\""))?,
         })
     }
 }

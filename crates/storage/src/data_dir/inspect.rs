@@ -64,7 +64,7 @@ fn check_is_writable(path: &Path) -> Result<(), DataDirError> {
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 if fs::symlink_metadata(at).is_ok() {
-                    return failed(at, &io::Error::other("it is a link to what is not there"));
+                    return failed(at, &io::Error::other("dangling symbolic link"));
                 }
             }
             Err(error) => return failed(at, &error),
@@ -80,19 +80,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_made_where_a_member_could_begin() {
+    fn inspecting_a_new_directory_creates_nothing() {
         let place = tempfile::tempdir().expect("a directory");
         let path = place.path().join("some/data");
         assert!(DataDir::inspect(&path, Some(&place.path().join("log"))).expect("free").is_none());
         assert_eq!(fs::read_dir(place.path()).expect("readable").count(), 0);
 
         fs::write(place.path().join("some"), "text").expect("written");
-        let error = DataDir::inspect(&path, None).err().expect("no place for a directory");
+        let error = DataDir::inspect(&path, None).err().expect("the path cannot be a directory");
         assert!(error.to_string().contains("Not a directory"), "{error}");
     }
 
     #[test]
-    fn a_member_is_found_and_so_is_who_uses_it() {
+    fn inspect_finds_a_member_and_detects_a_directory_in_use() {
         let place = tempfile::tempdir().expect("a directory");
         let running = DataDir::open(place.path()).expect("opened");
         running.create_identity(1, MemberId(2)).expect("made");

@@ -55,7 +55,7 @@ pub(super) fn read(member: &Path, file: &str) -> Result<Option<KnownCluster>, Da
     if text.lines().next() != Some(&title(file)) {
         return Err(DataDirError::Newer { path });
     }
-    let reason = "it names no cluster where one is due".to_owned();
+    let reason = "the cluster ID is missing or invalid".to_owned();
     KnownCluster::parse(&text).map(Some).ok_or(DataDirError::Damaged { path, reason })
 }
 
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_heir_is_followed_until_there_is_a_place_in_it() {
+    fn successor_cluster_is_remembered_until_the_member_joins_it() {
         let place = tempfile::tempdir().unwrap();
         let open = || DataDir::open(place.path()).unwrap();
         let heir = KnownCluster {
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_directory_may_have_an_heir_too() {
+    fn empty_directory_can_record_a_successor_cluster() {
         let place = tempfile::tempdir().unwrap();
         let heir = KnownCluster { cluster: 8, peer_urls: Vec::new() };
         DataDir::open(place.path()).unwrap().leave_to(&heir).unwrap();

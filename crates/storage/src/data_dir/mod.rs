@@ -195,7 +195,7 @@ impl DataDir {
 
     fn draw(&self) -> Result<Incarnation, DataDirError> {
         Incarnation::random()
-            .map_err(|error| DataDirError::io("drawing a random number for", &self.path, &error))
+            .map_err(|error| DataDirError::io("generating a random number for", &self.path, &error))
     }
 
     /// Notes durably that the member has been removed, or has left. A directory that is marked

@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_takes_the_place_of_another_which_is_kept() {
+    fn replacement_is_installed_and_the_old_directory_is_kept() {
         let (place, disk) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let data = member(place.path(), Some(disk.path()));
         let old = data.identity().unwrap();
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interrupted_replacement_is_finished_and_no_member_starts_before() {
+    fn interrupted_replacement_blocks_startup_until_it_is_finished() {
         let place = tempfile::tempdir().unwrap();
         let data = member(place.path(), None);
         let made = replacement(&data);

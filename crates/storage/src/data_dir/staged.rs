@@ -167,7 +167,7 @@ impl StagedDir {
     }
 
     fn directory(&self) -> &DataDir {
-        self.directory.as_ref().expect("it is there until it is put in place")
+        self.directory.as_ref().expect("the directory is set until it is installed")
     }
 }
 
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_appears_whole_or_not_at_all() {
+    fn staged_directory_is_installed_atomically() {
         let place = tempfile::tempdir().expect("a directory");
         let path = place.path().join("data");
         let given_up = staged(&path);
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn one_at_a_time_makes_it_and_the_next_clears_what_was_left() {
+    fn staging_is_exclusive_and_clears_leftovers() {
         let place = tempfile::tempdir().expect("a directory");
         let first = staged(place.path());
         let error = StagedDir::begin(place.path()).err().expect("under way");
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn what_etcd_had_is_put_aside_and_a_crash_in_between_is_made_good() {
+    fn etcd_data_is_archived_and_an_interrupted_switch_is_resumed() {
         let place = tempfile::tempdir().expect("a directory");
         let path = place.path();
         let database = database_of_etcd(path);
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_takes_the_place_of_etcds() {
+    fn imported_member_replaces_the_etcd_member_directory() {
         let place = tempfile::tempdir().expect("a directory");
         fs::create_dir(place.path().join(MEMBER)).expect("made");
         let made = StagedDir::begin(place.path()).expect("begun");

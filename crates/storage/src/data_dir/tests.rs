@@ -18,7 +18,7 @@ fn refusal(path: &Path) -> String {
 }
 
 #[test]
-fn an_identity_is_found_again_and_never_replaced() {
+fn identity_persists_and_is_never_replaced() {
     let temporary = directory();
     let made = {
         let data = DataDir::open(temporary.path()).unwrap();
@@ -48,14 +48,14 @@ fn a_second_process_is_refused_in_one_line() {
 }
 
 #[test]
-fn the_lock_goes_with_its_owner() {
+fn lock_is_released_when_its_owner_is_dropped() {
     let temporary = directory();
     drop(DataDir::open(temporary.path()).unwrap());
     assert!(DataDir::open(temporary.path()).is_ok());
 }
 
 #[test]
-fn data_of_etcd_are_recognised_and_left_alone() {
+fn etcd_data_is_recognised_and_left_unchanged() {
     let temporary = directory();
     let snap = temporary.path().join("member/snap");
     fs::create_dir_all(&snap).unwrap();
@@ -97,7 +97,7 @@ fn files_of_other_programs_do_not_prevent_a_first_start_and_are_kept() {
 }
 
 #[test]
-fn misplaced_or_partly_lost_data_are_never_taken_for_an_empty_directory() {
+fn misplaced_or_partly_lost_data_is_never_treated_as_an_empty_directory() {
     for (file, named) in [
         ("snap/db", "snap/db"),
         ("identity", "identity"),
@@ -131,7 +131,7 @@ fn a_fresh_file_system_is_empty() {
 /// Regression test: sockets are opened before the data directory, and one inside it prevented a member from
 /// starting.
 #[test]
-fn a_socket_in_a_new_directory_is_nobodys_data() {
+fn socket_in_a_new_directory_is_not_treated_as_data() {
     let temporary = directory();
     let socket = temporary.path().join("client.sock");
     let _listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
@@ -140,7 +140,7 @@ fn a_socket_in_a_new_directory_is_nobodys_data() {
 }
 
 #[test]
-fn a_path_that_is_a_file_is_named_with_the_reason() {
+fn path_that_is_a_file_is_reported_with_the_reason() {
     let temporary = directory();
     let path = temporary.path().join("file");
     fs::write(&path, b"").unwrap();
@@ -166,7 +166,7 @@ fn every_damaged_byte_of_the_identity_is_noticed() {
 }
 
 #[test]
-fn an_identity_of_a_newer_release_is_not_called_damaged() {
+fn identity_from_a_newer_release_is_not_reported_as_damaged() {
     let temporary = directory();
     fs::create_dir(temporary.path().join("member")).unwrap();
     sealed::write(&temporary.path().join("member/identity"), "quorate identity 2\nx\n").unwrap();
@@ -182,7 +182,7 @@ fn an_interrupted_replacement_of_the_identity_changes_nothing() {
 }
 
 #[test]
-fn a_log_must_be_there_once_it_was_begun() {
+fn log_must_exist_once_it_was_created() {
     let temporary = directory();
     {
         let data = DataDir::open(temporary.path()).unwrap();
@@ -206,7 +206,7 @@ fn begin_log(data: &DataDir, root: Option<&Path>) -> Result<(), DataDirError> {
 }
 
 #[test]
-fn a_log_on_a_disk_of_its_own_is_found_with_and_without_the_flag() {
+fn log_on_a_separate_disk_is_found_with_and_without_the_flag() {
     let (temporary, disk) = (directory(), directory());
     let root = disk.path().join("some/where");
     {
@@ -225,7 +225,7 @@ fn a_log_on_a_disk_of_its_own_is_found_with_and_without_the_flag() {
 }
 
 #[test]
-fn a_log_that_was_begun_in_the_data_directory_is_not_begun_again_elsewhere() {
+fn log_created_in_the_data_directory_is_not_recreated_elsewhere() {
     let (temporary, disk) = (directory(), directory());
     let data = DataDir::open(temporary.path()).unwrap();
     data.create_identity(1, MEMBER_ONE).unwrap();
@@ -236,7 +236,7 @@ fn a_log_that_was_begun_in_the_data_directory_is_not_begun_again_elsewhere() {
 }
 
 #[test]
-fn a_log_whose_disk_is_not_there_is_missed_and_not_begun_again() {
+fn log_on_a_missing_disk_is_reported_and_not_recreated() {
     let (temporary, disk) = (directory(), directory());
     let data = DataDir::open(temporary.path()).unwrap();
     data.create_identity(1, MEMBER_ONE).unwrap();
@@ -268,7 +268,7 @@ fn a_copy_of_a_data_directory_cannot_write_to_the_same_log() {
 }
 
 #[test]
-fn a_log_elsewhere_is_deleted_with_the_archive_it_belongs_to() {
+fn external_log_is_deleted_with_its_archive() {
     let (temporary, disk) = (directory(), directory());
     for now_s in [1, 2, 3] {
         let data = DataDir::open(temporary.path()).unwrap();
@@ -299,7 +299,7 @@ fn the_first_incarnation_of_a_peer_stays_until_it_is_unpinned() {
 }
 
 #[test]
-fn a_claim_keeps_its_incarnation_over_a_crash_and_hands_it_to_the_identity() {
+fn join_request_keeps_its_incarnation_across_a_crash_and_passes_it_to_the_identity() {
     let temporary = directory();
     let drawn = DataDir::open(temporary.path()).unwrap().claimant().unwrap();
     let data = DataDir::open(temporary.path()).unwrap();
@@ -309,7 +309,7 @@ fn a_claim_keeps_its_incarnation_over_a_crash_and_hands_it_to_the_identity() {
 }
 
 #[test]
-fn a_founder_keeps_its_incarnation_over_a_crash_and_has_no_past_by_it() {
+fn bootstrap_incarnation_survives_a_crash_and_is_not_prior_membership() {
     let temporary = directory();
     let drawn = DataDir::open(temporary.path()).unwrap().founder().unwrap();
     let data = DataDir::open(temporary.path()).unwrap();
@@ -318,7 +318,7 @@ fn a_founder_keeps_its_incarnation_over_a_crash_and_has_no_past_by_it() {
 }
 
 #[test]
-fn a_founder_that_claims_after_all_is_what_it_claimed_as() {
+fn initial_member_that_later_joins_uses_the_join_incarnation() {
     let temporary = directory();
     let data = DataDir::open(temporary.path()).unwrap();
     let (offered, claimed) = (data.founder().unwrap(), data.claimant().unwrap());
@@ -327,7 +327,7 @@ fn a_founder_that_claims_after_all_is_what_it_claimed_as() {
 }
 
 #[test]
-fn a_damaged_claim_is_refused_rather_than_drawn_again() {
+fn damaged_join_request_is_rejected_rather_than_regenerated() {
     let temporary = directory();
     DataDir::open(temporary.path()).unwrap().claimant().unwrap();
     let path = temporary.path().join("member/claim");
@@ -338,7 +338,7 @@ fn a_damaged_claim_is_refused_rather_than_drawn_again() {
 }
 
 #[test]
-fn a_directory_that_was_retired_says_so_and_keeps_its_first_mark() {
+fn retired_directory_keeps_its_first_membership_state() {
     let temporary = directory();
     {
         let data = DataDir::open(temporary.path()).unwrap();
@@ -352,7 +352,7 @@ fn a_directory_that_was_retired_says_so_and_keeps_its_first_mark() {
 }
 
 #[test]
-fn an_archived_member_is_kept_beside_a_new_one_and_only_old_archives_go() {
+fn archive_is_kept_beside_the_new_member_and_only_old_archives_are_pruned() {
     let temporary = directory();
     let mut made = Vec::new();
     for now_s in [100, 20, 300] {
@@ -369,7 +369,7 @@ fn an_archived_member_is_kept_beside_a_new_one_and_only_old_archives_go() {
 }
 
 #[test]
-fn data_from_before_a_recovery_are_restored_until_the_successor_has_its_own() {
+fn data_from_before_a_recovery_is_restored_until_the_successor_has_its_own() {
     let temporary = directory();
     let open = || DataDir::open(temporary.path()).unwrap();
     open().create_identity(7, MEMBER_ONE).unwrap();
@@ -397,7 +397,7 @@ fn a_name_that_only_looks_like_an_archive_is_foreign() {
 }
 
 #[test]
-fn a_directory_that_has_a_past_says_so_whatever_process_asks() {
+fn prior_membership_is_visible_to_every_process() {
     let temporary = directory();
     let past = || DataDir::open(temporary.path()).unwrap().past().unwrap();
     assert_eq!(past(), None);

@@ -78,7 +78,7 @@ fn rows_come_with_their_keys_in_order() {
 }
 
 #[test]
-fn what_compaction_has_given_up_and_not_yet_removed_is_left_out() {
+fn compacted_rows_awaiting_removal_are_omitted() {
     for (revision, expected) in [
         (2, vec![2, 3, 4, 5, 6, 7, 8]),
         (3, vec![3, 4, 5, 6, 7, 8]),
@@ -99,7 +99,7 @@ fn what_compaction_has_given_up_and_not_yet_removed_is_left_out() {
 }
 
 #[test]
-fn rows_of_a_compaction_that_is_done_are_not_looked_at_twice() {
+fn rows_of_a_finished_compaction_are_not_scanned_twice() {
     let temporary = tempfile::tempdir().unwrap();
     let backend = compacted(&temporary, 5);
     // The superseded rows appear only because this test passes a false `trimmed_at`.
@@ -107,7 +107,7 @@ fn rows_of_a_compaction_that_is_done_are_not_looked_at_twice() {
 }
 
 #[test]
-fn an_export_stays_as_it_was_while_the_state_goes_on() {
+fn export_is_isolated_from_later_writes() {
     let temporary = tempfile::tempdir().unwrap();
     let backend = open(&temporary);
     backend.enqueue(batch(1, history()));
@@ -126,7 +126,7 @@ fn an_export_stays_as_it_was_while_the_state_goes_on() {
 }
 
 #[test]
-fn leases_come_in_the_order_of_their_bytes() {
+fn leases_are_ordered_by_their_encoded_ids() {
     let temporary = tempfile::tempdir().unwrap();
     let backend = open(&temporary);
     let ids = [-1, 7, i64::MIN, i64::MAX, 1];
@@ -144,7 +144,7 @@ fn leases_come_in_the_order_of_their_bytes() {
 }
 
 #[test]
-fn what_is_small_is_there_or_known_to_be_missing() {
+fn metadata_is_exported_or_reported_absent() {
     let temporary = tempfile::tempdir().unwrap();
     let backend = open(&temporary);
     let empty = backend.export(None).unwrap();
@@ -191,7 +191,7 @@ fn what_is_small_is_there_or_known_to_be_missing() {
 
 /// Skipping the row would produce a backup that silently lacks it.
 #[test]
-fn a_damaged_row_ends_the_export() {
+fn corrupt_row_fails_the_export() {
     let temporary = tempfile::tempdir().unwrap();
     let backend = open(&temporary);
     backend.enqueue(batch(1, history()));
@@ -210,7 +210,7 @@ fn a_damaged_row_ends_the_export() {
 }
 
 #[test]
-fn the_visitor_can_end_it() {
+fn visitor_can_stop_the_export() {
     let temporary = tempfile::tempdir().unwrap();
     let backend = open(&temporary);
     backend.enqueue(batch(1, history()));
@@ -226,7 +226,7 @@ fn the_visitor_can_end_it() {
 }
 
 #[test]
-fn a_scratch_file_has_no_name_and_what_a_crash_leaves_of_one_is_removed() {
+fn scratch_file_is_unlinked_and_crash_leftovers_are_removed() {
     use std::io::Write;
     let temporary = tempfile::tempdir().unwrap();
     let backend = open(&temporary);

@@ -140,7 +140,7 @@ mod tests {
 
     /// Direct writes and writes through the page cache must be visible to each other.
     #[test]
-    fn both_ways_of_writing_see_each_other() {
+    fn buffered_and_direct_writes_are_coherent() {
         let directory = tempfile::tempdir().expect("a directory");
         let file = Disk.create(&directory.path().join("segment")).expect("a file");
         file.write_at(&vec![1; 3 * BLOCK_BYTES], 0).expect("written");
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_that_begins_anywhere_is_refused_without_harm() {
+    fn unaligned_buffer_is_rejected_without_side_effects() {
         let directory = tempfile::tempdir().expect("a directory");
         let file = Disk.create(&directory.path().join("segment")).expect("a file");
         file.write_at(&vec![1; BLOCK_BYTES], 0).expect("written");

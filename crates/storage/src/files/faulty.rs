@@ -146,7 +146,7 @@ impl State {
     fn step(&mut self) -> io::Result<()> {
         self.steps += 1;
         if self.crash_at.is_some_and(|at| self.steps >= at) {
-            return Err(io::Error::other("the power is off"));
+            return Err(io::Error::other("simulated power failure"));
         }
         Ok(())
     }
@@ -256,7 +256,7 @@ impl File for FaultyFile {
         let mut state = self.state.lock();
         state.step()?;
         if state.fail_syncs {
-            return Err(io::Error::other("the disk does not answer"));
+            return Err(io::Error::other("simulated disk failure"));
         }
         let inode = &mut state.inodes[self.number];
         inode.durable = inode.live.clone();

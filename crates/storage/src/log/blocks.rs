@@ -92,7 +92,7 @@ mod tests {
     proptest! {
         /// Whatever was written in which way, the next write repeats the segment's own last block.
         #[test]
-        fn the_block_that_is_begun_is_always_the_end_of_the_segment(
+        fn partial_block_always_matches_the_end_of_the_segment(
             lengths in proptest::collection::vec((0usize..3 * BLOCK_BYTES, any::<u8>()), 1..30),
         ) {
             let mut segment = Vec::new();
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn the_memory_begins_at_a_block() {
+    fn buffer_is_block_aligned() {
         let mut blocks = Blocks::new();
         let written = blocks.with(b"record").expect("short enough");
         assert_eq!(written.as_ptr().align_offset(BLOCK_BYTES), 0);
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn long_records_go_another_way_and_are_followed_all_the_same() {
+    fn long_records_bypass_the_buffer_but_are_tracked() {
         let mut blocks = Blocks::new();
         let records = vec![7; RECORDS_BYTES_MAX + 9];
         assert_eq!(blocks.with(&records), None);

@@ -43,7 +43,7 @@ pub enum LogError {
         directory: PathBuf,
     },
     /// Written by a newer release.
-    #[error("{} has log format {version}, newer than this release reads; upgrade this member", path.display())]
+    #[error("{} has log format {version}, which this release cannot read; upgrade this member", path.display())]
     Version {
         /// The file.
         path: PathBuf,

@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn summaries_survive_and_foreign_ones_are_refused() {
+    fn summaries_round_trip_and_foreign_ones_are_rejected() {
         let full = Summary {
             vote: Some(Bytes::from_static(b"vote")),
             committed: Some(LogPosition::new(1, 2)),
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn segment_names_carry_the_sequence_and_nothing_else_passes() {
+    fn segment_names_round_trip_and_other_names_are_rejected() {
         assert_eq!(segment_sequence(&segment_name(12, 700)), Some(12));
         for other in ["1.wal", "x-1.wal", "1-x.wal", "1-2.spare", "1-2wal", ""] {
             assert_eq!(segment_sequence(other), None, "{other}");

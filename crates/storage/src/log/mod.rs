@@ -259,7 +259,7 @@ impl Log {
     /// # Panics
     /// When the vote is longer than 4 KiB.
     pub fn save_vote(&self, vote: Bytes, done: Done) {
-        assert!(vote.len() <= VOTE_BYTES_MAX, "a vote is a few dozen bytes");
+        assert!(vote.len() <= VOTE_BYTES_MAX, "a vote fits in VOTE_BYTES_MAX");
         self.submit(|_| Job::Vote { vote, done });
     }
 

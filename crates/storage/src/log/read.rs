@@ -31,16 +31,16 @@ pub(super) fn read_span(
         let header_bytes: [u8; HEADER_BYTES] = window
             .get(offset, HEADER_BYTES)
             .map_err(io)?
-            .ok_or_else(|| corrupt(offset, "the file is shorter than it was"))?
+            .ok_or_else(|| corrupt(offset, "the file was truncated"))?
             .try_into()
-            .expect("the length asked for");
-        let header = Header::parse(&header_bytes).ok_or_else(|| corrupt(offset, "no record"))?;
+            .expect("the slice has the requested length");
+        let header = Header::parse(&header_bytes).ok_or_else(|| corrupt(offset, "invalid record header"))?;
         let index = header.position.index;
         if header.kind == Kind::Entry && (from..to).contains(&index) {
             let payload = window
                 .get(offset + HEADER_BYTES as u64, header.length as usize)
                 .map_err(io)?
-                .ok_or_else(|| corrupt(offset, "the record does not end"))?;
+                .ok_or_else(|| corrupt(offset, "incomplete record"))?;
             if !is_intact(span.sequence, &header_bytes, payload) {
                 return Err(corrupt(offset, "checksum does not match"));
             }

@@ -168,7 +168,7 @@ impl Scan {
             reason: reason.to_owned(),
         };
         if !is_last {
-            return Err(corrupt("no valid record, but the log goes on in a later segment"));
+            return Err(corrupt("invalid record, but the log continues in a later segment"));
         }
         let capacity = self.view.segments[&sequence].capacity;
         match synced_record_after(window, sequence, offset, capacity)
@@ -177,10 +177,10 @@ impl Scan {
             Later::None if offset == 0 => Ok(End::Empty),
             Later::None => Ok(End::Open),
             Later::At(later) => Err(corrupt(&format!(
-                "no valid record, but one that was written later stands at byte {later}"
+                "invalid record, followed by a record from a later write at byte {later}"
             ))),
             Later::Unsure => {
-                Err(corrupt("no valid record, and what follows looks like records too often"))
+                Err(corrupt("invalid record, followed by too many possible records to rule out corruption"))
             }
         }
     }
@@ -226,7 +226,7 @@ impl Scan {
             return Err(LogError::Corrupt {
                 path: path.to_owned(),
                 offset: 0,
-                reason: "the header contradicts the segments before".to_owned(),
+                reason: "the segment header is inconsistent with the preceding segments".to_owned(),
             });
         }
         self.summary = summary;
@@ -243,7 +243,7 @@ impl Scan {
             });
         }
         self.summary.last = Some(position);
-        let segment = self.view.segments.get_mut(&sequence).expect("being read");
+        let segment = self.view.segments.get_mut(&sequence).expect("the current segment is in the map");
         segment.index_max = segment.index_max.max(Some(position.index));
         if self.last_mark == 0 || found.offset >= self.last_mark + MARK_DISTANCE_BYTES {
             self.last_mark = found.offset;
@@ -262,7 +262,7 @@ impl Scan {
             path: path.to_owned(),
             offset: 0,
             reason: format!(
-                "entries up to {before} should stand in earlier segments, which are gone"
+                "entries up to {before} belong in earlier segments, which are missing"
             ),
         })
     }
@@ -278,7 +278,7 @@ fn read_record(
     offset: u64,
 ) -> std::io::Result<Option<Found>> {
     let Some(bytes) = window.get(offset, HEADER_BYTES)? else { return Ok(None) };
-    let header_bytes: [u8; HEADER_BYTES] = bytes.try_into().expect("the length asked for");
+    let header_bytes: [u8; HEADER_BYTES] = bytes.try_into().expect("the slice has the requested length");
     let Some(header) = Header::parse(&header_bytes) else { return Ok(None) };
     let payload = window.get(offset + HEADER_BYTES as u64, header.length as usize)?;
     Ok(payload.filter(|payload| is_intact(sequence, &header_bytes, payload)).map(|payload| Found {
@@ -319,7 +319,7 @@ fn synced_record_after(
     let mut budget = capacity.saturating_mul(CANDIDATE_ROUNDS_MAX);
     let mut at = offset + ALIGNMENT as u64;
     while let Some(bytes) = window.get(at, HEADER_BYTES)? {
-        let header_bytes: [u8; HEADER_BYTES] = bytes.try_into().expect("the length asked for");
+        let header_bytes: [u8; HEADER_BYTES] = bytes.try_into().expect("the slice has the requested length");
         let candidate = Header::parse(&header_bytes).filter(|header| {
             let batch = u64::from(header.batch);
             header.kind != Kind::Header && batch > offset && batch <= at

@@ -67,7 +67,7 @@ impl StoredLog {
         LogError::Corrupt {
             path: self.directory.clone(),
             offset: 0,
-            reason: format!("entry {index} is in no segment"),
+            reason: format!("entry {index} is not in any segment"),
         }
     }
 

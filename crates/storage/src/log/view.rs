@@ -228,7 +228,7 @@ impl View {
     pub fn take_purged(&mut self, upto: u64) -> Vec<Segment> {
         let mut taken = Vec::new();
         while self.segments.len() > 1 {
-            let (&sequence, segment) = self.segments.first_key_value().expect("more than one");
+            let (&sequence, segment) = self.segments.first_key_value().expect("there is more than one segment");
             if segment.index_max.is_some_and(|max| max > upto) {
                 break;
             }

@@ -68,7 +68,7 @@ impl Header {
 
     pub fn decode(mut bytes: &[u8]) -> Result<Self, BackendError> {
         if bytes.len() < HEADER_FIXED_BYTES || bytes[..8] != MAGIC {
-            return Err(damaged("the stream does not begin as one"));
+            return Err(damaged("the stream does not start with a snapshot header"));
         }
         bytes.advance(8);
         let version = bytes.get_u32_le();
@@ -122,7 +122,7 @@ pub(super) fn open_chunk(chunk: &[u8], expected_number: u64) -> Result<&[u8], Ba
     let (length, checksum) = (header.get_u32_le(), header.get_u32_le());
     let number = header.get_u64_le();
     if number != expected_number {
-        return Err(damaged(format!("chunk {number} came where {expected_number} was due")));
+        return Err(damaged(format!("received chunk {number}, expected chunk {expected_number}")));
     }
     if length as usize != body.len() || checksum != chunk_checksum(number, body) {
         return Err(damaged(format!("chunk {number} is damaged")));
@@ -132,7 +132,7 @@ pub(super) fn open_chunk(chunk: &[u8], expected_number: u64) -> Result<&[u8], Ba
 
 /// Takes the next record off the body of a chunk: its kind, its payload and its whole length.
 pub(super) fn take_record<'a>(body: &mut &'a [u8]) -> Result<(u8, &'a [u8], usize), BackendError> {
-    let cut = || damaged("a record does not end in its chunk");
+    let cut = || damaged("a record extends past the end of its chunk");
     let (mut header, rest) = body.split_at_checked(RECORD_HEADER_BYTES).ok_or_else(cut)?;
     let (kind, length) = (header.get_u8(), header.get_u32_le() as usize);
     let (payload, rest) = rest.split_at_checked(length).ok_or_else(cut)?;

@@ -73,7 +73,7 @@ fn a_snapshot_carries_everything_to_another_member() {
 }
 
 #[test]
-fn a_snapshot_does_not_see_later_writes_and_does_not_hold_them_up() {
+fn snapshot_neither_sees_nor_blocks_later_writes() {
     let temporary = directory();
     let backend = filled(&temporary, 500);
     let mut reader = backend.snapshot().unwrap();
@@ -90,7 +90,7 @@ fn a_snapshot_does_not_see_later_writes_and_does_not_hold_them_up() {
 }
 
 #[test]
-fn a_broken_transfer_goes_on_where_it_broke() {
+fn interrupted_transfer_resumes_where_it_stopped() {
     let temporary = directory();
     let backend = filled(&temporary, 600);
     let mut reader = backend.snapshot().unwrap();
@@ -145,7 +145,7 @@ fn an_incomplete_snapshot_is_not_installed_and_leaves_nothing_behind() {
 
 /// The files that a crash between the steps of an installation leaves.
 #[test]
-fn an_installation_cut_at_any_step_leaves_the_old_or_the_new_database() {
+fn installation_interrupted_at_any_step_leaves_the_old_or_the_new_database() {
     let (here, there) = (directory(), directory());
     let all = chunks(&mut filled(&here, 300).snapshot().unwrap());
     let target = open(&there);

@@ -148,11 +148,11 @@ impl SnapshotWriter {
             RECORD_AUTH => self.take_auth(payload),
             RECORD_DOWNGRADE => self.take_downgrade(payload),
             RECORD_USER => {
-                let user = auth::user(payload).ok_or_else(|| damaged("a user is no user"))?;
+                let user = auth::user(payload).ok_or_else(|| damaged("a user record is malformed"))?;
                 self.run(|connection| auth::insert_user(connection, &user.name, payload))
             }
             RECORD_ROLE => {
-                let role = auth::role(payload).ok_or_else(|| damaged("a role is no role"))?;
+                let role = auth::role(payload).ok_or_else(|| damaged("a role record is malformed"))?;
                 self.run(|connection| auth::insert_role(connection, &role.name, payload))
             }
             RECORD_V2_NODE => {
@@ -187,7 +187,7 @@ impl SnapshotWriter {
     fn take_meta(&self, mut payload: &[u8]) -> Result<(), BackendError> {
         let (compacted, current) = (payload.get_i64_le(), payload.get_i64_le());
         let version =
-            std::str::from_utf8(payload).map_err(|_| damaged("the cluster version is not text"))?;
+            std::str::from_utf8(payload).map_err(|_| damaged("the cluster version is not valid UTF-8"))?;
         self.run(|connection| {
             if compacted > 0 {
                 schema::set_meta(connection, schema::META_COMPACTED, compacted)?;
@@ -204,7 +204,7 @@ impl SnapshotWriter {
 
     fn take_downgrade(&self, payload: &[u8]) -> Result<(), BackendError> {
         let target = std::str::from_utf8(payload)
-            .map_err(|_| damaged("the version of a downgrade is not text"))?;
+            .map_err(|_| damaged("the downgrade target version is not valid UTF-8"))?;
         self.run(|connection| schema::set_meta(connection, schema::META_DOWNGRADE, target))
     }
 
@@ -226,7 +226,7 @@ impl SnapshotWriter {
         let (records, checksum) = (payload.get_u64_le(), payload.get_u32_le());
         if (records, checksum) != (self.records, self.checksum) {
             return Err(damaged(format!(
-                "{} records arrived of {records}, or some were changed on the way",
+                "record count or checksum mismatch: received {} records, expected {records}",
                 self.records
             )));
         }
@@ -243,7 +243,7 @@ impl SnapshotWriter {
             return Err(damaged("the stream is not complete"));
         }
         self.run(Tables::commit)?;
-        let connection = self.connection.take().expect("used just before");
+        let connection = self.connection.take().expect("the connection was used above");
         connection.close().map_err(|error| BackendError::sqlite("closing", &self.path, &error))?;
         std::fs::File::open(&self.path)
             .and_then(|file| file.sync_all())
@@ -252,7 +252,7 @@ impl SnapshotWriter {
 
     pub(crate) fn into_received(mut self) -> Result<Received, BackendError> {
         if self.connection.is_some() {
-            return Err(damaged("it was not finished"));
+            return Err(damaged("the transfer is incomplete"));
         }
         self.handed_over = true;
         let header = self.header.take().unwrap_or_default();

@@ -183,7 +183,7 @@ impl Auth {
         self.roles.remove(name).ok_or(Error::RoleNotFound)?;
         changes.push(AuthChange::RoleRemoved(name.to_owned()));
         for user in self.users_with(name) {
-            let mut user = self.user(&user).expect("listed just now").clone();
+            let mut user = self.user(&user).expect("the user was listed above").clone();
             user.roles.retain(|known| known != name);
             self.put_user(user, changes);
         }

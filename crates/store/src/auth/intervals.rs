@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbours_are_one_stretch_and_gaps_stay() {
+    fn adjacent_intervals_merge_and_gaps_remain() {
         let touching = wire(&[("c", "e"), ("a", "c")]);
         assert!(touching.cover(b"a", b"e") && !touching.cover(b"a", b"e\0"));
         let gap = wire(&[("a", "b"), ("b\0", "c")]);

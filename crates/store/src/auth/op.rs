@@ -163,7 +163,7 @@ impl AuthOp {
 
     /// The inverse of [`Self::encode`].
     pub(crate) fn decode(mut bytes: Bytes) -> Result<Self, CommandError> {
-        let what = bytes.try_get_u8().map_err(|_| damaged("it is empty"))?;
+        let what = bytes.try_get_u8().map_err(|_| damaged("the auth operation is empty"))?;
         Ok(match what {
             ENABLE => Self::Enable,
             DISABLE => Self::Disable,
@@ -216,11 +216,11 @@ fn parse<M: Message + Default>(bytes: Bytes) -> Result<M, CommandError> {
 }
 
 fn user(bytes: Bytes) -> Result<User, CommandError> {
-    User::from_message(parse(bytes)?).ok_or_else(|| damaged("a user's name is no text"))
+    User::from_message(parse(bytes)?).ok_or_else(|| damaged("the user name is not valid UTF-8"))
 }
 
 fn authenticate(mut bytes: Bytes) -> Result<AuthOp, CommandError> {
-    let cut = || damaged("an authentication is cut off or no text");
+    let cut = || damaged("the authenticate operation is truncated or not valid UTF-8");
     if bytes.remaining() < 12 {
         return Err(cut());
     }
@@ -273,14 +273,14 @@ mod tests {
     }
 
     #[test]
-    fn every_op_survives_the_log() {
+    fn every_op_round_trips() {
         for op in every_op() {
             assert_eq!(AuthOp::decode(op.encode()).expect("our own bytes"), op);
         }
     }
 
     #[test]
-    fn what_is_cut_off_is_refused_or_reads_as_something_shorter_but_never_panics() {
+    fn truncated_input_never_panics() {
         for op in every_op() {
             let bytes = op.encode();
             for length in 0..bytes.len() {

@@ -125,7 +125,7 @@ impl Entry {
             u32::try_from(new.record.as_bytes().len()).expect("requests are far below 2 GiB");
         assert!(size < READ, "requests are far below 2 GiB");
         self.main = new.revision.main;
-        self.sub = u32::try_from(new.revision.sub).expect("a transaction has fewer changes");
+        self.sub = u32::try_from(new.revision.sub).expect("the sub-revision fits the field");
         self.create = new.create;
         self.version = new.version;
         self.lease = new.lease;
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn each_revision_sees_the_version_of_its_time() {
+    fn each_revision_sees_the_version_current_at_that_revision() {
         let entry = entry();
         assert_eq!(entry.at(1), At::Absent);
         let past = |main, version| {
@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn trimming_keeps_the_last_version_and_a_deletion_made_exactly_there() {
+    fn trimming_keeps_the_last_version_and_a_deletion_at_the_compact_revision() {
         for (main, gone) in
             [(1, vec![]), (3, vec![]), (5, vec![2]), (6, vec![2, 4]), (7, vec![2, 4, 6])]
         {
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_read_since_the_last_turn_survives_one_turn() {
+    fn recently_read_record_survives_one_eviction_pass() {
         let mut entry = entry();
         assert!(entry.read().is_some());
         assert_eq!(entry.pass_hand(), None);

@@ -72,7 +72,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn no_key_is_on_the_wrong_side_of_the_candidates(new in vec(key(), 0..30)) {
+        fn candidate_range_never_excludes_the_key(new in vec(key(), 0..30)) {
             let (mut keys, mut heads) = (Vec::<&[u8]>::new(), Heads::default());
             for key in new.iter().map(Vec::as_slice) {
                 for wanted in new.iter().map(Vec::as_slice) {
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_below_a_long_directory_are_told_apart() {
+    fn keys_with_a_long_common_prefix_are_distinguished() {
         let keys =
             ["/registry/pods/a1", "/registry/pods/a2", "/registry/pods/b"].map(str::as_bytes);
         assert_eq!(Heads::of(keys.into_iter()).candidates(keys[1]), 1..2);

@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn leaves_emptied_by_trimming_are_joined() {
+    fn leaves_emptied_by_trimming_are_merged() {
         let mut index = Index::new();
         (0..10_000).for_each(|n| put(&mut index, &key(n), 2));
         (0..10_000).filter(|n| n % 200 != 0).for_each(|n| delete(&mut index, &key(n), 3));
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_stays_in_memory_and_the_rest_makes_room() {
+    fn recently_read_records_stay_in_memory_and_others_are_evicted() {
         let mut index = Index::new();
         (0..10_000).for_each(|n| put(&mut index, &key(n), 2));
         let all = index.hot_bytes();
@@ -301,14 +301,14 @@ mod tests {
     }
 
     #[test]
-    fn slightly_above_the_budget_the_hand_takes_a_bounded_walk() {
+    fn eviction_work_is_bounded_when_slightly_over_budget() {
         let mut index = Index::new();
         let keys = (2 * EVICT_LEAVES_MAX * LEAF_KEYS_MAX) as u32;
         (0..keys).for_each(|n| put(&mut index, &key(n), 2));
         index.all().for_each(|entry| assert!(entry.read().is_some()));
         let all = index.hot_bytes();
         index.evict(all - 1);
-        assert_eq!(index.hot_bytes(), all, "the first walk only forgets what was read");
+        assert_eq!(index.hot_bytes(), all, "the first pass only clears the read flags");
         index.evict(all - 1);
         index.evict(all - 1);
         assert!(index.hot_bytes() < all);
@@ -347,7 +347,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 16, ..ProptestConfig::default() })]
 
         #[test]
-        fn totals_hold_whatever_happens(
+        fn totals_stay_correct_under_any_operations(
             steps in proptest::collection::vec((0..2_000u32, 0..8u8), 500..4_000),
         ) {
             let mut index = Index::new();

@@ -62,7 +62,7 @@ impl Tally {
 
     /// Records a creation or deletion, which must not be older than the last. `live` is the count before it.
     pub fn record(&mut self, turn: Turn, live: u64) {
-        assert!(turn.main >= self.last, "turn at {} after {}", turn.main, self.last);
+        assert!(turn.main >= self.last, "key change at revision {} recorded after revision {}", turn.main, self.last);
         let offset = self.steps.len();
         if offset - self.marks[self.marks.len() - 1].offset >= MARK_BYTES {
             self.marks.push(Mark { main: self.last, live, offset });
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_asks_for_is_given_back() {
+    fn forgotten_revisions_release_memory() {
         let mut tally = Tally::new(0, 0);
         (0..10_000).for_each(|n| tally.record(Turn { main: n + 1, appeared: true }, n as u64));
         assert!(tally.steps.capacity() < 12_000, "a byte each, and an eighth");

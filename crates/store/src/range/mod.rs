@@ -56,7 +56,7 @@ impl Stop {
     pub fn into_error(self) -> ReadError {
         match self {
             Self::Failed(error) => error,
-            Self::NotQuick => unreachable!("only quick reads have a limit"),
+            Self::NotQuick => unreachable!("only quick reads have a size limit"),
         }
     }
 }
@@ -81,7 +81,7 @@ pub(crate) fn encode_at<V: View>(
     now: i64,
     bounds: Quick,
 ) -> Result<Bytes, Stop> {
-    encode(view, request, &header(now).expect("always made"), bounds, |_| Ok((main, now)))
+    encode(view, request, &header(now).expect("the header callback always returns a header"), bounds, |_| Ok((main, now)))
 }
 
 /// Lists the rows of a range as of `main` without copying them. Returns `more` and `count`.

@@ -91,7 +91,7 @@ impl RangePieces {
         match left {
             Some(left) if (left == 0) == is_last => Ok(output.into_bytes()),
             _ => {
-                let text = "etcdserver: a row is not as long as the index has it".to_owned();
+                let text = "etcdserver: row length differs from the index".to_owned();
                 Err(Error::Internal(text).into())
             }
         }

@@ -16,11 +16,11 @@ use super::request::{Expected, New, Reach, Request, Write};
 
 /// Bytes from the log, the database or a snapshot do not have the documented form.
 #[derive(Clone, Copy, Debug, Error, PartialEq, Eq)]
-#[error("damaged data of the v2 API: {0}")]
+#[error("corrupt v2 API data: {0}")]
 pub struct Malformed(&'static str);
 
 impl Malformed {
-    pub(super) const PATH: Self = Self("a path is none");
+    pub(super) const PATH: Self = Self("invalid path");
     pub(super) const GAP: Self = Self("an event is missing");
 }
 
@@ -50,7 +50,7 @@ macro_rules! stored {
             /// When the bytes are malformed or followed by trailing data.
             pub fn from_bytes(mut bytes: &[u8]) -> Result<Self> {
                 let value = Self::take(&mut bytes)?;
-                if bytes.is_empty() { Ok(value) } else { Err(Malformed("it does not end")) }
+                if bytes.is_empty() { Ok(value) } else { Err(Malformed("trailing bytes")) }
             }
         }
     )*};
@@ -59,7 +59,7 @@ macro_rules! stored {
 stored! { Request Node Event }
 
 fn cut<E>(_: E) -> Malformed {
-    Malformed("it ends too early")
+    Malformed("truncated input")
 }
 
 impl Part for u8 {
@@ -120,7 +120,7 @@ impl Part for Arc<str> {
         let length = from.try_get_u32_le().map_err(cut)? as usize;
         let (text, rest) = from.split_at_checked(length).ok_or_else(|| cut(()))?;
         *from = rest;
-        std::str::from_utf8(text).map(Self::from).map_err(|_| Malformed("a text is none"))
+        std::str::from_utf8(text).map(Self::from).map_err(|_| Malformed("a string is not valid UTF-8"))
     }
 }
 
@@ -164,7 +164,7 @@ impl Part for Action {
         to.put_u8(*self as u8);
     }
     fn take(from: &mut &[u8]) -> Result<Self> {
-        Self::from_byte(u8::take(from)?).ok_or(Malformed("an action is unknown"))
+        Self::from_byte(u8::take(from)?).ok_or(Malformed("unknown action"))
     }
 }
 
@@ -181,7 +181,7 @@ impl Part for Reach {
             0 => Ok(Self::File),
             1 => Ok(Self::EmptyDirectory),
             2 => Ok(Self::Subtree),
-            _ => Err(Malformed("the reach of a deletion is unknown")),
+            _ => Err(Malformed("unknown delete scope")),
         }
     }
 }
@@ -226,7 +226,7 @@ macro_rules! writes {
                         $(let $part = Part::take(from)?;)*
                         Ok(Self::$name($($part),*))
                     })*
-                    _ => Err(Malformed("a kind of write is unknown")),
+                    _ => Err(Malformed("unknown write kind")),
                 }
             }
         }

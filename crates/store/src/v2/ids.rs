@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_counts_until_it_is_over() {
+    fn remaining_ttl_rounds_up_to_whole_seconds() {
         let now = Moment(5);
         let left = |ns| Moment(5 + ns).seconds_from(now);
         let cases = [0, 1, SECOND_NS, SECOND_NS + 1, -1, -SECOND_NS, -SECOND_NS - 1].map(left);
@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_never_ends() {
+    fn overflowing_ttl_never_expires() {
         let now = Moment(1_797_859_762 * SECOND_NS);
         assert_eq!(now.after_s(0), Some(now));
         assert!(now.after_s(7_000_000_000).is_some());

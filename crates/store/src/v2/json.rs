@@ -195,7 +195,7 @@ impl Json {
         let has_any = text.bytes().fold(false, |found, byte| found | may_need_escape(byte));
         while has_any && let Some(at) = rest.bytes().position(may_need_escape) {
             self.text.push_str(&rest[..at]);
-            let character = rest[at..].chars().next().expect("one begins with that byte");
+            let character = rest[at..].chars().next().expect("a character starts at this byte");
             self.escape(character);
             rest = &rest[at + character.len_utf8()..];
         }

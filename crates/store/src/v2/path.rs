@@ -47,7 +47,7 @@ impl Path {
             }
         }
         if parts.len() > PARTS_MAX {
-            let cause = format!("a key of {} parts; at most {PARTS_MAX} are possible", parts.len());
+            let cause = format!("the key has {} path segments; the limit is {PARTS_MAX}", parts.len());
             return Err(Error::new(ErrorCode::InvalidField, cause, Index(0)));
         }
         let mut path = String::with_capacity(text.len() + 1);
@@ -159,13 +159,13 @@ mod tests {
     }
 
     #[test]
-    fn nobody_gets_deeper_than_the_limit() {
+    fn path_depth_is_limited() {
         assert!(Path::parse(&"/a".repeat(PARTS_MAX)).is_ok());
         assert!(Path::parse(&"/a".repeat(PARTS_MAX + 1)).is_err());
     }
 
     #[test]
-    fn whatever_was_stored_is_read_again() {
+    fn any_stored_path_can_be_read_back() {
         let deepest = path(&"/a".repeat(PARTS_MAX)).child("00000000000000000001");
         for stored in [Path::root(), path("/a/b"), deepest] {
             assert_eq!(Path::from_stored(stored.text().clone()), Some(stored));
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_is_read_as_in_a_file_system() {
+    fn paths_are_normalised_as_in_a_file_system() {
         for (text, expected) in [
             ("", ""),
             ("/", ""),
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_is_followed_by_what_is_in_it() {
+    fn directory_sorts_directly_before_its_descendants() {
         let sorted = ["", "/a", "/a/b", "/a/b/c", "/a\0", "/a ", "/a-b", "/a-b/c", "/a0", "/b"];
         let mut paths: Vec<Path> = sorted.iter().rev().map(|text| path(text)).collect();
         paths.sort();
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn hidden_is_what_has_an_underscore_on_the_way_down() {
+    fn underscore_segment_hides_a_path() {
         for (node, place, is_hidden) in [
             ("/_a", "/", true),
             ("/_a", "/_a", false),
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_knows_its_place() {
+    fn path_reports_its_name_and_ancestors() {
         let deep = path("/a/b/c");
         assert_eq!((deep.name(), deep.parent()), ("c", Some(path("/a/b"))));
         assert_eq!(path("/a").parent(), Some(Path::root()));

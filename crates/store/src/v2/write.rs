@@ -178,7 +178,7 @@ impl Tree {
             && let Some(path) = self.first_ended(now)
         {
             let expired = self.remove(Action::Expire, &path, now);
-            applied.push(expired.expect("what has an end is there"));
+            applied.push(expired.expect("a node with an expiry time exists"));
         }
         applied
     }

@@ -108,7 +108,7 @@ impl Hub {
 
     /// Delivers the events that a turn has read; `compacted` is the store's compact revision after the read.
     pub fn replay(&mut self, mut replay: Replay, compacted: i64) {
-        assert_eq!(replay.turn, self.turn, "one turn at a time");
+        assert_eq!(replay.turn, self.turn, "only one catch-up turn runs at a time");
         self.cancel_behind(compacted);
         let events = std::mem::take(&mut replay.events);
         let mut offers_left = OFFERS_MAX;

@@ -40,7 +40,7 @@ impl Hub {
 
     /// Advances the position to `current` without feeding rows. Allowed only while there are no watchers.
     pub fn skip_to(&mut self, current: i64) {
-        assert!(self.is_idle(), "revisions are skipped only while nobody watches");
+        assert!(self.is_idle(), "revisions are skipped only while there are no watchers");
         self.leave_behind(current);
     }
 

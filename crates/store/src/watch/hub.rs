@@ -311,7 +311,7 @@ impl Hub {
     /// Marks a synced watcher as unsynced. It has received all events before revision `next`.
     pub(super) fn fall_behind(&mut self, slot: u32, next: i64) {
         let watcher = &mut self.watchers[slot];
-        assert_eq!(watcher.progress, Progress::Synced, "falls behind once");
+        assert_eq!(watcher.progress, Progress::Synced, "only a synced watcher can fall behind");
         watcher.progress = Progress::Ready { next, turn: self.turn };
         self.synced.remove(&watcher.span, slot);
         self.unsynced.insert(&watcher.span, slot);
@@ -325,7 +325,7 @@ impl Hub {
         let watcher = &mut self.watchers[slot];
         let stream = &mut self.streams[watcher.stream];
         match std::mem::replace(&mut watcher.progress, Progress::Synced) {
-            Progress::Synced => unreachable!("joins after it fell behind"),
+            Progress::Synced => unreachable!("only an unsynced watcher can become synced"),
             Progress::Ready { next, .. } => {
                 self.ready.remove(&(next, slot));
             }
@@ -371,7 +371,7 @@ impl Hub {
     /// Sends the stream's requested bookmark if possible. Returns true if the request is no longer pending.
     fn settle_bookmark(&mut self, slot: u32) -> bool {
         let stream = &self.streams[slot];
-        let wanted = stream.bookmark_wanted.expect("only streams that wait are asked");
+        let wanted = stream.bookmark_wanted.expect("the stream has a pending progress request");
         let mut watchers = stream.watchers.values().map(|&slot| &self.watchers[slot]);
         if stream.unsynced > 0
             || self.position < wanted

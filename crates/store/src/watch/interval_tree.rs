@@ -49,7 +49,7 @@ impl IntervalTree {
 
     /// Removes a watcher, which must have been inserted with exactly this range.
     pub(super) fn remove(&mut self, start: &Bytes, end: &End, watcher: u32) {
-        let index = self.find(start, end).expect("removed for the range it was inserted for");
+        let index = self.find(start, end).expect("the watcher was inserted with this range");
         let watchers = &mut self.nodes[index as usize].watchers;
         let at = watchers.iter().position(|&w| w == watcher).expect("inserted once, removed once");
         watchers.swap_remove(at);
@@ -208,7 +208,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_tree_finds_what_a_list_would_find(
+        fn tree_matches_a_linear_search(
             steps in proptest::collection::vec((any::<bool>(), 0u8..30, 0u8..40), 1..200),
         ) {
             let mut tree = IntervalTree::default();
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn ascending_ranges_do_not_make_a_list_of_the_tree() {
+    fn ascending_ranges_keep_the_tree_balanced() {
         let mut tree = IntervalTree::default();
         for n in 0..10_000u32 {
             let start = Bytes::copy_from_slice(&n.to_be_bytes());

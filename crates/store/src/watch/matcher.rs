@@ -41,7 +41,7 @@ impl Matcher {
     }
 
     fn remove_key(&mut self, key: &Bytes, watcher: u32) {
-        let watchers = self.keys.get_mut(key).expect("removed for the key it was inserted for");
+        let watchers = self.keys.get_mut(key).expect("the watcher was inserted with this key");
         let at = watchers.iter().position(|&w| w == watcher).expect("inserted once, removed once");
         watchers.swap_remove(at);
         if watchers.is_empty() {

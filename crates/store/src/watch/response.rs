@@ -295,7 +295,7 @@ fn group_by_watcher(items: &mut [Item]) {
     for events in items.split_mut(|item| matches!(item, Item::Control(_))) {
         events.sort_by_key(|item| match item {
             Item::Event { watch_id, .. } => *watch_id,
-            Item::Control(_) => unreachable!("the slice was split at these"),
+            Item::Control(_) => unreachable!("control items were split off above"),
         });
     }
 }

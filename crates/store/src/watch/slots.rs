@@ -17,7 +17,7 @@ impl<T> Slots<T> {
             return slot;
         }
         self.places.push(Some(value));
-        u32::try_from(self.places.len() - 1).expect("memory ends before 2^32 watchers or streams")
+        u32::try_from(self.places.len() - 1).expect("there are fewer than 2^32 watchers or streams")
     }
 
     /// Removes and returns a value. Panics if the slot is empty.

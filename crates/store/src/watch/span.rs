@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_span_is_asked_for_again_as_it_was_asked_for() {
+    fn span_round_trips_through_a_request() {
         for (key, range_end) in [(&b"a"[..], &b""[..]), (b"a", b"b"), (b"a", b"\0"), (b"\0", b"\0")]
         {
             let span = Span::from_request(key, range_end).expect("not empty");

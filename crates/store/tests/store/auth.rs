@@ -1,5 +1,5 @@
-//! Users and roles, case by case, as observed on etcd 3.5, and permissions at their place in the
-//! log. What any permission allows is in permissions.rs.
+//! Users and roles as observed on etcd 3.5, and permission checks at apply time. permissions.rs tests which requests
+//! each permission allows.
 
 use crate::common::member::{Member, delete, put};
 use api::Error;
@@ -67,7 +67,7 @@ fn apply_all(member: &mut Member, ops: impl IntoIterator<Item = AuthOp>) {
     }
 }
 
-/// Enabled, with root, and one user with one role that may do everything to `k`.
+/// A member with auth enabled, root, and one user whose role can read and write `k`.
 fn enabled() -> Member {
     let mut member = Member::new(u64::MAX);
     apply_all(
@@ -101,9 +101,9 @@ fn auth_changes(member: &Member) -> Vec<&AuthChange> {
     auth.collect()
 }
 
-/// The sequence was played against etcd 3.5: answer and auth revision after every step.
+/// The expected response and auth revision after each step were recorded from etcd 3.5.
 #[test]
-fn every_operation_answers_and_moves_the_revision_as_in_etcd() {
+fn every_operation_responds_and_advances_the_auth_revision_as_in_etcd() {
     let mut member = Member::new(u64::MAX);
     let no_password = AuthOp::UserAdd {
         name: "np".to_owned(),
@@ -182,10 +182,10 @@ fn every_operation_answers_and_moves_the_revision_as_in_etcd() {
         assert!(outcome.is_ok() || silent, "{op:?} was refused and changed something");
     }
     assert_eq!(roles_of(&member, "np"), Vec::<String>::new());
-    assert_eq!(member.store.current_revision(), 1, "keys have nothing to do with it");
+    assert_eq!(member.store.current_revision(), 1, "auth operations do not change the key revision");
 }
 
-/// Newer releases of etcd refuse what 3.5 took: a permission on no key at all.
+/// Newer etcd releases reject a permission that covers no key; 3.5 accepted it.
 #[test]
 fn a_permission_names_at_least_one_key() {
     let mut member = enabled();
@@ -230,7 +230,7 @@ fn users_roles_and_the_roles_of_a_user_are_listed_by_name() {
 }
 
 #[test]
-fn a_deleted_role_is_taken_from_everybody_and_coming_back_is_granted_to_nobody() {
+fn deleted_role_is_revoked_from_all_users_and_not_restored_when_recreated() {
     let mut member = enabled();
     apply_all(&mut member, [role_delete("r"), role_add("r")]);
     apply_all(&mut member, [grant("r", Type::Readwrite, "k", "")]);
@@ -257,7 +257,7 @@ fn a_user_without_password_never_gets_a_hash() {
 }
 
 #[test]
-fn tokens_end_with_their_users_their_passwords_and_with_disabling() {
+fn tokens_are_revoked_on_user_deletion_password_change_and_auth_disable() {
     let mut member = enabled();
     let revision = member.store.auth_revision();
     apply_all(&mut member, [authenticate("u", revision)]);
@@ -284,9 +284,9 @@ fn tokens_end_with_their_users_their_passwords_and_with_disabling() {
     assert_eq!(revoked, [Some("u"), Some("u"), None]);
 }
 
-/// A signed token needs no telling.
+/// Signed tokens are self-contained, so members need not record them.
 #[test]
-fn an_empty_token_is_not_told_to_anybody() {
+fn empty_token_is_not_emitted_as_a_change() {
     let mut member = enabled();
     let checked_revision = member.store.auth_revision();
     let before = member.changes.len();
@@ -296,9 +296,9 @@ fn an_empty_token_is_not_told_to_anybody() {
     assert_eq!(member.changes.len(), before);
 }
 
-/// The password that was compared may have been changed before the token is handed out.
+/// The password may change between the comparison and the issuing of the token.
 #[test]
-fn an_authentication_overtaken_by_a_change_is_to_be_repeated() {
+fn authentication_overtaken_by_an_auth_change_must_be_retried() {
     let mut member = enabled();
     let checked = member.store.auth_revision();
     let name = "u".to_owned();
@@ -308,7 +308,7 @@ fn an_authentication_overtaken_by_a_change_is_to_be_repeated() {
 }
 
 #[test]
-fn permissions_are_those_at_the_place_in_the_log() {
+fn permissions_are_evaluated_at_the_commands_log_position() {
     let mut member = enabled();
     let (user, root) = (member.user("u"), member.user(ROOT));
     let id = CommandId { member: MemberId(1), sequence: 1 };
@@ -320,7 +320,7 @@ fn permissions_are_those_at_the_place_in_the_log() {
         of(&root, Op::Put(put("k", "3"))),
     ]);
     assert!(outcomes[0].is_ok() && outcomes[1].is_ok());
-    // Both found themselves at a revision that has passed; the answer sends them round again.
+    // Both logins were checked at an outdated auth revision; the error makes them retry.
     assert_eq!(outcomes[2], Err(Error::AuthOldRevision));
     assert_eq!(outcomes[3], Err(Error::AuthOldRevision));
     let user = member.user("u");
@@ -331,9 +331,9 @@ fn permissions_are_those_at_the_place_in_the_log() {
     assert_eq!(member.store.current_revision(), 3);
 }
 
-/// As in etcd: an administrator's second command must not fail because of its first.
+/// As in etcd, an administrator's second command must not fail because the first advanced the auth revision.
 #[test]
-fn what_takes_the_root_role_does_not_ask_for_the_newest_revision() {
+fn root_only_commands_do_not_require_the_latest_auth_revision() {
     let mut member = enabled();
     let root = member.user(ROOT);
     for op in [user_add("a"), user_add("b"), grant_role("a", "r")] {
@@ -341,9 +341,9 @@ fn what_takes_the_root_role_does_not_ask_for_the_newest_revision() {
     }
 }
 
-/// Roles grant v3 keys. A grant on all of them must not open v2 keys, which are others.
+/// Roles grant v3 keys. A grant on all v3 keys must not give access to the separate v2 key space.
 #[test]
-fn keys_of_the_v2_api_take_the_root_role() {
+fn v2_keys_require_the_root_role() {
     let mut member = enabled();
     apply_all(&mut member, [grant("r", Type::Readwrite, "\0", "\0")]);
     let write = |write| Op::V2(v2::Request { at: v2::Moment(1), write });
@@ -373,7 +373,7 @@ fn every_write() -> Vec<Op> {
 }
 
 #[test]
-fn a_client_that_does_not_say_who_it_is_changes_nothing() {
+fn anonymous_client_cannot_write() {
     let mut member = enabled();
     member.grant(4, 60).unwrap();
     let before = member.changes.len();
@@ -384,7 +384,7 @@ fn a_client_that_does_not_say_who_it_is_changes_nothing() {
 }
 
 #[test]
-fn a_user_that_is_gone_changes_nothing() {
+fn deleted_user_cannot_write() {
     let mut member = enabled();
     member.grant(4, 60).unwrap();
     apply_all(&mut member, [user_delete("u")]);
@@ -398,7 +398,7 @@ fn a_user_that_is_gone_changes_nothing() {
 }
 
 #[test]
-fn nobody_is_asked_while_disabled() {
+fn permissions_are_not_checked_while_auth_is_disabled() {
     let mut member = enabled();
     apply_all(&mut member, [AuthOp::Disable]);
     member.grant(4, 60).unwrap();
@@ -408,9 +408,9 @@ fn nobody_is_asked_while_disabled() {
     }
 }
 
-/// The expiry of leases, the compactor, the quota and the members' records know no user.
+/// Lease expiry, automatic compaction, quota alarms and member attributes are proposed without a user.
 #[test]
-fn what_a_member_does_on_its_own_account_passes_while_enabled() {
+fn member_commands_bypass_permission_checks() {
     let mut member = enabled();
     member.grant(4, 60).unwrap();
     member.put("k", "1");
@@ -425,7 +425,7 @@ fn what_a_member_does_on_its_own_account_passes_while_enabled() {
 }
 
 #[test]
-fn neither_alarm_keeps_an_administrator_out() {
+fn alarms_do_not_block_auth_administration() {
     for alarm in [AlarmType::Nospace, AlarmType::Corrupt] {
         let mut member = enabled();
         let activate = AlarmRequest {
@@ -442,7 +442,7 @@ fn neither_alarm_keeps_an_administrator_out() {
 }
 
 #[test]
-fn everything_comes_back_after_a_restart() {
+fn auth_state_survives_a_restart() {
     let mut member = enabled();
     member.put("k", "v");
     apply_all(&mut member, [role_add("gone"), role_delete("gone"), user_add("x")]);
@@ -465,7 +465,7 @@ fn everything_comes_back_after_a_restart() {
 }
 
 #[test]
-fn the_numbers_without_a_lock_follow_a_snapshot() {
+fn lock_free_auth_state_is_updated_by_a_snapshot() {
     let member = enabled();
     let other = Member::new(u64::MAX);
     assert!(!other.store.auth_is_enabled() && other.store.auth_revision() == 1);
@@ -477,7 +477,7 @@ fn the_numbers_without_a_lock_follow_a_snapshot() {
     assert_eq!(other.store.auth_revision(), member.store.auth_revision());
 }
 
-/// CVE-2026-33343 / GHSA-rfx7-8w68-q57q: a transaction inside a transaction was not looked at.
+/// CVE-2026-33343 / GHSA-rfx7-8w68-q57q: etcd did not check permissions in nested transactions.
 #[test]
 fn ghsa_rfx7_8w68_q57q_a_nested_transaction_is_checked_however_deep() {
     let mut member = enabled();
@@ -508,9 +508,10 @@ fn ghsa_rfx7_8w68_q57q_a_nested_transaction_is_checked_however_deep() {
     assert_eq!(member.store.current_revision(), 1);
 }
 
-/// CVE-2026-33413 / GHSA-q8m4-xhhv-38mg: some calls asked nobody. Those that go through the log.
+/// CVE-2026-33413 / GHSA-q8m4-xhhv-38mg: some RPCs had no permission check. This covers those that go through the raft
+/// log.
 #[test]
-fn ghsa_q8m4_xhhv_38mg_alarms_compactions_and_leases_ask_for_permission() {
+fn ghsa_q8m4_xhhv_38mg_alarms_compactions_and_leases_require_permission() {
     let mut member = enabled();
     let user = member.user("u");
     member.grant(4, 60).unwrap();
@@ -547,9 +548,9 @@ fn ghsa_q8m4_xhhv_38mg_alarms_compactions_and_leases_ask_for_permission() {
     });
 }
 
-/// The names of keys on a lease were shown to whoever knew its id.
+/// Knowing a lease ID must not be enough to list the lease's keys.
 #[test]
-fn the_keys_of_a_lease_are_shown_only_to_who_may_read_them() {
+fn lease_keys_are_shown_only_to_users_who_may_read_them() {
     let mut member = enabled();
     member.grant(4, 60).unwrap();
     for key in ["k", "secret"] {
@@ -597,7 +598,7 @@ fn a_grant_on_everything_covers_a_watch_of_everything() {
 
 /// CVE-2021-28235: a password could be read in memory and debug output.
 #[test]
-fn cve_2021_28235_no_secret_shows_in_what_may_be_printed() {
+fn cve_2021_28235_no_secret_appears_in_debug_or_display_output() {
     let mut member = enabled();
     let revision = member.store.auth_revision();
     apply_all(&mut member, [authenticate("u", revision)]);
@@ -609,7 +610,7 @@ fn cve_2021_28235_no_secret_shows_in_what_may_be_printed() {
 }
 
 #[test]
-fn a_user_looks_at_itself_and_its_roles_and_root_at_everything() {
+fn user_can_read_itself_and_its_roles_and_root_can_read_everything() {
     let mut member = enabled();
     apply_all(&mut member, [role_add("other")]);
     let (user, root) = (member.user("u"), member.user(ROOT));

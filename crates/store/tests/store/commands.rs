@@ -1,5 +1,4 @@
-//! What single commands answer and change, case by case; where etcd's answer is not obvious it was
-//! observed on etcd 3.4.
+//! The response and effect of each command. Non-obvious expectations were observed on etcd 3.4.
 
 use std::sync::Arc;
 
@@ -61,7 +60,7 @@ fn a_new_store_is_at_revision_1_and_the_first_write_makes_2() {
 }
 
 #[test]
-fn a_key_starts_again_after_deletion() {
+fn key_version_restarts_after_deletion() {
     let mut member = member();
     member.put("k", "1");
     member.put("k", "2");
@@ -72,7 +71,7 @@ fn a_key_starts_again_after_deletion() {
 }
 
 #[test]
-fn a_deletion_of_nothing_takes_no_revision() {
+fn deleting_no_keys_does_not_advance_the_revision() {
     let mut member = member();
     member.put("k", "v");
     let reply = member.apply(Op::DeleteRange(delete("a", "b"))).unwrap();
@@ -82,7 +81,7 @@ fn a_deletion_of_nothing_takes_no_revision() {
 }
 
 #[test]
-fn a_range_of_deletions_shares_a_revision_and_answers_in_order_of_key() {
+fn range_delete_uses_one_revision_and_returns_keys_in_order() {
     let mut member = member();
     for key in ["b", "a", "c"] {
         member.put(key, key);
@@ -99,7 +98,7 @@ fn a_range_of_deletions_shares_a_revision_and_answers_in_order_of_key() {
 }
 
 #[test]
-fn what_a_row_replaced_is_hot_or_cold_by_memory() {
+fn previous_version_is_hot_or_cold_depending_on_memory() {
     for (budget, hot) in [(u64::MAX, true), (0, false)] {
         let mut member = Member::new(budget);
         member.put("k", "1");
@@ -117,7 +116,7 @@ fn what_a_row_replaced_is_hot_or_cold_by_memory() {
 }
 
 #[test]
-fn put_keeps_value_or_lease_when_told_so() {
+fn put_honours_ignore_value_and_ignore_lease() {
     let mut member = Member::new(0);
     member.grant(7, 60).unwrap();
     member.apply(Op::Put(PutRequest { lease: 7, ..put("k", "1") })).unwrap();
@@ -162,7 +161,7 @@ fn revoking_deletes_the_keys_in_order_in_one_revision() {
 }
 
 #[test]
-fn revoking_without_keys_takes_no_revision_and_unknown_ones_fail_only_alone() {
+fn revoking_an_empty_lease_keeps_the_revision_and_only_single_revokes_fail_on_unknown_ids() {
     let mut member = member();
     assert_eq!(member.revoke(&[1]), Err(Error::LeaseNotFound));
     member.grant(2, 60).unwrap();
@@ -190,7 +189,7 @@ fn alarm(action: AlarmAction, member_id: u64, of_type: AlarmType) -> Op {
 }
 
 #[test]
-fn alarms_are_answered_as_etcd_answers() {
+fn alarm_responses_match_etcd() {
     let mut member = member();
     let nospace = AlarmMember { member_id: 7, alarm: AlarmType::Nospace as i32 };
     let mut ask = |action, of_type| match member.apply(alarm(action, 7, of_type)).unwrap() {
@@ -223,7 +222,7 @@ fn a_corrupt_cluster_is_neither_read_nor_written() {
 }
 
 #[test]
-fn without_space_deleting_and_reading_go_on() {
+fn deletes_and_reads_work_under_a_nospace_alarm() {
     let mut member = member();
     member.put("k", "v");
     member.apply(alarm(AlarmAction::Activate, 1, AlarmType::Nospace)).unwrap();
@@ -288,7 +287,7 @@ fn all_comparisons_see_the_state_before_the_transaction() {
 }
 
 #[test]
-fn a_put_that_cannot_be_done_refuses_the_whole_transaction() {
+fn invalid_put_rejects_the_whole_transaction() {
     let mut member = member();
     let refused = |request: PutRequest| {
         txn(vec![put_op("first"), nested(vec![op(Request::RequestPut(request))])])
@@ -298,13 +297,13 @@ fn a_put_that_cannot_be_done_refuses_the_whole_transaction() {
     let keeping = PutRequest { ignore_value: true, ..put("k", "") };
     assert_eq!(member.txn(refused(keeping)), Err(Error::KeyNotFound));
     assert_eq!(member.changes, []);
-    // Puts are looked at before ranges, whatever their order.
+    // Puts are validated before ranges, regardless of their order.
     let future = op(Request::RequestRange(RangeRequest { revision: 99, ..get("k") }));
     let with_lease = op(Request::RequestPut(PutRequest { lease: 9, ..put("k", "") }));
     assert_eq!(member.txn(txn(vec![future, with_lease])), Err(Error::LeaseNotFound));
 }
 
-/// etcd ends its process over this one; every member must come to the same state instead.
+/// etcd crashes on this transaction. Here every member must reach the same state instead.
 #[test]
 fn keeping_the_value_of_a_key_deleted_earlier_in_the_transaction_gives_an_empty_one() {
     let mut member = member();
@@ -340,7 +339,7 @@ fn negative_revisions_inside_transactions_are_compared_with_the_compacted_one() 
 }
 
 #[test]
-fn a_read_only_transaction_answers_as_the_log_would() {
+fn read_only_transaction_matches_the_result_through_the_log() {
     for budget in [0, u64::MAX] {
         let mut member = Member::new(budget);
         (0..5).for_each(|n| _ = member.put("k", &n.to_string()));
@@ -365,7 +364,7 @@ fn a_read_only_transaction_answers_as_the_log_would() {
     }
 }
 
-/// Between `apply` and the hand-over of its changes the database has none of the new rows.
+/// The database has none of the new rows until the changes returned by `apply` are passed to it.
 #[test]
 fn versions_replaced_in_the_same_slice_can_be_read_before_the_database_has_them() {
     let history = Arc::new(MemoryHistory::default());
@@ -392,7 +391,7 @@ fn versions_replaced_in_the_same_slice_can_be_read_before_the_database_has_them(
 }
 
 #[test]
-fn hashes_differ_when_anything_differs_and_refuse_what_is_not_there() {
+fn hash_reflects_every_difference_and_rejects_unavailable_revisions() {
     let (mut one, mut two) = (member(), member());
     one.put("k", "1");
     two.put("k", "2");
@@ -411,7 +410,7 @@ fn hashes_differ_when_anything_differs_and_refuse_what_is_not_there() {
 }
 
 #[test]
-fn what_members_publish_is_kept_until_they_leave() {
+fn published_attributes_are_kept_until_the_member_leaves() {
     let mut member = member();
     let publish = |id| MemberAttributes {
         member: MemberId(id),
@@ -435,7 +434,7 @@ fn what_members_publish_is_kept_until_they_leave() {
 }
 
 #[test]
-fn one_downgrade_at_a_time_is_under_way() {
+fn only_one_downgrade_runs_at_a_time() {
     let mut member = member();
     let begin = |target: &str| Op::Downgrade(Some(target.to_owned()));
     assert_eq!(member.apply(Op::Downgrade(None)), Err(Error::NoInflightDowngrade));
@@ -449,8 +448,7 @@ fn one_downgrade_at_a_time_is_under_way() {
     assert_eq!(member.store.read(|store| store.downgrade_target().map(str::to_owned)), None);
 }
 
-/// Found by comparing with etcd: there a target alone does not look beyond the limit, only an
-/// order or a filter does.
+/// In etcd, a sort target alone sorts only the keys within the limit. A sort order or a filter reads all keys first.
 #[test]
 fn a_sort_target_without_an_order_sorts_only_the_first_keys() {
     let mut member = member();
@@ -471,7 +469,7 @@ fn a_sort_target_without_an_order_sorts_only_the_first_keys() {
 }
 
 #[test]
-fn a_stream_refuses_orders_and_filters_in_etcds_words() {
+fn range_stream_rejects_sort_orders_and_filters_with_etcds_errors() {
     let member = member();
     for (request, what) in [
         (RangeRequest { sort_order: 2, ..all_keys() }, "custom sort orders"),
@@ -489,8 +487,8 @@ fn a_stream_refuses_orders_and_filters_in_etcds_words() {
     assert_eq!(member.store.range_stream(ascending, HEADER, 1000).unwrap().count(), 1);
 }
 
-/// etcd lets it through and sorts each message on its own, so that from eleven keys on some come
-/// twice and some never.
+/// etcd accepts this request and sorts each message separately, so with more than ten keys it repeats some and omits
+/// others.
 #[test]
 fn a_stream_with_a_sort_target_alone_gives_each_key_once_in_that_order() {
     let mut member = member();

@@ -1,4 +1,4 @@
-//! Compaction beside readers, and others' bugs with it (rust-design 5.4).
+//! Compaction with concurrent readers, and regression tests for known etcd compaction bugs.
 
 use crate::common::member::{HEADER, Member, all_keys, get, put, txn_reply};
 use api::Error;
@@ -19,7 +19,7 @@ fn with_keys(keys: usize) -> Member {
 }
 
 #[test]
-fn the_revision_compacted_at_can_be_read_and_the_one_before_cannot() {
+fn compact_revision_is_readable_and_the_one_before_is_not() {
     let mut member = Member::new(u64::MAX);
     (0..5).for_each(|n| _ = member.put("k", &n.to_string()));
     assert_eq!(member.compact(7), Err(Error::FutureRevision));
@@ -71,10 +71,10 @@ fn etcd_18089_and_19179_a_deletion_at_the_compacted_revision_is_kept() {
     assert_eq!(kept(&member), [(deleted + 1, RowKind::Put)]);
 }
 
-/// A deletion in a batch must not go before the version it ended: cut between the two, a restart
-/// would bring the key back.
+/// A tombstone must not be removed before the version that it deleted: after a crash between the two, the key would
+/// reappear.
 #[test]
-fn removal_cut_off_anywhere_brings_no_key_back() {
+fn interrupted_removal_never_resurrects_a_key() {
     let mut member = Member::new(u64::MAX);
     for key in ["a", "b", "c"] {
         (0..3).for_each(|n| _ = member.put(key, &n.to_string()));
@@ -93,8 +93,8 @@ fn removal_cut_off_anywhere_brings_no_key_back() {
     }
 }
 
-/// etcd #18667: a range at a compacted revision inside a transaction must be an answer to the
-/// client, before anything of the transaction is carried out, not the end of the member.
+/// etcd #18667: a range at a compacted revision inside a transaction must return an error before any operation runs,
+/// and must not crash the member.
 #[test]
 fn etcd_18667_a_compacted_revision_in_a_transaction_is_refused_as_a_whole() {
     let mut member = Member::new(u64::MAX);
@@ -114,7 +114,7 @@ fn etcd_18667_a_compacted_revision_in_a_transaction_is_refused_as_a_whole() {
     assert_eq!(member.store.current_revision(), 7);
 }
 
-/// etcd #17780: the revision must not go back when the member ends in the middle of a compaction.
+/// etcd #17780: the revision must not decrease when the member crashes during a compaction.
 #[test]
 fn etcd_17780_a_restart_within_compaction_keeps_the_revision() {
     let mut member = Member::new(u64::MAX);
@@ -138,7 +138,7 @@ fn a_stream_reads_its_revision_to_the_end_while_all_of_it_is_compacted_away() {
     member.apply_all(&ops);
     member.compact(member.store.current_revision()).unwrap();
     while member.step(500) {}
-    assert!(!member.store.read(Store::is_trimmed), "the stream holds removal back");
+    assert!(!member.store.read(Store::is_trimmed), "the stream delays removal");
     stream.for_each(|chunk| keys.extend(rows(chunk.unwrap())));
     assert_eq!(keys.len(), 3_000);
     assert!(keys.iter().all(|kv| kv.mod_revision <= revision && kv.value == "1"));
@@ -151,7 +151,7 @@ fn rows(chunk: bytes::Bytes) -> Vec<api::mvccpb::KeyValue> {
 }
 
 #[test]
-fn a_stream_that_is_not_read_does_not_hold_removal_back_for_ever() {
+fn unread_stream_does_not_block_removal_forever() {
     let mut member = with_keys(3_000);
     let mut stream = member.store.range_stream(all_keys(), HEADER, 3_000).unwrap();
     stream.next().unwrap().unwrap();
@@ -168,7 +168,7 @@ fn a_stream_that_is_not_read_does_not_hold_removal_back_for_ever() {
 }
 
 #[test]
-fn a_snapshot_installed_under_a_stream_ends_it() {
+fn installing_a_snapshot_fails_open_streams() {
     let mut member = with_keys(3_000);
     let mut stream = member.store.range_stream(all_keys(), HEADER, 3_000).unwrap();
     stream.next().unwrap().unwrap();
@@ -208,9 +208,8 @@ fn a_step_removes_no_more_than_asked() {
     assert_eq!(changes, [Change::RowsRemoved(expected)]);
 }
 
-/// A key deleted and written again in one transaction (etcd lets a deletion "from this key on"
-/// stand beside a put) has two rows of one revision. Compacted exactly there, the deletion was
-/// counted as in use but removed, and the quota depended on how far removal had got.
+/// A key deleted and rewritten in one transaction (etcd allows an open-ended delete beside a put) has two rows in one
+/// revision. After compaction at that revision, the bytes in use must not depend on how far removal has progressed.
 #[test]
 fn rows_of_one_key_and_one_transaction_are_counted_as_they_are_removed() {
     let mut member = Member::new(u64::MAX);

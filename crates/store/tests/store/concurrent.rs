@@ -1,4 +1,4 @@
-//! Readers beside the writer, physical compaction and eviction.
+//! Readers running concurrently with writes, physical compaction and eviction.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
@@ -9,7 +9,7 @@ use api::etcdserverpb::{RangeRequest, RangeResponse, RequestOp, TxnRequest};
 use prost::Message;
 use quorate_store::{Op, SharedStore};
 
-/// First and last key, with several holds of the lock between them, written together.
+/// Writes the first and last key in one transaction. A range releases the lock several times between the two.
 fn both_ends(value: usize) -> Op {
     let put = |key| {
         let request = Some(Request::RequestPut(put(key, &value.to_string())));
@@ -26,13 +26,13 @@ fn assert_of_one_revision(response: &RangeResponse, keys: usize) {
 
 const FILLERS: usize = 3_000;
 
-/// Ranges each reader must have completed beside the writer.
+/// Ranges that each reader must complete while the writer runs.
 const ROUNDS: usize = 15;
 
 /// Writes after which the test gives up waiting for the readers.
 const WRITES_MAX: usize = 5_000_000;
 
-/// Reads everything, in order of key or sorted, until told to stop.
+/// Reads all keys with the given sort order until `done` is set.
 fn read_all(store: &SharedStore, sort_order: i32, rounds: &AtomicUsize, done: &AtomicBool) {
     let request = RangeRequest { sort_order, ..all_keys() };
     while !done.load(Ordering::Relaxed) {
@@ -43,7 +43,7 @@ fn read_all(store: &SharedStore, sort_order: i32, rounds: &AtomicUsize, done: &A
 }
 
 #[test]
-fn long_ranges_see_one_revision_while_everything_moves() {
+fn long_ranges_see_one_revision_during_concurrent_changes() {
     let mut member = Member::new(50_000);
     let ops: Vec<_> = (0..FILLERS).map(|n| Op::Put(put(&format!("k{n:05}"), "filler"))).collect();
     member.apply_all(&ops);
@@ -57,7 +57,7 @@ fn long_ranges_see_one_revision_while_everything_moves() {
         for value in 1..WRITES_MAX {
             member.apply(both_ends(value)).unwrap();
             let now = [0, 1].map(|reader| rounds[reader].load(Ordering::Relaxed));
-            // Twice within one range would end it; so each reader completes one in between.
+            // Two compactions during one range would fail it, so wait until each reader has completed a range.
             if now[0] > compacted_in[0] && now[1] > compacted_in[1] {
                 compacted_in = now;
                 let filler = put(&format!("k{:05}", value % FILLERS), "again");

@@ -1,4 +1,4 @@
-//! Hashes for clients against those that etcd answers.
+//! Compares HashKV results with etcd's.
 
 use crate::common::member::Member;
 use quorate_store::{HashKv, ReadError};
@@ -11,7 +11,7 @@ fn member() -> Member {
     Member::new(u64::MAX)
 }
 
-/// Keys that come back in an order of their own.
+/// Cycles through a fixed, unsorted list of keys.
 fn key(number: i64) -> &'static str {
     const NAMES: [&str; 7] = ["alice", "bob", "celine", "dominik", "eve", "frederica", "gorge"];
     match number {
@@ -31,9 +31,9 @@ fn compaction(member: &Member, before: i64, revision: i64) -> Result<HashKv, Rea
     member.store.hash_compaction(before, revision, &mut || true)
 }
 
-/// The numbers are those that etcd's own tests pin.
+/// The expected hashes are those in etcd's own tests.
 #[test]
-fn hashes_are_etcds_whatever_was_compacted() {
+fn hashes_match_etcd_at_any_compact_revision() {
     let expected: [(u32, i64, i64); 19] = [
         (4_082_599_214, -1, 35),
         (2_279_933_401, 35, 106),
@@ -63,28 +63,28 @@ fn hashes_are_etcds_whatever_was_compacted() {
         let expected = HashKv { hash, compact_revision, hash_revision };
         assert_eq!(member.store.hash_for_clients(hash_revision).unwrap(), expected);
         member.compact(hash_revision).unwrap();
-        // The same while the compaction is on its way.
+        // The hash is the same while the compaction is in progress.
         assert_eq!(compaction(&member, before, hash_revision).unwrap(), expected);
         member.trim();
         (from, before) = (from + CYCLE, hash_revision);
     }
 }
 
-/// As etcd 3.4 and 3.5 answer: with nothing to go by, they take what the compaction left.
+/// Matches etcd 3.4 and 3.5: with no keys in the index, they hash the rows that compaction left.
 #[test]
-fn a_store_without_keys_is_hashed_with_what_the_compaction_left() {
+fn store_without_keys_hashes_the_rows_left_by_compaction() {
     let mut member = member();
     member.put("a", "1");
     member.compact(2).unwrap();
     member.trim();
     assert_eq!(member.delete("a"), 3);
     assert_eq!(member.store.hash_for_clients(0).unwrap().hash, 3_520_211_144);
-    // Members of earlier releases compare another one.
+    // The hash exchanged between members differs, and must stay compatible with earlier releases.
     assert_eq!(member.store.hash_kv(0).unwrap().hash, 3_681_333_679);
 }
 
 #[test]
-fn hashing_a_compaction_ends_when_it_is_not_to_go_on() {
+fn compaction_hash_can_be_cancelled() {
     let mut member = member();
     put_all(&mut member, 0, 10);
     let stopped = member.store.hash_compaction(-1, 5, &mut || false);

@@ -1,4 +1,4 @@
-//! Enough keys for many leaves of the index and many holds of the lock.
+//! Tests with enough keys to span many index leaves and many lock acquisitions.
 
 use crate::common::member::{HEADER, Member, all_keys, delete, put};
 use crate::common::model::Model;
@@ -63,7 +63,7 @@ fn assert_same(member: &Member, model: &Model, request: &RangeRequest) {
 }
 
 #[test]
-fn ranges_over_many_leaves_are_those_of_the_model() {
+fn ranges_over_many_leaves_match_the_model() {
     let (member, model) = both(u64::MAX);
     some_ranges(model.current).iter().for_each(|request| assert_same(&member, &model, request));
 }
@@ -91,7 +91,7 @@ fn ranges_over_many_leaves_survive_eviction_compaction_and_restart() {
 }
 
 #[test]
-fn a_sorted_range_takes_several_holds_of_the_lock() {
+fn sorted_range_takes_several_lock_acquisitions() {
     let (member, model) = both(20_000);
     for (sort_order, sort_target) in [(2, 0), (1, 3), (2, 4), (0, 1)] {
         for revision in [0, 4_100] {
@@ -134,7 +134,7 @@ fn a_quick_range_gives_up_rather_than_take_long_or_wait() {
     assert_eq!(quick(&limited, 1_000).unwrap(), member.store.range(&limited, &HEADER).unwrap());
     // An old revision is in the history only.
     assert!(quick(&RangeRequest { revision: 100, limit: 1, ..all_keys() }, 1_000).is_none());
-    // Evicted rows need not be read for their keys alone.
+    // A keys-only range does not need to load evicted rows.
     let (mut cold, _) = both(0);
     cold.apply_all(&[]);
     let keys = RangeRequest { keys_only: true, ..limited };
@@ -143,7 +143,7 @@ fn a_quick_range_gives_up_rather_than_take_long_or_wait() {
     assert!(cold.store.range_quick(&keys, &HEADER, quick).unwrap().is_some());
 }
 
-/// Copying twenty megabytes where other requests wait held writes up for seconds.
+/// Copying tens of megabytes in a quick read would stall other requests, including writes.
 #[test]
 fn a_quick_range_copies_few_bytes_or_a_single_row() {
     let mut member = Member::new(u64::MAX);

@@ -1,6 +1,6 @@
-//! The store as whoever uses the crate sees it. One program: each takes as long to build as all of them.
+//! Tests of the store's public API, in one binary to save build time.
 
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on ends")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod auth;
 mod commands;

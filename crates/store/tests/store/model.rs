@@ -1,5 +1,5 @@
-//! The store against the naive model: whatever clients do, at whatever revision they look, with
-//! whatever memory, after whatever progress of compaction, and after a restart.
+//! Compares the store with the reference model for random operations, read revisions, memory budgets, compaction
+//! progress and restarts.
 
 use crate::common::member::{HEADER, Member, all_keys};
 use crate::common::model::Model;
@@ -59,8 +59,7 @@ fn assert_same_state(member: &Member, model: &Model) {
     });
 }
 
-/// After trimming, the database holds exactly what compaction leaves, and that is what the quota
-/// counts.
+/// Asserts that after trimming, the database holds exactly the reachable rows, and that the quota counts exactly those.
 fn assert_trimmed_to_the_reachable(member: &mut Member, model: &Model) {
     let in_use = member.store.read(Store::bytes_in_use);
     member.trim();
@@ -90,14 +89,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 192, ..ProptestConfig::default() })]
 
     #[test]
-    fn answers_are_those_of_the_model(ops in ops(), ranges in ranges(), slice in 1..8usize) {
+    fn responses_match_the_model(ops in ops(), ranges in ranges(), slice in 1..8usize) {
         let (member, model) = run(&ops, u64::MAX, slice, 0);
         assert_same_state(&member, &model);
         assert_same_answers(&member, &model, &ranges);
     }
 
     #[test]
-    fn memory_and_progress_of_compaction_change_no_answer(
+    fn memory_budget_and_compaction_progress_do_not_affect_responses(
         ops in ops(),
         ranges in ranges(),
         budget in prop_oneof![Just(0u64), 1..400u64],
@@ -112,7 +111,7 @@ proptest! {
     }
 
     #[test]
-    fn a_restart_changes_no_answer(
+    fn restart_does_not_affect_responses(
         ops in ops(),
         more in ops(),
         ranges in ranges(),
@@ -136,7 +135,7 @@ proptest! {
     }
 
     #[test]
-    fn hashes_agree_whatever_a_member_holds_or_has_removed(
+    fn hashes_agree_regardless_of_memory_and_compaction_progress(
         ops in ops(),
         budget in 0..400u64,
         step_rows in 1..4usize,
@@ -159,13 +158,13 @@ proptest! {
     }
 
     #[test]
-    fn a_stream_is_the_unary_answer_in_pieces(
+    fn range_stream_matches_the_unary_response(
         ops in ops(),
         mut request in requests::range(),
         budget in prop_oneof![Just(u64::MAX), 0..400u64],
         chunk_bytes_max in 1..200usize,
     ) {
-        // With any target: etcd's streams refuse an order, not a target alone.
+        // Keep the sort target: etcd's RangeStream rejects a sort order, but not a target alone.
         request.sort_order = 0;
         request.min_mod_revision = 0;
         request.max_mod_revision = 0;
@@ -190,10 +189,9 @@ proptest! {
             (_, expected) => prop_assert!(false, "expected {:?}", expected),
         }
     }
-    /// Length and bytes are what they would have been at once, whatever the size of the pieces and
-    /// whatever is written between them.
+    /// The length and bytes match the unary response, for any piece size and any writes between pieces.
     #[test]
-    fn an_answer_made_while_it_is_sent_is_the_answer(
+    fn incrementally_encoded_response_matches_the_unary_response(
         ops in ops(),
         request in requests::range(),
         budget in prop_oneof![Just(u64::MAX), 0..400u64],

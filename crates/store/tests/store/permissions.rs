@@ -1,5 +1,4 @@
-//! Who may do what: every kind of request against every kind of grant, judged by a naive model that
-//! looks at one key after the other.
+//! Tests every kind of request against every kind of grant, using a reference model that checks one key at a time.
 
 use crate::common::member::Member;
 use api::Error;
@@ -14,14 +13,14 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use quorate_store::{AuthInfo, AuthOp, LeaseId, Op, PasswordHash, ROOT};
 
-/// A range as on the wire.
+/// A `(key, range_end)` pair in wire format.
 type Range = (&'static str, &'static str);
 
-/// Where grants and requests may begin and end.
+/// The keys at which grants and requests may begin and end.
 const BORDERS: [&str; 6] = ["a", "aa", "ab", "b", "ba", "c"];
 
-/// Every border, the key right behind it, and keys beyond them all: between two neighbours of these
-/// neither a grant nor a request can end, so what holds for them holds for every key.
+/// Every boundary, its successor key, and keys beyond all boundaries. No grant or request ends between two of these, so
+/// they represent the whole key space.
 fn every_key() -> Vec<Vec<u8>> {
     let mut keys: Vec<Vec<u8>> = vec![b"\0".to_vec(), b"zz".to_vec()];
     for border in BORDERS {
@@ -32,7 +31,7 @@ fn every_key() -> Vec<Vec<u8>> {
     keys
 }
 
-/// The meaning of key and range_end, word for word from etcd's API.
+/// Whether `key` is in the range, following etcd's definition of `key` and `range_end`.
 fn is_in(key: &[u8], (start, end): Range) -> bool {
     match end {
         "" => key == start.as_bytes(),
@@ -41,7 +40,7 @@ fn is_in(key: &[u8], (start, end): Range) -> bool {
     }
 }
 
-/// A grant: on what, whether it is for reading and for writing.
+/// Read or write permission on a range.
 #[derive(Clone, Copy, Debug)]
 struct Grant {
     range: Range,
@@ -61,7 +60,7 @@ impl Grant {
     }
 }
 
-/// The naive model: the grants of all roles of the user, and which keys hang on which lease.
+/// The reference model: the grants of all the user's roles, and the keys attached to each lease.
 struct Model {
     root: bool,
     grants: Vec<Grant>,
@@ -74,7 +73,7 @@ impl Model {
         self.root || self.grants.iter().any(|grant| applies(grant) && is_in(key, grant.range))
     }
 
-    /// All keys of the range; one that names none counts as its first.
+    /// Whether every key in the range is granted. An empty range is treated as its start key.
     fn all(&self, range: Range, write: bool) -> bool {
         let mut keys: Vec<_> = every_key().into_iter().filter(|key| is_in(key, range)).collect();
         if keys.is_empty() {
@@ -111,7 +110,7 @@ impl Model {
     }
 }
 
-/// What is asked for.
+/// A request whose permissions are checked.
 #[derive(Clone, Debug)]
 enum Ask {
     Range(Range),
@@ -131,7 +130,7 @@ impl Ask {
         RangeRequest { key: key.into(), range_end: end.into(), ..Default::default() }
     }
 
-    /// As an operation of a transaction.
+    /// Converts the request to a transaction operation.
     fn op(&self) -> RequestOp {
         let request = match self {
             Self::Range(range) => Request::RequestRange(Self::range_request(*range)),
@@ -151,7 +150,7 @@ impl Ask {
         RequestOp { request: Some(request) }
     }
 
-    /// As a command for the log; `None` for what only reads.
+    /// Converts the request to a raft command; `None` for a read.
     fn command(&self) -> Option<Op> {
         Some(match self {
             Self::Put { key, prev_kv, lease } => Op::Put(PutRequest {
@@ -172,7 +171,7 @@ impl Ask {
         })
     }
 
-    /// Through the checks that are made when a request comes in.
+    /// Runs the permission checks that are made when a request arrives.
     fn check(&self, member: &Member, who: Option<&AuthInfo>) -> Result<(), Error> {
         member.store.read(|store| match self {
             Self::Range(range) => store.auth().check_range(who, &Self::range_request(*range)),
@@ -219,7 +218,7 @@ fn member(roles: &[Vec<Grant>], leases: &[Vec<&'static str>]) -> Member {
     for (number, grants) in roles.iter().enumerate() {
         let role = format!("r{number}");
         ops.push(AuthOp::RoleAdd { name: role.clone() });
-        // Half of the roles are granted before they mean anything.
+        // Grant half of the roles before they have any permissions.
         if number % 2 == 0 {
             ops.push(grant_role("u", role.clone()));
         }
@@ -246,13 +245,13 @@ fn member(roles: &[Vec<Grant>], leases: &[Vec<&'static str>]) -> Member {
     member
 }
 
-/// Asks at both doors and compares with the model.
+/// Checks the request on arrival and at apply time, and compares both results with the model.
 fn assert_as_the_model(member: &mut Member, model: &Model, user: &str, ask: &Ask) {
     let who = member.user(user);
     let expected = if model.may(ask) { Ok(()) } else { Err(Error::PermissionDenied) };
-    assert_eq!(ask.check(member, Some(&who)), expected, "{ask:?} at the door");
+    assert_eq!(ask.check(member, Some(&who)), expected, "{ask:?} on arrival");
     let anonymous = ask.check(member, None);
-    assert_eq!(anonymous, Err(Error::UserEmpty), "{ask:?} by nobody");
+    assert_eq!(anonymous, Err(Error::UserEmpty), "{ask:?} without a user");
     let old = AuthInfo { revision: who.revision - 1, ..who.clone() };
     let outdated = ask.check(member, Some(&old));
     let is_admin = matches!(ask, Ask::Admin);
@@ -264,9 +263,9 @@ fn assert_as_the_model(member: &mut Member, model: &Model, user: &str, ask: &Ask
     }
 }
 
-/// As every key is judged alone, a refused request must not have done half of its work.
+/// Keys are checked one by one, but a rejected request must not be partly applied.
 #[test]
-fn what_is_refused_in_the_log_changes_nothing() {
+fn command_rejected_at_apply_changes_nothing() {
     let grant = Grant { range: ("a", ""), read: true, write: true };
     let mut member = member(&[vec![grant]], &[]);
     let who = member.user("u");
@@ -310,7 +309,7 @@ fn every_simple_ask() -> Vec<Ask> {
 
 /// One grant of every type on a point, a range, a prefix, everything from a key on, and all.
 #[test]
-fn one_grant_of_every_kind_allows_exactly_what_it_says() {
+fn each_kind_of_grant_allows_exactly_its_keys() {
     let shapes = [("a", ""), ("aa", "b"), ("a", "b"), ("ab", "\0"), ("\0", "\0")];
     for range in shapes {
         for (read, write) in [(true, false), (false, true), (true, true)] {
@@ -322,7 +321,7 @@ fn one_grant_of_every_kind_allows_exactly_what_it_says() {
             for ask in every_simple_ask() {
                 assert_as_the_model(&mut subject, &model, "u", &ask);
                 if ask.command().is_some() && model.may(&ask) {
-                    // What was done may have moved keys from one lease to another.
+                    // The request may have moved keys between leases.
                     subject = fresh();
                 }
             }
@@ -352,7 +351,7 @@ fn any_grant() -> impl Strategy<Value = Grant> {
         .prop_map(|(range, (read, write))| Grant { range, read, write })
 }
 
-/// Roles in which no range comes twice: a second grant on it replaces the first.
+/// Generates roles without duplicate ranges, because a second grant on a range replaces the first.
 fn any_roles() -> impl Strategy<Value = Vec<Vec<Grant>>> {
     let role = vec(any_grant(), 0..4).prop_map(|mut grants| {
         grants.sort_by_key(|grant| grant.range);
@@ -391,7 +390,7 @@ fn any_ask() -> impl Strategy<Value = Ask> {
     ]
 }
 
-/// Each key hangs on one lease at most.
+/// Each key is attached to at most one lease.
 fn any_leases() -> impl Strategy<Value = Vec<Vec<&'static str>>> {
     vec(0_usize..4, BORDERS.len()).prop_map(|leases| {
         let on = |lease| {
@@ -406,7 +405,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn any_roles_allow_exactly_what_their_grants_say_key_by_key(
+    fn random_roles_allow_exactly_the_granted_keys(
         roles in any_roles(),
         leases in any_leases(),
         ask in any_ask(),
@@ -417,9 +416,9 @@ proptest! {
         assert_as_the_model(&mut subject, &model, "u", &ask);
     }
 
-    /// Rights are kept up to date change by change; from the database they are worked out anew.
+    /// Permissions are updated incrementally at run time, but recomputed when loaded from the database.
     #[test]
-    fn a_restart_changes_nobodys_rights(
+    fn restart_does_not_change_permissions(
         roles in any_roles(),
         leases in any_leases(),
         asks in vec(any_ask(), 1..8),

@@ -1,4 +1,4 @@
-//! What a member does with a response never changes what the command does.
+//! How a member delivers a response never changes the command's effect.
 
 use std::sync::Arc;
 
@@ -80,7 +80,7 @@ proptest! {
             prop_assert_eq!(discarded.err(), expected.clone().err());
             replies.push((apply(&mut deferring, op, Delivery::Send { inline_bytes_max }), expected));
         }
-        // Read only now: later commands must not show in earlier responses.
+        // Encode the responses only now, to check that later commands do not affect them.
         for (outcome, expected) in replies {
             prop_assert_eq!(outcome.map(|reply| encoded(&deferring.store, reply).unwrap()), expected);
         }

@@ -41,7 +41,7 @@ impl Authority {
     /// [`Error::Material`] if the name or validity period cannot be encoded in a certificate.
     pub fn new(name: &str, validity: Validity) -> Result<Self, Error> {
         if name.is_empty() {
-            return Err(Error::Material("an authority needs a name".to_owned()));
+            return Err(Error::Material("a CA needs a name".to_owned()));
         }
         let mut params = subject::params(name, &[])?;
         subject::valid(&mut params, validity)?;
@@ -49,7 +49,7 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = generate()?;
         let certificate =
-            params.self_signed(&key).map_err(subject::cannot("an authority's certificate"))?;
+            params.self_signed(&key).map_err(subject::cannot("a CA certificate"))?;
         Self::from_pem(&certificate.pem(), &key.serialize_pem())
     }
 
@@ -61,18 +61,18 @@ impl Authority {
     pub fn from_pem(cert_pem: &str, key_pem: &str) -> Result<Self, Error> {
         if !inspect(cert_pem)?.is_ca {
             return Err(Error::Material(
-                "the certificate is not an authority's: it may not issue others".to_owned(),
+                "the certificate is not a CA certificate, so it cannot issue certificates".to_owned(),
             ));
         }
         let key = key(key_pem)?;
         if !matches(cert_pem, key_pem) {
             return Err(Error::Material(
-                "the authority's key does not belong to its certificate: give the pair".to_owned(),
+                "the CA key does not match the CA certificate: use a matching certificate and key".to_owned(),
             ));
         }
         let certificates = material::certificates(cert_pem.as_bytes()).map_err(Error::Material)?;
         let issuer = Issuer::from_ca_cert_der(&certificates[0], key)
-            .map_err(subject::cannot("an issuer of the authority's certificate"))?;
+            .map_err(subject::cannot("an issuer from the CA certificate"))?;
         let pair = Pair { cert_pem: cert_pem.to_owned(), key_pem: key_pem.to_owned() };
         Ok(Self { pair, issuer })
     }

@@ -50,7 +50,7 @@ pub fn auto(
         .recursive(true)
         .mode(0o700)
         .create(directory)
-        .map_err(|error| at(directory, format!("cannot be made: {error}")))?;
+        .map_err(|error| at(directory, format!("cannot create the directory: {error}")))?;
     pair.write(&cert, &key)?;
     Ok(AutoPair { cert, key, is_new: true })
 }

@@ -67,8 +67,8 @@ pub fn matches(cert_pem: &str, key_pem: &str) -> bool {
 pub fn verify_chain(leaf_pem: &str, bundle_pem: &str, usage: Usage, now: i64) -> Result<(), Error> {
     let chain = material::certificates(leaf_pem.as_bytes()).map_err(Error::Material)?;
     let trust = Trust::from_pem(bundle_pem.as_bytes())
-        .map_err(|why| Error::Material(format!("bundle of authorities: {why}")))?;
-    let (leaf, intermediates) = chain.split_first().expect("a list of certificates has one");
+        .map_err(|why| Error::Material(format!("CA bundle: {why}")))?;
+    let (leaf, intermediates) = chain.split_first().expect("the certificate chain is not empty");
     trust
         .verify(leaf, intermediates, usage, now)
         .map_err(|why| Error::Material(format!("the certificate does not verify: {why}")))
@@ -76,5 +76,5 @@ pub fn verify_chain(leaf_pem: &str, bundle_pem: &str, usage: Usage, now: i64) ->
 
 fn first(cert_pem: &str) -> Result<Facts, String> {
     let certificates = material::certificates(cert_pem.as_bytes())?;
-    Facts::read(certificates.first().expect("a list of certificates has one"))
+    Facts::read(certificates.first().expect("the certificate chain is not empty"))
 }

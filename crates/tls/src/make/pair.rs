@@ -62,7 +62,7 @@ pub(super) fn key(key_pem: &str) -> Result<KeyPair, Error> {
     let der = material::private_key(key_pem.as_bytes()).map_err(Error::Material)?;
     KeyPair::try_from(&der).map_err(|error| {
         Error::Material(format!(
-            "the private key cannot be used ({error}): give PKCS#8 (openssl pkcs8 -topk8 -nocrypt)"
+            "the private key cannot be used ({error}): convert it to PKCS#8 (openssl pkcs8 -topk8 -nocrypt)"
         ))
     })
 }

@@ -40,7 +40,7 @@ fn san(name: &str) -> Result<SanType, Error> {
     }
     let refused = || {
         Error::Material(format!(
-            "{name:?} is neither an address nor a DNS name: remove it or mend it"
+            "{name:?} is neither an IP address nor a DNS name: correct or remove it"
         ))
     };
     let rest = name.strip_prefix("*.").unwrap_or(name);
@@ -52,11 +52,11 @@ fn san(name: &str) -> Result<SanType, Error> {
 pub(super) fn valid(params: &mut CertificateParams, validity: Validity) -> Result<(), Error> {
     let time = |second: i64| {
         OffsetDateTime::from_unix_timestamp(second)
-            .map_err(|_| Error::Material(format!("{second} is not a time a certificate can say")))
+            .map_err(|_| Error::Material(format!("timestamp {second} is out of range for a certificate")))
     };
     if validity.not_before >= validity.not_after {
         return Err(Error::Material(format!(
-            "a certificate cannot end ({}) before it starts ({})",
+            "a certificate cannot expire ({}) before it becomes valid ({})",
             validity.not_after, validity.not_before
         )));
     }
@@ -82,7 +82,7 @@ pub(super) fn used_for(params: &mut CertificateParams, usage: Usage) {
 /// renewals with the same key.
 fn serial() -> Result<SerialNumber, Error> {
     let mut bytes = [0; SERIAL_BYTES];
-    let failed = |_| Error::Material("the system gives no randomness".to_owned());
+    let failed = |_| Error::Material("the system's random number generator failed".to_owned());
     provider().secure_random.fill(&mut bytes).map_err(failed)?;
     // Positive, and not zero.
     bytes[0] = (bytes[0] & 0x7f) | 0x40;
@@ -91,5 +91,5 @@ fn serial() -> Result<SerialNumber, Error> {
 
 /// Maps an rcgen error to "cannot make `what`".
 pub(super) fn cannot(what: &str) -> impl Fn(rcgen::Error) -> Error + '_ {
-    move |error| Error::Material(format!("cannot make {what}: {error}"))
+    move |error| Error::Material(format!("cannot create {what}: {error}"))
 }

@@ -5,8 +5,7 @@ use std::borrow::Cow;
 /// A dash in UTF-16 whose bytes are read in the wrong order.
 const SWAPPED_DASHES: &str = "\u{2d00}\u{2d00}\u{2d00}";
 
-const MIXED: &str = "parts of the file are in UTF-16 and others are not: save each part as UTF-8, and put \
-                     them together again";
+const MIXED: &str = "parts of the file are in UTF-16 and others are not: save each part as UTF-8, then concatenate them again";
 
 /// Decodes UTF-16; everything else stays as it is, since comments may be in any code page.
 ///
@@ -36,6 +35,6 @@ fn plain(text: &[u8]) -> Result<Cow<'_, [u8]>, String> {
     let Some(at) = text.iter().position(|byte| *byte == 0) else { return Ok(Cow::Borrowed(text)) };
     let line = super::lines(&text[..=at]).count();
     let is_utf16 = super::find(&text[at..], b"-\0-\0-\0").is_some();
-    let why = if is_utf16 { MIXED } else { "binary data in the text: write the file again as PEM" };
+    let why = if is_utf16 { MIXED } else { "binary data in a text file: recreate the file as PEM" };
     Err(format!("line {line}: {why}"))
 }

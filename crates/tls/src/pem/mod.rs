@@ -145,8 +145,8 @@ impl Open {
         if text.iter().any(|byte| !is_content(byte) && !byte.is_ascii_whitespace()) {
             let label = &self.label;
             return Err(format!(
-                "line {number}: damaged PEM: it is not base64, and stands in the {label} block that \
-                 begins in line {}; write the file again",
+                "line {number}: damaged PEM: invalid base64 in the {label} block that begins on line {}; \
+                 recreate the file",
                 self.line
             ));
         }
@@ -161,8 +161,8 @@ impl Open {
         let label = String::from_utf8_lossy(&rest[..end]);
         if label.trim() != self.label {
             return Err(format!(
-                "line {number}: damaged PEM: END {} ends the block that line {} begins as {}; write \
-                 the file again",
+                "line {number}: damaged PEM: END {} closes the block that begins on line {} as {}; recreate \
+                 the file",
                 label.trim(),
                 self.line,
                 self.label
@@ -173,7 +173,7 @@ impl Open {
 
     fn has_no_end(&self) -> String {
         let Self { label, line, .. } = self;
-        format!("line {line}: damaged PEM: the {label} block has no END line; write the file again")
+        format!("line {line}: damaged PEM: the {label} block has no END line; recreate the file")
     }
 
     /// Decodes with the library's constant-time base64 decoder. The library knows only some labels, so keys are passed
@@ -185,7 +185,7 @@ impl Open {
         match <(SectionKind, Vec<u8>)>::from_pem_slice(&text) {
             Ok((_, der)) => Ok(Block { label, line, der, is_encrypted }),
             Err(_) => Err(format!(
-                "line {line}: damaged PEM: the {label} block is not whole; write the file again"
+                "line {line}: damaged PEM: the {label} block is incomplete; recreate the file"
             )),
         }
     }
@@ -197,7 +197,7 @@ fn check_between(text: &[u8], number: usize) -> Result<(), String> {
         && !is_comment_sign(&text[..at])
     {
         return Err(format!(
-            "line {number}: damaged PEM: an END line without its BEGIN line; write the file again"
+            "line {number}: damaged PEM: an END line without its BEGIN line; recreate the file"
         ));
     }
     if is_changed_mark(text) { Err(damaged_mark("BEGIN", number)) } else { Ok(()) }
@@ -205,7 +205,7 @@ fn check_between(text: &[u8], number: usize) -> Result<(), String> {
 
 fn damaged_mark(which: &str, number: usize) -> String {
     format!(
-        "line {number}: damaged PEM: the {which} line must have five dashes (-) before and after its words"
+        "line {number}: damaged PEM: the {which} line must have five dashes (-) at each end"
     )
 }
 

@@ -22,7 +22,7 @@ fn refusal(text: impl AsRef<[u8]>) -> String {
 /// Regression test for `cat a.pem b.pem` where `a.pem` has no final newline: the second block was skipped as a comment,
 /// so a revoked client was accepted.
 #[test]
-fn files_put_together_lose_no_block() {
+fn concatenated_files_lose_no_block() {
     for between in [
         "",
         "\n",
@@ -72,7 +72,7 @@ fn blocks_are_read_however_they_were_saved() {
 }
 
 #[test]
-fn a_block_that_cannot_be_read_is_refused_with_its_line() {
+fn invalid_block_is_rejected_with_its_line_number() {
     let half = ONE.split_once("\n-----END").unwrap().0;
     let without = |part: &str| format!("{TWO}\n{}", ONE.replacen(part, "", 1));
     for (text, expected) in [
@@ -81,7 +81,7 @@ fn a_block_that_cannot_be_read_is_refused_with_its_line() {
         (format!("{half}\n{TWO}"), "line 1: damaged PEM: the CERTIFICATE block has no END line"),
         (
             format!("\r\n\r\n{}", TWO.replace("END X509 CRL", "END CERTIFICATE")),
-            "line 5: damaged PEM: END CERTIFICATE ends the block that line 3 begins as X509 CRL",
+            "line 5: damaged PEM: END CERTIFICATE closes the block that begins on line 3 as X509 CRL",
         ),
         (without("-----BEGIN CERTIFICATE-----\n"), "line 6: damaged PEM: an END line without"),
         (without("-"), "line 4: damaged PEM: the BEGIN line must have five dashes"),
@@ -91,10 +91,10 @@ fn a_block_that_cannot_be_read_is_refused_with_its_line() {
         (ONE.replace("-----", "---"), "line 1: damaged PEM: the BEGIN line must have five dashes"),
         (ONE.replace("-----", "----- "), "line 1: damaged PEM: the BEGIN line must have five"),
         (ONE.to_lowercase(), "line 1: damaged PEM: the BEGIN line must have five dashes"),
-        (ONE.replace("T25l", "T2*l"), "line 2: damaged PEM: it is not base64"),
-        (ONE.replace('\n', "\\n"), "line 1: damaged PEM: it is not base64"),
-        (ONE.replace('\n', "\n> "), "line 2: damaged PEM: it is not base64"),
-        (ONE.replace("T25l", "T"), "line 1: damaged PEM: the CERTIFICATE block is not whole"),
+        (ONE.replace("T25l", "T2*l"), "line 2: damaged PEM: invalid base64"),
+        (ONE.replace('\n', "\\n"), "line 1: damaged PEM: invalid base64"),
+        (ONE.replace('\n', "\n> "), "line 2: damaged PEM: invalid base64"),
+        (ONE.replace("T25l", "T"), "line 1: damaged PEM: the CERTIFICATE block is incomplete"),
         (format!("{ONE}\n\0\0\0"), "line 5: binary data"),
     ] {
         let why = refusal(&text);
@@ -119,7 +119,7 @@ fn a_file_in_two_encodings_is_refused() {
 }
 
 #[test]
-fn a_block_behind_comment_signs_is_a_comment() {
+fn commented_out_block_is_ignored() {
     let out = format!("# {}", ONE.replace('\n', "\n# "));
     assert_eq!(read(&out), []);
     assert_eq!(read(format!("{out}\n{TWO}")), both()[1..]);
@@ -129,7 +129,7 @@ fn a_block_behind_comment_signs_is_a_comment() {
 }
 
 #[test]
-fn headers_say_that_a_key_is_encrypted() {
+fn encrypted_key_is_detected_from_its_headers() {
     let text = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n\
                 T25l\n-----END RSA PRIVATE KEY-----\n";
     let found = blocks(text.as_bytes()).unwrap();

@@ -1,4 +1,4 @@
-//! Files that cannot be used: one line each, with the file and what to do.
+//! Each unusable file produces a one-line error with the path and the remedy.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -9,7 +9,7 @@ use tls::{Client, ClientFiles, Policy, Server, ServerFiles};
 
 use crate::site::{Site, authority};
 
-/// Why a server does not start with these files; the path is cut from the front.
+/// The error from opening a server with these files, without the directory prefix.
 fn why(site: &Site, files: ServerFiles) -> String {
     let text = Server::open(files, Policy::default()).unwrap_err().to_string();
     assert!(!text.contains('\n'), "{text}");
@@ -18,7 +18,7 @@ fn why(site: &Site, files: ServerFiles) -> String {
 }
 
 #[test]
-fn a_missing_file_is_named() {
+fn missing_file_error_names_the_file() {
     let site = Site::new();
     let files = ServerFiles { cert: site.path("none.pem"), ..site.server_files() };
     assert_eq!(why(&site, files), "none.pem: no such file: check the path");
@@ -27,24 +27,24 @@ fn a_missing_file_is_named() {
 }
 
 #[test]
-fn what_is_not_a_certificate_is_said() {
+fn invalid_certificate_file_is_explained() {
     let site = Site::new();
     for (content, expected) in [
         ("", "the file is empty"),
         (" \n", "the file is empty"),
         ("hello", "not PEM"),
-        (&*fs::read_to_string(site.path("server.key")).unwrap(), "no certificate inside"),
+        (&*fs::read_to_string(site.path("server.key")).unwrap(), "no certificate found"),
         (
             "-----BEGIN CERTIFICATE-----\nMIIB",
             "line 1: damaged PEM: the CERTIFICATE block has no END",
         ),
         (
             "-----BEGIN CERTIFICATE-----\nM*IB\n-----END CERTIFICATE-----\n",
-            "line 2: damaged PEM: it is not base64",
+            "line 2: damaged PEM: invalid base64",
         ),
         (
             "-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----\n",
-            "line 1: the certificate cannot be read",
+            "line 1: cannot parse the certificate",
         ),
     ] {
         let files = ServerFiles { cert: site.write("bad.pem", content), ..site.server_files() };
@@ -54,11 +54,11 @@ fn what_is_not_a_certificate_is_said() {
 }
 
 #[test]
-fn what_is_not_a_key_is_said() {
+fn invalid_key_file_is_explained() {
     let site = Site::new();
     for (content, expected) in [
         ("", "the file is empty"),
-        (&*fs::read_to_string(site.path("server.pem")).unwrap(), "no private key inside"),
+        (&*fs::read_to_string(site.path("server.pem")).unwrap(), "no private key found"),
         (
             "-----BEGIN ENCRYPTED PRIVATE KEY-----\nMAA=\n-----END ENCRYPTED PRIVATE KEY-----\n",
             "the key is encrypted",
@@ -72,7 +72,7 @@ fn what_is_not_a_key_is_said() {
             "-----BEGIN PRIVATE KEY-----\nMAA=\n-----END PRIVATE KEY-----\n",
             "the key cannot be used",
         ),
-        (&*fs::read_to_string(site.path("client.key")).unwrap(), "the key does not belong to "),
+        (&*fs::read_to_string(site.path("client.key")).unwrap(), "the key does not match the certificate "),
     ] {
         let files = ServerFiles { key: site.write("bad.key", content), ..site.server_files() };
         let text = why(&site, files);
@@ -82,17 +82,17 @@ fn what_is_not_a_key_is_said() {
 }
 
 #[test]
-fn an_authority_before_the_certificate_is_told_the_order() {
+fn ca_before_the_leaf_is_rejected_with_the_correct_order() {
     let site = Site::new();
     let leaf = fs::read_to_string(site.path("server.pem")).unwrap();
     let cert = site.write("chain.pem", site.authority.cert_pem().to_owned() + &leaf);
     let text = why(&site, ServerFiles { cert, ..site.server_files() });
-    assert!(text.starts_with("chain.pem: certificate 2 of the file is the one for "), "{text}");
-    assert!(text.contains("write it first, then the one that issued it"), "{text}");
+    assert!(text.starts_with("chain.pem: certificate 2 in the file matches the key "), "{text}");
+    assert!(text.contains("put that certificate first, followed by its issuers"), "{text}");
 }
 
 #[test]
-fn a_damaged_bundle_of_authorities_is_not_half_used() {
+fn damaged_ca_bundle_is_not_partly_used() {
     let site = Site::new();
     let whole = authority("second");
     let half = &site.authority.cert_pem()[..200];
@@ -106,13 +106,13 @@ fn a_damaged_bundle_of_authorities_is_not_half_used() {
 }
 
 #[test]
-fn what_is_not_a_revocation_list_is_said() {
+fn invalid_crl_file_is_explained() {
     let site = Site::new();
     for (content, expected) in [
         ("", "the file is empty"),
         ("hello", "not PEM"),
-        ("0hello", "the revocation list cannot be read"),
-        (site.authority.cert_pem(), "no revocation list inside"),
+        ("0hello", "cannot parse the CRL"),
+        (site.authority.cert_pem(), "no CRL found"),
     ] {
         let crl = Some(site.write("bad.crl", content));
         let text = why(&site, ServerFiles { crl, ..site.server_files() });
@@ -121,7 +121,7 @@ fn what_is_not_a_revocation_list_is_said() {
 }
 
 #[test]
-fn an_unreadable_file_is_named() {
+fn unreadable_file_error_names_the_file() {
     const NOBODY: u32 = 65_534;
     let site = Site::new();
     let key = site.path("server.key");
@@ -133,14 +133,14 @@ fn an_unreadable_file_is_named() {
     // Root can read any file, so the test runs itself again as another user. That user may have no
     // access to the build directory or to root's TMPDIR.
     let mut again = Command::new("/proc/self/exe");
-    again.args(["--exact", "files::an_unreadable_file_is_named"]).env_remove("TMPDIR");
+    again.args(["--exact", "files::unreadable_file_error_names_the_file"]).env_remove("TMPDIR");
     let output = again.uid(NOBODY).gid(NOBODY).output().unwrap();
     let report = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && report.contains(" 1 passed"), "{output:?}");
 }
 
 #[test]
-fn a_file_too_large_to_be_right_is_not_read() {
+fn oversized_file_is_not_read() {
     let site = Site::new();
     let files = ServerFiles { cert: site.path("huge"), ..site.server_files() };
     fs::File::create(&files.cert).unwrap().set_len(1 << 40).unwrap();
@@ -158,9 +158,9 @@ fn options_that_cannot_be_used_are_refused_at_the_start() {
     Client::open(files, Policy::default()).unwrap_err();
 }
 
-/// Ring does not sign with this curve, which etcd takes.
+/// ring cannot sign with P-521, which etcd supports.
 #[test]
-fn a_key_of_an_unsupported_kind_is_refused_with_those_to_use() {
+fn unsupported_key_type_is_rejected_with_alternatives() {
     let site = Site::new();
     let made = |name: &str| {
         let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));

@@ -15,7 +15,7 @@ use tokio_rustls::TlsConnector;
 use crate::site::{Site, joined, now, pair, shake_as, talk};
 
 #[tokio::test]
-async fn a_client_without_certificate_is_let_in_where_none_is_asked_for() {
+async fn client_without_certificate_is_accepted_when_none_is_requested() {
     let site = Site::new();
     let files = ServerFiles { client_auth: ClientAuth::None, ..site.server_files() };
     let server = Server::open(files, Policy::default()).unwrap();
@@ -28,7 +28,7 @@ async fn a_client_without_certificate_is_let_in_where_none_is_asked_for() {
 }
 
 #[tokio::test]
-async fn the_server_learns_who_the_client_is() {
+async fn server_learns_the_client_identity() {
     let site = Site::new();
     let (mut accepted, mut connected) = joined(&site.server(), &site.client()).await;
     let peer = accepted.peer.clone().unwrap();
@@ -41,7 +41,7 @@ async fn the_server_learns_who_the_client_is() {
 }
 
 #[tokio::test]
-async fn a_certificate_is_optional_where_it_is_said_so() {
+async fn client_certificate_can_be_optional() {
     let site = Site::new();
     let files = ServerFiles { client_auth: ClientAuth::Optional, ..site.server_files() };
     let server = Server::open(files, Policy::default()).unwrap();
@@ -52,14 +52,14 @@ async fn a_certificate_is_optional_where_it_is_said_so() {
 }
 
 #[tokio::test]
-async fn either_option_of_etcd_demands_certificates() {
+async fn either_etcd_option_requires_client_certificates() {
     assert_eq!(ClientAuth::from_options(false, false), ClientAuth::None);
     assert_eq!(ClientAuth::from_options(false, true), ClientAuth::Required);
     assert_eq!(ClientAuth::from_options(true, false), ClientAuth::Required);
 }
 
 #[tokio::test]
-async fn hosts_are_names_and_addresses_as_urls_write_them() {
+async fn hosts_are_accepted_in_url_syntax() {
     let site = Site::new();
     let (server, client) = (site.server(), site.client());
     for host in ["localhost", "localhost.", "server.example", "127.0.0.1"] {
@@ -83,7 +83,7 @@ async fn hosts_are_names_and_addresses_as_urls_write_them() {
 }
 
 #[tokio::test]
-async fn a_server_name_in_the_files_stands_for_the_host() {
+async fn configured_server_name_overrides_the_host() {
     let site = Site::new();
     let name = Some("server.example".to_owned());
     let files = ClientFiles { server_name: name, ..site.client_files() };
@@ -94,7 +94,7 @@ async fn a_server_name_in_the_files_stands_for_the_host() {
 }
 
 #[tokio::test]
-async fn application_protocols_are_agreed_on() {
+async fn alpn_is_negotiated() {
     let site = Site::new();
     let both = Policy { alpn: vec![Alpn::H2, Alpn::Http11], ..Policy::default() };
     let server = Server::open(site.server_files(), both).unwrap();
@@ -103,7 +103,7 @@ async fn application_protocols_are_agreed_on() {
         let client = Client::open(site.client_files(), policy).unwrap();
         assert_eq!(joined(&server, &client).await.0.alpn, Some(alpn));
     }
-    // etcdctl and curl differ in what they offer; one that offers nothing is let in.
+    // etcdctl and curl offer different ALPN protocols; a client that offers none is accepted.
     assert_eq!(joined(&server, &site.client()).await.0.alpn, None);
 }
 
@@ -128,7 +128,7 @@ async fn versions_and_suites_are_those_of_the_policy() {
 }
 
 #[tokio::test]
-async fn one_certificate_serves_both_directions_of_members() {
+async fn one_peer_certificate_works_as_client_and_server() {
     let site = Site::new();
     let (cert, key) = site.install("member", &pair(&site.authority, "member", Usage::Both));
     let files = ServerFiles { cert: cert.clone(), key: key.clone(), ..site.server_files() };
@@ -139,9 +139,9 @@ async fn one_certificate_serves_both_directions_of_members() {
     assert_eq!(peer.common_name.as_deref(), Some("member"));
 }
 
-/// `openssl req -x509` makes a pair that says it is an authority, and people give it to both options.
+/// `openssl req -x509` sets the CA flag, and users pass the result as both certificate and trusted CA.
 #[tokio::test]
-async fn a_self_signed_certificate_is_its_own_authority() {
+async fn self_signed_certificate_is_its_own_ca() {
     let site = Site::new();
     let key = rcgen::KeyPair::generate().unwrap();
     let mut params = rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap();
@@ -162,7 +162,7 @@ async fn a_self_signed_certificate_is_its_own_authority() {
     assert!(joined(&server, &client).await.0.peer.is_some());
 }
 
-/// Etcd's own clusters have such certificates, and Go takes them for either direction.
+/// Existing etcd clusters use such certificates, and Go accepts them for clients and servers.
 #[tokio::test]
 async fn a_certificate_for_any_purpose_is_good_for_clients() {
     let site = Site::new();
@@ -177,7 +177,7 @@ async fn a_certificate_for_any_purpose_is_good_for_clients() {
 }
 
 #[tokio::test]
-async fn what_stands_between_leaf_and_authority_is_shown() {
+async fn intermediate_certificates_are_presented() {
     let site = Site::new();
     let key = |pem: &str| rcgen::KeyPair::from_pem(pem).unwrap();
     let mut params = rcgen::CertificateParams::new([]).unwrap();
@@ -202,11 +202,11 @@ async fn what_stands_between_leaf_and_authority_is_shown() {
     let client = Client::open(files, Policy::default()).unwrap();
     joined(&whole, &client).await;
     let why = shake_as(&alone, &client, "localhost").await.1.unwrap_err().to_string();
-    assert!(why.contains("no trusted authority"), "{why}");
+    assert!(why.contains("not signed by a trusted CA"), "{why}");
 }
 
 #[tokio::test]
-async fn who_verifies_nothing_connects_to_anybody() {
+async fn client_that_skips_verification_accepts_any_server() {
     let site = Site::new();
     let files = ServerFiles { client_auth: ClientAuth::None, ..site.server_files() };
     let server = Server::open(files, Policy::default()).unwrap();
@@ -217,8 +217,8 @@ async fn who_verifies_nothing_connects_to_anybody() {
     connected.unwrap();
 }
 
-/// What was revoked since must not get in with a ticket from before. Our client never resumes, so this
-/// one is another's.
+/// A revoked client must not reconnect with an old session ticket. Our client never resumes, so this test uses a plain
+/// rustls client.
 #[tokio::test]
 async fn sessions_are_resumed_only_where_no_certificate_is_asked_for() {
     let site = Site::new();
@@ -246,7 +246,7 @@ async fn sessions_are_resumed_only_where_no_certificate_is_asked_for() {
     }
 }
 
-/// A client of rustls alone, with the site's certificate, that resumes when it may.
+/// A plain rustls client that presents the site's client certificate and resumes sessions when allowed.
 fn resuming(site: &Site, version: &'static SupportedProtocolVersion) -> TlsConnector {
     let certificates = |name: &str| {
         let found = CertificateDer::pem_file_iter(site.path(name)).unwrap();
@@ -266,7 +266,7 @@ fn resuming(site: &Site, version: &'static SupportedProtocolVersion) -> TlsConne
 }
 
 #[tokio::test]
-async fn over_a_socket_plain_and_tls_are_one_type() {
+async fn plain_and_tls_sockets_share_one_stream_type() {
     let site = Site::new();
     let (server, client) = (site.server(), site.client());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -1,13 +1,13 @@
-//! Kinds of certificates that etcd lets in, and webpki with ring alone does not.
+//! Certificates that etcd accepts, but that webpki with ring alone rejects.
 
 use tls::make::{Usage, verify_chain};
 use tls::{Client, HandshakeError, Policy, Version};
 
 use crate::site::{Site, authority, joined, now, refusal};
 
-/// Of X.509 version 1, which `openssl x509 -req` makes when it is given no extensions.
+/// An X.509 version 1 certificate, which `openssl x509 -req` creates when given no extensions.
 const VERSION_1: &str = "by-p521-version1";
-/// It says that it is an authority's.
+/// A certificate with the CA flag.
 const AUTHORITYS: &str = "by-p521-authority";
 
 fn made(name: &str) -> String {
@@ -15,7 +15,7 @@ fn made(name: &str) -> String {
     std::fs::read_to_string(format!("{folder}/{name}")).unwrap()
 }
 
-/// Believes the authority of all of them, whose key is on P-521, and has one of them as the client's.
+/// A site that trusts the fixtures' P-521 CA and uses the fixture `name` as its client certificate.
 fn site(name: &str) -> Site {
     let site = Site::new();
     site.write("ca.pem", site.authority.cert_pem().to_owned() + &made("authority-p521.pem"));
@@ -25,7 +25,7 @@ fn site(name: &str) -> Site {
 }
 
 #[tokio::test]
-async fn clients_of_version_1_and_with_an_authoritys_certificate_are_let_in() {
+async fn version_1_and_ca_certificates_are_accepted_from_clients() {
     for name in [VERSION_1, AUTHORITYS] {
         let site = site(name);
         for max in [Version::Tls12, Version::Tls13] {
@@ -38,7 +38,7 @@ async fn clients_of_version_1_and_with_an_authoritys_certificate_are_let_in() {
 }
 
 #[tokio::test]
-async fn they_are_verified_like_any_other() {
+async fn version_1_and_ca_client_certificates_are_fully_verified() {
     for name in [VERSION_1, AUTHORITYS] {
         let site = site(name);
         site.write("ca.pem", authority("authority").cert_pem());
@@ -57,7 +57,7 @@ async fn they_are_verified_like_any_other() {
     }
 }
 
-/// A certificate with another text of the same length in it.
+/// Tampers with a certificate by replacing `from` with `to`, which has the same length.
 fn changed(pem: &str, from: &str, to: &str) -> Vec<u8> {
     let mut der = tls::pem::blocks(pem.as_bytes()).unwrap().remove(0).der;
     let at = der.windows(from.len()).position(|part| part == from.as_bytes()).unwrap();
@@ -66,7 +66,7 @@ fn changed(pem: &str, from: &str, to: &str) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn only_one_that_says_it_is_an_authoritys_vouches_for_others() {
+async fn only_a_ca_certificate_can_issue_others() {
     for (name, is_let_in) in [(VERSION_1, false), (AUTHORITYS, true)] {
         let site = site(name);
         let mut above = rcgen::CertificateParams::default();
@@ -88,9 +88,9 @@ async fn only_one_that_says_it_is_an_authoritys_vouches_for_others() {
     }
 }
 
-/// Of the three leaves each is signed with another hash.
+/// Each of the three leaves is signed with a different hash.
 #[test]
-fn authorities_on_p521_vouch_with_every_hash() {
+fn p521_ca_signatures_verify_with_every_hash() {
     for name in [VERSION_1, AUTHORITYS, "by-p521-p521"] {
         let leaf = made(&format!("{name}.pem"));
         verify_chain(&leaf, &made("authority-p521.pem"), Usage::Client, now()).unwrap();
@@ -98,9 +98,9 @@ fn authorities_on_p521_vouch_with_every_hash() {
     }
 }
 
-/// As authorities sign that are made after one of the usual guides, with `set_var EASYRSA_DIGEST "sha512"`.
+/// Common Easy-RSA guides create such CAs with `set_var EASYRSA_DIGEST "sha512"`.
 #[test]
-fn authorities_on_smaller_curves_vouch_with_sha512() {
+fn sha512_signatures_verify_on_smaller_curves() {
     for name in ["p256", "p384"] {
         let (leaf, authority) =
             (made(&format!("by-{name}-sha512.pem")), made(&format!("{name}.pem")));
@@ -110,7 +110,7 @@ fn authorities_on_smaller_curves_vouch_with_sha512() {
 }
 
 #[tokio::test]
-async fn a_refusal_says_whose_certificate_it_was() {
+async fn rejection_includes_the_certificate_subject() {
     let site = Site::new();
     site.write("ca.pem", authority("other").cert_pem());
     let files = tls::ClientFiles { ca: None, skip_verify: true, ..site.client_files() };

@@ -1,4 +1,4 @@
-//! Both ends of a connection, with certificates made for each test.
+//! TLS client and server tests, with certificates generated for each test.
 
 #![allow(clippy::unwrap_used)]
 

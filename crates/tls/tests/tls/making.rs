@@ -1,4 +1,4 @@
-//! Keys, requests, certificates and authorities made and read.
+//! Creating and parsing keys, CSRs, certificates and CAs.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -11,7 +11,7 @@ use tls::{Client, ClientAuth, ClientFiles, Policy, Server, ServerFiles};
 
 use crate::site::{Site, authority, now, pair, shake_as};
 
-/// Any time does: nothing here looks at a clock.
+/// An arbitrary time: this code never reads a clock.
 const NOW: i64 = 1_000_000_000;
 const YEAR_S: i64 = 365 * 24 * 3600;
 
@@ -25,7 +25,7 @@ fn request(name: &str, sans: &[&str]) -> Request {
 }
 
 #[test]
-fn a_certificate_says_what_was_asked_for() {
+fn issued_certificate_has_the_requested_fields() {
     let authority = Authority::new("house", Validity::years(NOW, 10)).unwrap();
     let pair = authority.issue(&request("etcd-0", &["etcd-0.local", "10.0.0.1", "::1"])).unwrap();
     let read = inspect(&pair.cert_pem).unwrap();
@@ -43,22 +43,22 @@ fn a_certificate_says_what_was_asked_for() {
 }
 
 #[test]
-fn an_authority_goes_on_from_its_files() {
+fn ca_can_be_reloaded_from_its_files() {
     let first = Authority::new("house", Validity::years(NOW, 10)).unwrap();
     let again = Authority::from_pem(first.cert_pem(), first.key_pem()).unwrap();
     let pair = again.issue(&request("a", &["a"])).unwrap();
     verify_chain(&pair.cert_pem, first.cert_pem(), Usage::Both, NOW).unwrap();
     let other = Authority::new("house", Validity::years(NOW, 10)).unwrap();
     let why = Authority::from_pem(first.cert_pem(), other.key_pem()).unwrap_err().to_string();
-    assert!(why.contains("does not belong"), "{why}");
+    assert!(why.contains("does not match"), "{why}");
     let why = Authority::from_pem(&pair.cert_pem, &pair.key_pem).unwrap_err().to_string();
-    assert!(why.contains("not an authority"), "{why}");
+    assert!(why.contains("not a CA certificate"), "{why}");
 }
 
 #[test]
-fn a_chain_verifies_only_for_its_time_its_use_and_its_authority() {
+fn chain_verifies_only_for_its_validity_usage_and_ca() {
     let house = Authority::new("house", Validity::years(NOW, 10)).unwrap();
-    // The same name and another key: names alone prove nothing.
+    // A CA with the same name but a different key must not verify.
     let forger = Authority::new("house", Validity::years(NOW, 10)).unwrap();
     let mut asked = request("a", &["a"]);
     asked.usage = Usage::Client;
@@ -69,13 +69,13 @@ fn a_chain_verifies_only_for_its_time_its_use_and_its_authority() {
     let refused =
         |bundle: &str, usage, now| verify_chain(&cert, bundle, usage, now).unwrap_err().to_string();
     for usage in [Usage::Server, Usage::Both] {
-        assert!(refused(house.cert_pem(), usage, NOW).contains("not for servers"));
+        assert!(refused(house.cert_pem(), usage, NOW).contains("not valid for servers"));
     }
     assert!(refused(house.cert_pem(), Usage::Client, NOW + 2 * YEAR_S).contains("expired"));
     assert!(refused(house.cert_pem(), Usage::Client, NOW - 3600).contains("not valid yet"));
     let why = refused(forger.cert_pem(), Usage::Client, NOW);
     assert!(why.starts_with("the certificate does not verify: "), "{why}");
-    assert!(refused("", Usage::Client, NOW).starts_with("bundle of authorities: "));
+    assert!(refused("", Usage::Client, NOW).starts_with("CA bundle: "));
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_request_is_signed_for_its_names_and_nothing_more() {
 }
 
 #[test]
-fn a_request_to_be_an_authority_makes_none() {
+fn csr_cannot_obtain_a_ca_certificate() {
     let house = Authority::new("house", Validity::years(NOW, 10)).unwrap();
     let key = rcgen::KeyPair::generate().unwrap();
     let mut params = rcgen::CertificateParams::new(["a".to_owned()]).unwrap();
@@ -111,10 +111,10 @@ fn a_request_to_be_an_authority_makes_none() {
 }
 
 #[test]
-fn a_changed_request_is_not_signed() {
+fn tampered_csr_is_not_signed() {
     let house = Authority::new("house", Validity::years(NOW, 10)).unwrap();
     let asked = signing_request(&new_key().unwrap(), "etcd-1", &[]).unwrap();
-    // A letter in the last full line: it is within the signature.
+    // Pick a character in the last full line, which is part of the signature.
     let at = asked.rfind("\n-----END").unwrap() - 20;
     let other = if asked.as_bytes()[at] == b'A' { "B" } else { "A" };
     let changed = format!("{}{other}{}", &asked[..at], &asked[at + 1..]);
@@ -124,24 +124,24 @@ fn a_changed_request_is_not_signed() {
 }
 
 #[test]
-fn what_a_certificate_cannot_say_is_refused() {
+fn invalid_names_and_times_are_rejected() {
     let house = Authority::new("house", Validity::years(NOW, 10)).unwrap();
     let why = |asked: &Request| house.issue(asked).unwrap_err().to_string();
     for san in ["not a host", "", "a_b c", "https://a", "*.", "a.*.b", "ä.example"] {
-        assert!(why(&request("a", &[san])).contains("neither an address nor a DNS name"), "{san}");
+        assert!(why(&request("a", &[san])).contains("neither an IP address nor a DNS name"), "{san}");
     }
     assert!(why(&request(&"a".repeat(65), &[])).contains("longer than 64"));
     let mut backwards = request("a", &[]);
     backwards.validity = Validity { not_before: NOW, not_after: NOW };
-    assert!(why(&backwards).contains("before it starts"));
+    assert!(why(&backwards).contains("before it becomes valid"));
     let mut far = request("a", &[]);
     far.validity = Validity { not_before: NOW, not_after: i64::MAX };
-    assert!(why(&far).contains("not a time"));
+    assert!(why(&far).contains("out of range"));
     Authority::new("", Validity::years(NOW, 1)).unwrap_err();
 }
 
 #[tokio::test]
-async fn the_automatic_pair_is_made_once_and_made_again_when_it_is_of_no_use() {
+async fn auto_tls_pair_is_reused_and_regenerated_when_unusable() {
     let site = Site::new();
     let folder = site.path("fixtures/client");
     let hosts = vec!["127.0.0.1".to_owned(), "[::1]".to_owned(), "here.example".to_owned()];
@@ -181,7 +181,7 @@ async fn the_automatic_pair_is_made_once_and_made_again_when_it_is_of_no_use() {
 }
 
 #[test]
-fn a_pair_replaces_files_and_leaves_none_beside_them() {
+fn writing_a_pair_replaces_files_and_leaves_no_temporaries() {
     let site = Site::new();
     fs::write(site.path("server.key.new"), "a leftover that all can read").unwrap();
     let next = pair(&authority("other"), "server", Usage::Server);
@@ -197,7 +197,7 @@ fn a_pair_replaces_files_and_leaves_none_beside_them() {
 }
 
 #[test]
-fn keys_of_other_makers_match_their_certificates() {
+fn openssl_keys_match_their_certificates() {
     let read = |name: &str| {
         let path = format!("{}/tests/tls/made_by_openssl/{name}", env!("CARGO_MANIFEST_DIR"));
         fs::read_to_string(path).unwrap()

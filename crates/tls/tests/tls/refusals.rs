@@ -1,4 +1,4 @@
-//! Handshakes that must fail, and what each end is told.
+//! Handshakes that must fail, and the error that each side gets.
 
 use std::time::Duration;
 
@@ -14,34 +14,34 @@ async fn a_client_without_certificate_is_refused() {
     let site = Site::new();
     let files = ClientFiles { cert_and_key: None, ..site.client_files() };
     let client = Client::open(files, Policy::default()).unwrap();
-    assert_eq!(refusal(&site.server(), &client).await, "certificate refused: none was shown");
+    assert_eq!(refusal(&site.server(), &client).await, "certificate refused: no certificate was presented");
 }
 
 #[tokio::test]
-async fn a_client_of_another_authority_is_refused_and_told_so() {
+async fn client_of_another_ca_is_rejected_with_an_alert() {
     let site = Site::new();
     site.install("client", &pair(&authority("other"), "client", Usage::Client));
     let (accepted, connected) = shake(&site.server(), &site.client()).await;
     let why = accepted.unwrap_err();
-    assert_eq!(why.to_string(), "certificate refused: no trusted authority vouches for it");
-    // With TLS 1.3 the client is done before the server has looked: it learns when it reads.
+    assert_eq!(why.to_string(), "certificate refused: the certificate is not signed by a trusted CA");
+    // With TLS 1.3 the client finishes before the server verifies it, so the client sees the alert on its first read.
     let told = connected.unwrap().read_u8().await.unwrap_err().to_string();
     assert!(told.contains("UnknownCA"), "{told}");
 }
 
 #[tokio::test]
-async fn with_tls12_a_refused_client_is_told_during_the_handshake() {
+async fn tls12_client_learns_of_rejection_during_the_handshake() {
     let site = Site::new();
     site.install("client", &pair(&authority("other"), "client", Usage::Client));
     let policy = Policy { max: Some(Version::Tls12), ..Policy::default() };
     let client = Client::open(site.client_files(), policy).unwrap();
     let why = shake(&site.server(), &client).await.1.unwrap_err();
-    let expected = "it does not trust the authority of our certificate".to_owned();
+    let expected = "the peer does not trust the CA of our certificate".to_owned();
     assert_eq!(why, HandshakeError::Refused(expected));
 }
 
 #[tokio::test]
-async fn certificates_out_of_their_time_are_refused() {
+async fn expired_and_not_yet_valid_certificates_are_rejected() {
     let site = Site::new();
     let past = Validity { not_before: now() - 2000, not_after: now() - 1000 };
     site.install("client", &pair_valid(&site.authority, "client", Usage::Client, past));
@@ -53,9 +53,9 @@ async fn certificates_out_of_their_time_are_refused() {
     assert!(why.contains("not valid yet"), "{why}");
 }
 
-/// Rustls takes an authority for what it is whatever its times say; Go and we do not.
+/// rustls ignores the validity period of a CA. Go checks it, and so do we.
 #[tokio::test]
-async fn an_expired_authority_vouches_for_nobody() {
+async fn certificates_of_an_expired_ca_are_rejected() {
     let site = Site::new();
     let past = Validity { not_before: now() - 2000, not_after: now() - 1000 };
     let old = tls::make::Authority::new("old", past).unwrap();
@@ -66,8 +66,8 @@ async fn an_expired_authority_vouches_for_nobody() {
     assert!(why.contains("expired"), "{why}");
 }
 
-/// Certificates of a self-made chain `root` - `between`... - client, with what each says of itself; the
-/// root stands in `ca.pem`.
+/// Installs a chain from a root CA through intermediates to a client, using the parameters in `above`. The root goes
+/// into `ca.pem`.
 fn install_chain(site: &Site, above: &[rcgen::CertificateParams]) {
     let (mut chain, mut issuer) = (String::new(), None);
     for (index, params) in above.iter().enumerate() {
@@ -92,10 +92,10 @@ fn install_chain(site: &Site, above: &[rcgen::CertificateParams]) {
     site.write("client.key", key.serialize_pem());
 }
 
-/// Webpki begins at everything in the bundle as if it were an authority without limits: whoever had
-/// the key of a single certificate that is trusted for itself could make others, for any name.
+/// webpki treats every bundle entry as an unconstrained CA, so the key of a directly trusted leaf could issue
+/// certificates for any name.
 #[tokio::test]
-async fn only_an_authority_vouches_for_others_and_only_within_its_limits() {
+async fn issuer_must_be_a_ca_and_stay_within_its_constraints() {
     use rcgen::BasicConstraints::{Constrained, Unconstrained};
     use rcgen::{CertificateParams, ExtendedKeyUsagePurpose, IsCa, KeyUsagePurpose};
 
@@ -110,13 +110,13 @@ async fn only_an_authority_vouches_for_others_and_only_within_its_limits() {
     for_signatures.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     for_servers.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     let cases = [
-        (vec![said(IsCa::ExplicitNoCa)], Some("not an authority's certificate")),
-        (vec![said(IsCa::NoCa)], Some("not an authority's certificate")),
-        (vec![for_signatures.clone()], Some("not an authority's certificate")),
-        (vec![authority(), for_signatures], Some("not an authority's certificate")),
+        (vec![said(IsCa::ExplicitNoCa)], Some("not a CA certificate")),
+        (vec![said(IsCa::NoCa)], Some("not a CA certificate")),
+        (vec![for_signatures.clone()], Some("not a CA certificate")),
+        (vec![authority(), for_signatures], Some("not a CA certificate")),
         (vec![at_most(0), authority()], Some("PathLenConstraintViolated")),
         (vec![at_most(1), authority(), authority()], Some("PathLenConstraintViolated")),
-        (vec![for_servers], Some("not for clients")),
+        (vec![for_servers], Some("not valid for clients")),
         (vec![at_most(0)], None),
         (vec![at_most(1), authority()], None),
         (vec![authority(), at_most(1), authority()], None),
@@ -132,7 +132,7 @@ async fn only_an_authority_vouches_for_others_and_only_within_its_limits() {
             (Some(why), Err(error)) => {
                 assert!(error.to_string().contains(why), "{number}: {error}")
             }
-            (Some(_), Ok(_)) => panic!("{number} was let in"),
+            (Some(_), Ok(_)) => panic!("{number} was accepted"),
         }
     }
 }
@@ -142,17 +142,17 @@ async fn a_servers_certificate_is_not_good_for_clients() {
     let site = Site::new();
     site.install("client", &pair(&site.authority, "client", Usage::Server));
     let why = refusal(&site.server(), &site.client()).await;
-    assert!(why.contains("not for clients (extended key usage clientAuth)"), "{why}");
+    assert!(why.contains("not valid for clients (extended key usage clientAuth)"), "{why}");
 }
 
 #[tokio::test]
-async fn a_server_that_is_not_whom_the_client_wants_is_refused() {
+async fn server_with_the_wrong_name_is_rejected() {
     let site = Site::new();
     let (server, client) = (site.server(), site.client());
     let (accepted, connected) = shake_as(&server, &client, "elsewhere.example").await;
     let why = connected.unwrap_err().to_string();
     let names = "server.example, localhost, 127.0.0.1";
-    let text = format!(r#"certificate refused: it is not for "elsewhere.example" but for {names}"#);
+    let text = format!(r#"certificate refused: the certificate is not valid for "elsewhere.example"; it has {names}"#);
     assert_eq!(why, text);
     assert!(matches!(accepted.unwrap_err(), HandshakeError::Refused(_)));
     assert!(matches!(
@@ -176,7 +176,7 @@ async fn a_server_named_by_its_common_name_alone_is_refused() {
 }
 
 #[tokio::test]
-async fn only_allowed_common_names_are_let_in() {
+async fn only_allowed_common_names_are_accepted() {
     let site = Site::new();
     let open = |name: &str| {
         let allowed_cn = vec!["someone".to_owned(), name.to_owned()];
@@ -188,7 +188,7 @@ async fn only_allowed_common_names_are_let_in() {
 }
 
 #[tokio::test]
-async fn only_allowed_host_names_are_let_in() {
+async fn only_allowed_host_names_are_accepted() {
     let site = Site::new();
     let open = |name: &str| {
         let allowed_hostnames = vec!["a.example".to_owned(), name.to_owned()];
@@ -198,10 +198,10 @@ async fn only_allowed_host_names_are_let_in() {
     joined(&open("client.example"), &site.client()).await;
     joined(&open("127.0.0.1"), &site.client()).await;
     let why = refusal(&open("other.example"), &site.client()).await;
-    assert_eq!(why, "certificate refused: it is for no allowed host name");
+    assert_eq!(why, "certificate refused: no SAN matches an allowed host name");
 }
 
-/// In etcd the peers' allowed names hold for the connections that a member opens, too.
+/// In etcd, the allowed peer names also apply to outgoing connections.
 #[tokio::test]
 async fn allowed_names_hold_for_servers_too() {
     let site = Site::new();
@@ -237,10 +237,9 @@ async fn a_revoked_certificate_is_refused_in_both_directions() {
     assert!(why.contains("is revoked"), "{why}");
 }
 
-/// `cat one.pem two.pem` where the first has no line end at its end: the second list did not count, and
-/// whom it revokes was let in.
+/// After `cat one.pem two.pem`, the second CRL must count even if the first file has no final newline.
 #[tokio::test]
-async fn whom_the_second_of_two_lists_revokes_is_refused() {
+async fn certificate_revoked_by_the_second_crl_is_rejected() {
     let site = Site::new();
     let (one, two) = (revocations(&site, "server"), revocations(&site, "client"));
     let (one, two) = (one.pem().unwrap(), two.pem().unwrap());
@@ -252,7 +251,7 @@ async fn whom_the_second_of_two_lists_revokes_is_refused() {
     }
 }
 
-/// A list, long past its own end, of the certificate `<name>.pem`.
+/// A long-expired CRL that revokes the certificate `<name>.pem`.
 pub(crate) fn revocations(site: &Site, name: &str) -> rcgen::CertificateRevocationList {
     let pem = std::fs::read_to_string(site.path(&format!("{name}.pem"))).unwrap();
     let serial = tls::make::inspect(&pem).unwrap().serial;
@@ -279,7 +278,7 @@ pub(crate) fn revocations(site: &Site, name: &str) -> rcgen::CertificateRevocati
 }
 
 #[tokio::test]
-async fn an_older_version_than_the_oldest_is_refused() {
+async fn version_below_the_minimum_is_rejected() {
     let site = Site::new();
     let policy = Policy { min: Version::Tls13, ..Policy::default() };
     let server = Server::open(site.server_files(), policy).unwrap();
@@ -297,11 +296,11 @@ async fn no_common_application_protocol_is_refused() {
     let server = Server::open(site.server_files(), only(Alpn::H2)).unwrap();
     let client = Client::open(site.client_files(), only(Alpn::Http11)).unwrap();
     let why = shake(&server, &client).await.1.unwrap_err().to_string();
-    assert!(why.contains("no application protocol is common"), "{why}");
+    assert!(why.contains("no application protocol (ALPN) in common"), "{why}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_client_is_dropped_in_time() {
+async fn silent_client_times_out() {
     let site = Site::new();
     let server = site.server();
     let (near, mut silent) = duplex(64);
@@ -314,7 +313,7 @@ async fn a_silent_client_is_dropped_in_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_server_is_given_up_in_time() {
+async fn silent_server_times_out() {
     let site = Site::new();
     let limit = Duration::from_secs(3);
     let policy = Policy { handshake_timeout: limit, ..Policy::default() };
@@ -325,7 +324,7 @@ async fn a_silent_server_is_given_up_in_time() {
 }
 
 #[tokio::test]
-async fn what_is_not_tls_is_refused() {
+async fn non_tls_input_is_rejected() {
     let site = Site::new();
     let (near, mut far) = duplex(1 << 12);
     far.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").await.unwrap();

@@ -1,4 +1,4 @@
-//! Files replaced while running: open connections stay, new ones use what is new.
+//! Replacing files at run time: open connections stay open, and new connections use the new files.
 
 use std::fs;
 use std::time::{Duration, Instant, SystemTime};
@@ -12,7 +12,7 @@ use tls::{
 use crate::refusals::revocations;
 use crate::site::{Site, authority, joined, now, pair, refusal, shake, talk};
 
-/// The longest any condition is waited for.
+/// The timeout for every awaited condition.
 const DEADLINE: Duration = Duration::from_secs(30);
 
 #[tokio::test]
@@ -30,9 +30,9 @@ async fn a_replaced_leaf_serves_the_next_handshakes_and_open_connections_stay() 
     talk(&mut accepted, &mut connected).await;
 }
 
-/// What the log called "replaced" was the old authority alone.
+/// A reload must not report success while loading only the old CA.
 #[tokio::test]
-async fn an_authority_put_behind_the_old_one_counts_and_a_damaged_one_changes_nothing() {
+async fn appended_ca_is_trusted_and_a_damaged_one_changes_nothing() {
     let site = Site::new();
     let (server, new) = (site.server(), authority("second"));
     let old = site.authority.cert_pem().trim_end().to_owned();
@@ -53,9 +53,9 @@ async fn an_authority_put_behind_the_old_one_counts_and_a_damaged_one_changes_no
     joined(&server, &client).await;
 }
 
-/// Old, then both, then new, on both sides.
+/// Trusts the old CA, then both, then only the new one, on both sides.
 #[tokio::test]
-async fn authorities_are_exchanged_without_a_failed_handshake() {
+async fn ca_is_rotated_without_a_failed_handshake() {
     let site = Site::new();
     let (server, client) = (site.server(), site.client());
     let (mut accepted, mut connected) = joined(&server, &client).await;
@@ -79,7 +79,7 @@ async fn authorities_are_exchanged_without_a_failed_handshake() {
     site.install("client", &pair(&site.authority, "late", Usage::Client));
     client.reload().unwrap();
     let why = refusal(&server, &client).await;
-    assert!(why.contains("no trusted authority"), "{why}");
+    assert!(why.contains("not signed by a trusted CA"), "{why}");
 }
 
 #[tokio::test]
@@ -97,7 +97,7 @@ async fn a_revocation_holds_from_the_next_handshake_on() {
 }
 
 #[tokio::test]
-async fn a_wrong_file_leaves_what_was_loaded() {
+async fn invalid_file_keeps_the_loaded_certificates() {
     let site = Site::new();
     let (server, client) = (site.server(), site.client());
     let whole = fs::read(site.path("server.pem")).unwrap();
@@ -119,12 +119,12 @@ async fn a_wrong_file_leaves_what_was_loaded() {
     let why = shake(&server, &stranger).await.0.unwrap_err();
     assert!(
         matches!(why, HandshakeError::Certificate { .. }),
-        "nobody new gets in meanwhile: {why}"
+        "new connections are still rejected: {why}"
     );
 }
 
 #[tokio::test]
-async fn the_reloader_takes_up_what_was_replaced() {
+async fn reloader_picks_up_replaced_files() {
     let site = Site::new();
     let server = site.server();
     let client = site.client();
@@ -152,7 +152,7 @@ async fn the_reloader_takes_up_what_was_replaced() {
 }
 
 #[tokio::test]
-async fn the_reloader_looks_when_it_is_told_to() {
+async fn reloader_polls_on_request() {
     let site = Site::new();
     let server = site.server();
     let before = server.expiry();
@@ -164,7 +164,7 @@ async fn the_reloader_looks_when_it_is_told_to() {
         assert!(start.elapsed() < DEADLINE, "{:?}", reloader.problems());
         tokio::task::yield_now()
     };
-    // The look at the start is over: the next would come in an hour.
+    // Wait for the initial poll to finish; the next one is an hour away.
     while reloader.problems().is_empty() {
         wait().await;
     }
@@ -180,7 +180,7 @@ async fn the_reloader_looks_when_it_is_told_to() {
 }
 
 #[test]
-fn expiry_tells_leaf_and_soonest_authority() {
+fn expiry_reports_the_leaf_and_the_earliest_ca() {
     let site = Site::new();
     let soon = tls::make::Validity::days(now(), 3);
     let soon = tls::make::Authority::new("soon", soon).unwrap();
@@ -200,9 +200,9 @@ fn expiry_tells_leaf_and_soonest_authority() {
     assert_eq!(nothing.standing(i64::MAX), Standing::Fine);
 }
 
-/// Whoever has replaced a file learns from it that the file is in use.
+/// After replacing a file, a caller can use the time of the last poll to confirm that the file is loaded.
 #[tokio::test]
-async fn what_was_in_the_files_when_the_last_look_began_is_in_use() {
+async fn files_written_before_the_last_poll_are_in_use() {
     let site = Site::new();
     let server = site.server();
     let before = server.expiry();

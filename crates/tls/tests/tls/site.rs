@@ -1,4 +1,4 @@
-//! A directory with an authority and what it issued, and handshakes in memory.
+//! Test fixture: a directory with a CA and its certificates, and in-memory handshakes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ pub(crate) fn authority(name: &str) -> Authority {
     Authority::new(name, Validity::days(now(), 30)).unwrap()
 }
 
-/// A pair for `name`, good for this machine as well.
+/// Issues a certificate and key for `name` that are also valid for localhost.
 pub(crate) fn pair(authority: &Authority, name: &str, usage: Usage) -> Pair {
     pair_valid(authority, name, usage, Validity::days(now(), 10))
 }
@@ -74,7 +74,7 @@ impl Site {
         (cert, key)
     }
 
-    /// Demands certificates of the authority.
+    /// Server files that require client certificates from the site's CA.
     pub(crate) fn server_files(&self) -> ServerFiles {
         ServerFiles {
             cert: self.path("server.pem"),
@@ -85,7 +85,7 @@ impl Site {
         }
     }
 
-    /// Shows the client's certificate, and believes the authority.
+    /// Client files that present the client certificate and trust the site's CA.
     pub(crate) fn client_files(&self) -> ClientFiles {
         ClientFiles {
             ca: Some(self.path("ca.pem")),
@@ -127,7 +127,7 @@ pub(crate) async fn joined(
     (accepted.unwrap(), connected.unwrap())
 }
 
-/// Sends some bytes there and back.
+/// Sends bytes in both directions.
 pub(crate) async fn talk(
     accepted: &mut Accepted<DuplexStream>,
     connected: &mut ClientStream<DuplexStream>,
@@ -143,7 +143,7 @@ pub(crate) async fn talk(
     assert_eq!(&bytes, b"again");
 }
 
-/// Why the server refused.
+/// Returns the reason why the server rejected the client.
 pub(crate) async fn refusal(server: &Server, client: &Client) -> String {
     let before = server.refused();
     let why = shake(server, client).await.0.unwrap_err();

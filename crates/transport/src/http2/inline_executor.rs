@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_is_ready_runs_before_execute_returns() {
+    async fn ready_future_runs_before_execute_returns() {
         let ran = Arc::new(AtomicBool::new(false));
         let flag = ran.clone();
         InlineExecutor.execute(async move { flag.store(true, Ordering::SeqCst) });
@@ -43,7 +43,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_waits_is_carried_on_by_a_task() {
+    async fn pending_future_continues_in_a_task() {
         let (answer, wait) = tokio::sync::oneshot::channel::<u8>();
         let (done, finished) = tokio::sync::oneshot::channel();
         InlineExecutor.execute(async move {

@@ -156,13 +156,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn answers_to_requests_that_come_together_leave_together() {
+    async fn responses_to_simultaneous_requests_are_coalesced() {
         leave_together(1).await;
     }
 
     /// Uses the same runtime flavor as a member, whose LIFO slot runs a woken task next.
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-    async fn answers_that_have_waited_for_the_same_leave_together() {
+    async fn responses_woken_by_the_same_event_are_coalesced() {
         leave_together(REQUESTS).await;
     }
 

@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_in_a_turn_leaves_with_one_write_when_it_is_over() {
+    fn writes_in_one_poll_are_sent_as_one_write() {
         let coalescer = coalescer(usize::MAX);
         let connection = pin!(writes(coalescer.clone(), &[64; 20]));
         let turn = pin!(coalescer.drive(connection));
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_is_held_than_the_bound_and_what_is_long_goes_through_in_order() {
+    fn buffer_is_bounded_and_long_writes_pass_through_in_order() {
         let coalescer = coalescer(usize::MAX);
         let (half, long) = (BUFFERED_BYTES_MAX / 2, BUFFERED_BYTES_MAX + 1);
         let turn = [half, 100, half, long, 7];
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_takes_nothing_holds_up_the_connection_at_the_bound() {
+    fn client_that_does_not_read_blocks_writes_at_the_limit() {
         let coalescer = coalescer(100);
         let most = [BUFFERED_BYTES_MAX - 100; 4];
         let connection = pin!(writes(coalescer.clone(), &most));
@@ -277,7 +277,7 @@ mod tests {
         /// However long the writes are and however little the client takes at a time, it gets every
         /// byte once and in order.
         #[test]
-        fn nothing_is_lost_repeated_or_overtaken(
+        fn nothing_is_lost_repeated_or_reordered(
             lengths in proptest::collection::vec(1..2 * BUFFERED_BYTES_MAX, 1..12),
             taken in proptest::collection::vec(1..BUFFERED_BYTES_MAX, 1..12),
         ) {
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_words_are_written_before_the_end() {
+    fn buffered_bytes_are_written_before_close() {
         let coalescer = coalescer(usize::MAX);
         let mut stream = coalescer.clone();
         let connection = pin!(async move {
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_cannot_be_written_to_ends() {
+    fn write_error_closes_the_connection() {
         let coalescer = coalescer(usize::MAX);
         coalescer.0.lock().stream.is_broken = true;
         let connection = pin!(writes(coalescer.clone(), &[1]));

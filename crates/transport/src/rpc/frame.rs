@@ -102,7 +102,7 @@ impl Frame {
     }
 
     fn prefix(&mut self, length: usize) {
-        let length = u32::try_from(length).expect("answers are bounded far below 4 GiB");
+        let length = u32::try_from(length).expect("responses are far below 4 GiB");
         self.head[1..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
         self.head_end = PREFIX_BYTES as u8;
     }
@@ -117,7 +117,7 @@ pub fn encode_into(message: &impl Message, buffer: &mut BytesMut) {
     let length = message.encoded_len();
     buffer.reserve(PREFIX_BYTES + length);
     buffer.put_u8(0);
-    buffer.put_u32(u32::try_from(length).expect("answers are bounded far below 4 GiB"));
+    buffer.put_u32(u32::try_from(length).expect("responses are far below 4 GiB"));
     message.encode(buffer).expect("a BytesMut grows");
 }
 
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_in_front_is_a_field_of_the_message() {
+    fn prefixed_number_decodes_as_a_message_field() {
         for watch_id in [1, 300, i64::MAX] {
             let mut message =
                 api::etcdserverpb::WatchResponse { canceled: true, ..Default::default() };
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_alone_is_given_back_as_it_is() {
+    fn body_without_a_head_is_returned_unchanged() {
         let body = Bytes::from_static(b"abc");
         let mut frame = Frame::message(body.clone());
         frame.advance(PREFIX_BYTES);

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn timeouts_come_in_every_unit() {
+    fn timeouts_parse_in_every_unit() {
         assert_eq!(parse_timeout(b"5S"), Some(Duration::from_secs(5)));
         assert_eq!(parse_timeout(b"4999500u"), Some(Duration::from_micros(4_999_500)));
         assert_eq!(parse_timeout(b"99999999H"), Some(Duration::from_secs(99_999_999 * 3600)));

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_calls_are_named() {
+    fn unknown_method_errors_name_the_method_or_service() {
         assert_eq!(unknown_text("/a.B/C"), "unknown service a.B");
         assert_eq!(
             unknown_text("/etcdserverpb.Maintenance/Restore"),

@@ -31,7 +31,7 @@ where
 {
     tokio::time::timeout(ARRIVAL_TIMEOUT, read_whole(body, bytes_max))
         .await
-        .unwrap_or_else(|_| Err(Failure::new(Code::DeadlineExceeded, "the request did not arrive")))
+        .unwrap_or_else(|_| Err(Failure::new(Code::DeadlineExceeded, "timed out waiting for the request message")))
 }
 
 async fn read_whole<B>(body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
@@ -135,7 +135,7 @@ where
         match std::future::poll_fn(|context| Pin::new(&mut *body).poll_frame(context)).await {
             None => return Ok(None),
             Some(Err(_)) => {
-                return Err(Failure::new(Code::Cancelled, "grpc: the client went away"));
+                return Err(Failure::new(Code::Cancelled, "grpc: the client disconnected"));
             }
             Some(Ok(frame)) => match frame.into_data() {
                 Ok(data) if data.is_empty() => {}
@@ -177,7 +177,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_message_arrives_however_it_is_cut(
+        fn message_is_read_however_it_is_split(
             message in proptest::collection::vec(any::<u8>(), 0..100),
             cut in 1usize..20,
         ) {
@@ -186,7 +186,7 @@ mod tests {
         }
 
         #[test]
-        fn a_cut_off_message_is_refused(
+        fn truncated_message_is_rejected(
             message in proptest::collection::vec(any::<u8>(), 1..50),
             kept in 0usize..54,
         ) {
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn too_long_is_refused_by_its_announcement() {
+    fn oversized_message_is_rejected_by_its_length_prefix() {
         let head = Bytes::from_static(&[0, 0, 0, 0, 11]);
         let failure = block_on(read(&mut Full::new(head), 10)).unwrap_err();
         assert_eq!(failure.code, Code::ResourceExhausted);
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_compressed_message_is_not_understood() {
+    fn compressed_message_is_rejected() {
         let head = Bytes::from_static(&[1, 0, 0, 0, 0]);
         let failure = block_on(read(&mut Full::new(head), 10)).unwrap_err();
         assert_eq!(failure.code, Code::Unimplemented);

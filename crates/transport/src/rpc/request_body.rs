@@ -53,5 +53,5 @@ impl Body for RequestBody {
 }
 
 fn gone(error: &hyper::Error) -> Status {
-    Status::cancelled(format!("the client went away: {error}"))
+    Status::cancelled(format!("the client disconnected: {error}"))
 }

@@ -113,7 +113,7 @@ mod tests {
 
     /// A write whose outcome is not known must not be repeated by the client on its own.
     #[test]
-    fn only_what_certainly_did_nothing_is_untouched() {
+    fn only_requests_that_certainly_had_no_effect_are_unprocessed() {
         assert!(Failure::from(api::Error::HasLeft).is_unprocessed);
         for unknown in [api::Error::Stopped, api::Error::Timeout, api::Error::LeaderChanged] {
             assert!(!Failure::from(unknown).is_unprocessed);

@@ -38,7 +38,7 @@ fn send_snapshot(backend: &Backend) -> Result<(), BackendError> {
 }
 
 #[test]
-fn a_flipped_bit_in_a_row_its_tail_or_an_overflow_page_refuses_the_start() {
+fn flipped_bit_in_a_row_tail_or_overflow_page_prevents_startup() {
     for (value_bytes, is_last) in [(100, false), (1_500, false), (1_500, true), (20_000, true)] {
         let place = written(vec![row(MAIN.into(), value_bytes)]);
         flip(&place, is_last);
@@ -49,7 +49,7 @@ fn a_flipped_bit_in_a_row_its_tail_or_an_overflow_page_refuses_the_start() {
 }
 
 #[test]
-fn a_bit_that_flips_under_a_running_member_is_handed_to_nobody_and_ends_it() {
+fn bit_flip_at_runtime_is_never_served_and_stops_the_member() {
     let refusals: [fn(&Backend) -> bool; 4] = [
         |backend| History::load(backend, Revision::new(MAIN.into(), 0)).is_err(),
         |backend| backend.scan(0, i64::MAX, &mut |_, _, _| panic!("it was served")).is_err(),
@@ -69,7 +69,7 @@ fn a_bit_that_flips_under_a_running_member_is_handed_to_nobody_and_ends_it() {
 }
 
 #[test]
-fn what_is_stored_beside_the_values_is_checked_too() {
+fn metadata_and_key_columns_are_checksummed() {
     for damage in [
         "UPDATE lease SET ttl_s = 61",
         "UPDATE lease SET id = 6",

@@ -70,7 +70,7 @@ fn a_row_missing_from_any_table_fails_the_load_and_both_kinds_of_snapshot() {
 }
 
 #[test]
-fn a_write_that_the_disk_lost_is_found_although_the_old_row_has_a_valid_checksum() {
+fn lost_write_is_detected_although_the_old_row_has_a_valid_checksum() {
     let place = written();
     execute(&place, "CREATE TABLE old AS SELECT * FROM lease");
     open(&place).enqueue(batch(9, vec![Change::Lease { id: LeaseId(3), ttl_s: 1 }]));
@@ -80,7 +80,7 @@ fn a_write_that_the_disk_lost_is_found_although_the_old_row_has_a_valid_checksum
 }
 
 #[test]
-fn later_writes_do_not_cover_up_a_hidden_row() {
+fn later_writes_do_not_mask_a_missing_row() {
     let place = written();
     let (backend, _fatal) = watched(&place);
     hide_a_row_near(&place, 21);
@@ -116,7 +116,7 @@ fn a_cold_value_that_is_missing_stops_the_member() {
 }
 
 #[test]
-fn rows_that_compaction_removed_are_no_damage() {
+fn rows_removed_by_compaction_are_not_corruption() {
     let place = written();
     let (backend, fatal) = watched(&place);
     let removed = (COMPACTED..COMPACTED + 9).step_by(2).map(|main| Revision::new(main, 0));
@@ -151,7 +151,7 @@ fn an_earlier_release_may_write_between_two_starts() {
 }
 
 #[test]
-fn a_row_hidden_while_there_were_no_digests_is_not_accepted() {
+fn row_lost_before_digests_existed_is_detected() {
     let place = written();
     execute(&place, EARLIER_COMMIT);
     hide_a_row_near(&place, 21);

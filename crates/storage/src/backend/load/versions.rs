@@ -88,7 +88,7 @@ pub(super) fn load(
                 loader.row(revision, kind, &record).map_err(no_record)?;
             }
         }
-        reading.join().expect("it returns its errors").map(|()| revisions)
+        reading.join().expect("the reading thread does not panic").map(|()| revisions)
     })
 }
 
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reader_that_is_ahead_finds_the_damage_itself() {
+    fn read_ahead_thread_detects_a_bad_checksum() {
         let mut rows = ReadRows::with_capacity(1);
         let push = |row: &rusqlite::Row<'_>| {
             UncheckedVersion::of(row).map(|(version, record)| rows.push(version, record))

@@ -15,7 +15,7 @@ const SHARE_MAX: f64 = 1.7;
 
 /// The encoded record of a version.
 fn record(main: i64, value_bytes: usize) -> Vec<u8> {
-    let Change::Row(row) = row(main, value_bytes) else { unreachable!("a row was asked for") };
+    let Change::Row(row) = row(main, value_bytes) else { unreachable!("a row was requested") };
     row.record.as_bytes().to_vec()
 }
 
@@ -85,7 +85,7 @@ fn assert_whole(backend: &Backend, mains: impl Iterator<Item = i64>, value_bytes
 }
 
 #[test]
-fn a_database_of_the_release_before_opens_as_it_is_and_shrinks_when_asked() {
+fn previous_release_database_opens_unchanged_and_shrinks_on_request() {
     const ROWS: i64 = 5_000;
     let temporary = directory();
     before(&temporary, ROWS, 1_500);
@@ -105,7 +105,7 @@ fn a_database_of_the_release_before_opens_as_it_is_and_shrinks_when_asked() {
 }
 
 #[test]
-fn old_rows_get_their_sums_unasked_and_in_less_than_a_third_more_room() {
+fn old_rows_get_checksums_automatically_with_under_a_third_more_space() {
     for (rows, value_bytes) in [(20_000, 1), (5_000, 256), (2_000, 900), (200, 20_000)] {
         let temporary = directory();
         before(&temporary, rows, value_bytes);
@@ -115,7 +115,7 @@ fn old_rows_get_their_sums_unasked_and_in_less_than_a_third_more_room() {
         flush(&backend);
         let sql =
             "SELECT 1 FROM lease WHERE sum IS NULL UNION ALL SELECT 1 FROM rev WHERE sum IS NULL";
-        crate::backend::tests::until("all have one", || {
+        crate::backend::tests::until("every row has a checksum", || {
             !backend.generation().read(|connection| connection.prepare(sql)?.exists([])).unwrap()
         });
         let size = backend.size_bytes();
@@ -126,19 +126,19 @@ fn old_rows_get_their_sums_unasked_and_in_less_than_a_third_more_room() {
 }
 
 #[test]
-fn a_compaction_makes_room_of_the_rows_that_stay_too() {
+fn compaction_also_repacks_the_remaining_rows() {
     const ROWS: i64 = 5_000;
     let temporary = directory();
     before(&temporary, ROWS, 1_500);
     let backend = open(&temporary);
     let full = backend.size_bytes();
     backend.enqueue(batch(1, vec![Change::RowsRemoved(vec![Revision::new(1, 0)])]));
-    crate::backend::tests::until("it shrinks", || backend.size_bytes() < full / 2);
+    crate::backend::tests::until("the database shrinks", || backend.size_bytes() < full / 2);
     assert_whole(&backend, 2..=ROWS, 1_500);
 }
 
 #[test]
-fn a_kill_while_rows_are_packed_loses_none_and_the_next_process_goes_on() {
+fn kill_during_repacking_loses_no_rows_and_repacking_resumes() {
     const ROWS: i64 = 2_500;
     let temporary = directory();
     before(&temporary, ROWS, 1_500);
@@ -159,7 +159,7 @@ fn a_kill_while_rows_are_packed_loses_none_and_the_next_process_goes_on() {
 
 /// Rolling back an upgrade must not lose the member's data.
 #[test]
-fn the_release_before_reads_and_writes_the_database_of_this_one() {
+fn previous_release_can_read_and_write_this_database() {
     let temporary = directory();
     let backend = open(&temporary);
     backend.enqueue(batch(1, (1..=50).map(|main| row(main, 1_500)).collect()));
@@ -181,7 +181,7 @@ fn the_release_before_reads_and_writes_the_database_of_this_one() {
     connection.execute(position, [crate::LogPosition::new(1, 2).to_bytes()]).unwrap();
     let tails = "SELECT count(*) FROM tail";
     let tails = || connection.query_row(tails, [], |row| row.get::<_, i64>(0)).unwrap();
-    assert_eq!(tails(), 39, "of the rows 2 to 40");
+    assert_eq!(tails(), 39, "tails of rows 2 to 40");
     drop(connection);
 
     let backend = open(&temporary);

@@ -70,7 +70,7 @@ fn keys_and_events_survive_a_restart() {
 /// An earlier release would run without the keys, and members that received its snapshots would never have them. It
 /// must reject the format version with "upgrade this member".
 #[test]
-fn a_database_changes_its_format_with_the_first_key_and_not_before() {
+fn database_format_changes_only_with_the_first_v2_key() {
     let temporary = directory();
     let backend = open(&temporary);
     backend.enqueue(batch(1, vec![row(2, 10)]));
@@ -107,7 +107,7 @@ fn sent(from: &Backend, to: &Backend) {
 }
 
 #[test]
-fn keys_and_events_travel_in_a_snapshot() {
+fn keys_and_events_are_included_in_a_snapshot() {
     let (here, there) = (directory(), directory());
     let (source, target) = (open(&here), open(&there));
     let (new, old) = (written(1_200), written(20));
@@ -124,7 +124,7 @@ fn keys_and_events_travel_in_a_snapshot() {
 }
 
 #[test]
-fn a_snapshot_without_keys_is_one_that_earlier_releases_read() {
+fn snapshot_without_v2_keys_is_readable_by_earlier_releases() {
     let (here, there) = (directory(), directory());
     let (source, target) = (open(&here), open(&there));
     source.enqueue(batch(1, vec![row(2, 10)]));
@@ -140,7 +140,7 @@ fn a_snapshot_without_keys_is_one_that_earlier_releases_read() {
 
 /// A member that skipped the damaged row would diverge from the others.
 #[test]
-fn a_damaged_key_or_a_missing_event_stops_the_start() {
+fn corrupt_key_or_missing_event_prevents_startup() {
     for damage in [
         "UPDATE v2_node SET node = X'FF'",
         "UPDATE v2_node SET path = 'no/path' WHERE path = '/d1'",

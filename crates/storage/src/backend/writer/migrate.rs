@@ -22,13 +22,13 @@ impl Writer {
         if !self.is_migrating() || self.is_log_held()? {
             return Ok(false);
         }
-        let migration = self.migration.as_mut().expect("begun above");
+        let migration = self.migration.as_mut().expect("the migration was started above");
         let before = migration.percent();
         let outcome = migration.step(&self.connection);
         let percent = migration.percent();
         outcome.map_err(|error| self.undo(&error))?;
         if percent / PERCENT_PER_LINE > before / PERCENT_PER_LINE {
-            tracing::info!(percent, "adding checksums to the rows of an earlier release");
+            tracing::info!(percent, "adding checksums to rows written by an earlier release");
         }
         self.sync_and_checkpoint()?;
         self.note_size()?;

@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_one_shrinks_late_and_slowly_each_time() {
+    fn busy_database_shrinks_late_and_slowly_each_time() {
         let (mut schedule, mut now) = (Schedule::default(), Instant::now());
         for _ in 0..2 {
             schedule.committed(now);

@@ -36,14 +36,14 @@ fn entries_are_readable_before_they_are_synced() {
 }
 
 #[test]
-fn outcomes_come_in_the_order_of_the_calls() {
+fn callbacks_run_in_call_order() {
     let (log, _) = open(&Faulty::default());
     let (sender, receiver) = mpsc::channel();
     for index in 0..200 {
         let sender = sender.clone();
         let done: Done = Box::new(move |outcome| {
             outcome.expect("written");
-            sender.send(index).expect("somebody waits");
+            sender.send(index).expect("the receiver is alive");
         });
         match index % 4 {
             0 => log.save_vote(Bytes::from_static(b"v"), done),
@@ -82,7 +82,7 @@ fn a_log_whose_first_index_is_not_zero_is_read_from_its_first_entry() {
     let options = LogOptions { tail_cache_bytes_max: 500, ..options() };
     let (log, _) = Log::open_in(Arc::new(fs.clone()), options.clone()).unwrap();
     log.append(records(1, 3..5, 50), Box::new(|_| ()));
-    assert_eq!(all(&log), records(1, 3..5, 50), "out of memory");
+    assert_eq!(all(&log), records(1, 3..5, 50), "read from memory");
     append(&log, records(1, 5..40, 50)).unwrap();
     assert_eq!(all(&log), records(1, 3..40, 50), "most of it from disk");
     log.close();
@@ -92,7 +92,7 @@ fn a_log_whose_first_index_is_not_zero_is_read_from_its_first_entry() {
 }
 
 #[test]
-fn a_read_is_bounded_by_bytes_but_returns_one_entry_in_any_case() {
+fn read_is_bounded_by_bytes_but_returns_at_least_one_entry() {
     let options = LogOptions { tail_cache_bytes_max: 2_000, ..options() };
     let (log, _) = Log::open_in(Arc::new(Faulty::default()), options).unwrap();
     append(&log, records(1, 0..100, 100)).unwrap();
@@ -105,7 +105,7 @@ fn a_read_is_bounded_by_bytes_but_returns_one_entry_in_any_case() {
 }
 
 #[test]
-fn truncated_entries_are_gone_and_others_take_their_place() {
+fn truncated_entries_are_replaced_by_new_ones() {
     let fs = Faulty::default();
     let options = LogOptions { tail_cache_bytes_max: 1_000, ..options() };
     let (log, _) = Log::open_in(Arc::new(fs.clone()), options.clone()).unwrap();
@@ -145,7 +145,7 @@ fn purged_segments_are_recycled_and_their_stale_records_are_not_seen() {
         wait(|done| log.purge(at(1, from + 10), done)).unwrap();
         assert_eq!(all(&log), records(1, from + 11..from + 20, 100));
     }
-    until("purged files go", || log.bytes_on_disk() <= 6 * SEGMENT_BYTES);
+    until("purged files are removed", || log.bytes_on_disk() <= 6 * SEGMENT_BYTES);
     log.close();
     assert!(fs.paths(".wal").len() <= 3, "{:?}", fs.paths(""));
     let (log, state) = open(&fs);
@@ -154,7 +154,7 @@ fn purged_segments_are_recycled_and_their_stale_records_are_not_seen() {
 }
 
 #[test]
-fn a_purge_beyond_the_end_leaves_an_empty_log_that_goes_on_there() {
+fn purge_beyond_the_end_leaves_an_empty_log_that_continues_there() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     append(&log, records(1, 0..5, 10)).unwrap();
@@ -169,7 +169,7 @@ fn a_purge_beyond_the_end_leaves_an_empty_log_that_goes_on_there() {
 }
 
 #[test]
-fn an_entry_longer_than_a_segment_gets_one_of_its_own() {
+fn entry_longer_than_a_segment_gets_its_own_segment() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     let long = 3 * SEGMENT_BYTES as usize;
@@ -182,7 +182,7 @@ fn an_entry_longer_than_a_segment_gets_one_of_its_own() {
 }
 
 #[test]
-fn an_entry_beyond_the_limit_is_refused_and_the_log_goes_on() {
+fn oversized_entry_is_rejected_and_the_log_stays_usable() {
     let (log, _) = open(&Faulty::default());
     append(&log, records(1, 0..1, 10)).unwrap();
     let error = append(&log, vec![record(1, 1, ENTRY_BYTES_MAX + 1)]).unwrap_err();
@@ -192,7 +192,7 @@ fn an_entry_beyond_the_limit_is_refused_and_the_log_goes_on() {
 }
 
 #[test]
-fn calls_after_the_end_fail() {
+fn calls_after_close_fail() {
     let (log, _) = open(&Faulty::default());
     log.close();
     let error = append(&log, records(1, 0..1, 1)).unwrap_err();
@@ -200,7 +200,7 @@ fn calls_after_the_end_fail() {
 }
 
 #[test]
-fn an_empty_log_starts_with_little_and_grows_with_its_entries() {
+fn empty_log_starts_small_and_grows_with_its_entries() {
     let directory = tempfile::tempdir().unwrap();
     let (log, _) = Log::open(LogOptions::new(directory.path())).unwrap();
     until("a spare is ready", || log.bytes_on_disk() == 2 * FIRST_SEGMENT_BYTES);
@@ -213,7 +213,7 @@ fn an_empty_log_starts_with_little_and_grows_with_its_entries() {
 }
 
 #[test]
-fn a_log_that_is_purged_as_it_grows_goes_round_in_a_few_short_files() {
+fn continuously_purged_log_cycles_through_a_few_short_files() {
     let (log, _) = Log::open_in(Arc::new(Faulty::default()), LogOptions::new("/log")).unwrap();
     for index in 0..100 {
         append(&log, vec![record(1, index, 300_000)]).unwrap();
@@ -229,7 +229,7 @@ fn appended_on(log: &Log, records: Vec<LogRecord>) -> std::thread::ThreadId {
         records,
         Box::new(move |outcome| {
             outcome.expect("written");
-            sender.send(std::thread::current().id()).expect("somebody waits");
+            sender.send(std::thread::current().id()).expect("the receiver is alive");
         }),
     );
     receiver.recv_timeout(DEADLINE).expect("an outcome in time")
@@ -255,7 +255,7 @@ fn an_idle_log_lets_the_caller_write_and_a_full_segment_does_not() {
 }
 
 #[test]
-fn callers_that_write_themselves_and_the_thread_keep_one_order() {
+fn inline_and_background_writes_keep_one_order() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     let (sender, receiver) = mpsc::channel();
@@ -263,7 +263,7 @@ fn callers_that_write_themselves_and_the_thread_keep_one_order() {
         let sender = sender.clone();
         let done: Done = Box::new(move |outcome| {
             outcome.expect("written");
-            sender.send(index).expect("somebody waits");
+            sender.send(index).expect("the receiver is alive");
         });
         // One for the thread, then some that find it working or idle.
         match index % 3 {
@@ -279,7 +279,7 @@ fn callers_that_write_themselves_and_the_thread_keep_one_order() {
 }
 
 #[test]
-fn an_entry_that_is_too_long_is_refused_whoever_would_write_it() {
+fn oversized_entry_is_rejected_inline_and_in_the_background() {
     let (log, _) = open(&Faulty::default());
     let long = vec![record(1, 0, ENTRY_BYTES_MAX + 1)];
     let error = wait(|done| log.append_here(long, done)).expect_err("too long");
@@ -287,7 +287,7 @@ fn an_entry_that_is_too_long_is_refused_whoever_would_write_it() {
 }
 
 #[test]
-fn segments_are_shorter_on_a_small_disk_and_somebody_is_told() {
+fn segments_are_shorter_on_a_small_disk_and_low_space_is_reported() {
     const MIB: u64 = 1 << 20;
     let fs = Faulty::default();
     fs.set_room(Some(15 * MIB));
@@ -311,7 +311,7 @@ fn segments_are_shorter_on_a_small_disk_and_somebody_is_told() {
 }
 
 #[test]
-fn the_short_files_of_a_log_that_had_grown_are_used_again() {
+fn short_segments_are_reused_after_the_log_has_grown() {
     let fs = Faulty::default();
     let (log, _) = Log::open_in(Arc::new(fs.clone()), LogOptions::new("/log")).unwrap();
     append(&log, records(1, 0..200, 100_000)).unwrap();
@@ -321,7 +321,7 @@ fn the_short_files_of_a_log_that_had_grown_are_used_again() {
 }
 
 #[test]
-fn a_long_write_ends_with_its_block_unless_no_record_fits_the_gap() {
+fn long_write_is_padded_to_a_block_unless_no_record_fits_the_gap() {
     const BLOCK: u64 = crate::files::BLOCK_BYTES as u64;
     let fs = Faulty::default();
     let options = || LogOptions { tail_cache_bytes_max: 0, ..LogOptions::new("/log") };
@@ -341,7 +341,7 @@ fn a_long_write_ends_with_its_block_unless_no_record_fits_the_gap() {
 }
 
 #[test]
-fn a_full_disk_is_tried_again_although_the_log_has_come_to_want_less() {
+fn full_disk_is_retried_after_the_wanted_segment_size_shrinks() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     let spares = &log.0.shared.spares;
@@ -351,5 +351,5 @@ fn a_full_disk_is_tried_again_although_the_log_has_come_to_want_less() {
     until("the disk being full", || !log.has_room());
     spares.want(SEGMENT_BYTES);
     fs.set_room(None);
-    until("room again", || log.has_room());
+    until("disk space is available again", || log.has_room());
 }

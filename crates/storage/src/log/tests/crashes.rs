@@ -175,17 +175,17 @@ fn a_power_cut_during_large_batches_loses_nothing_acknowledged() {
 }
 
 #[test]
-fn a_power_cut_while_callers_write_themselves_loses_nothing_acknowledged() {
+fn power_cut_during_inline_writes_loses_nothing_acknowledged() {
     cut_the_power_at_every_step(Way::Here, true);
 }
 
 #[test]
-fn a_power_cut_where_only_syncs_make_durable_loses_nothing_acknowledged() {
+fn power_cut_without_durable_writes_loses_nothing_acknowledged() {
     cut_the_power_at_every_step(Way::OneByOne, false);
 }
 
 #[test]
-fn a_failed_sync_of_a_caller_stops_the_log_for_ever() {
+fn failed_inline_sync_stops_the_log_permanently() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     let append_here = |records| wait(|done| log.append_here(records, done));
@@ -200,7 +200,7 @@ fn a_failed_sync_of_a_caller_stops_the_log_for_ever() {
 }
 
 #[test]
-fn a_failed_sync_stops_the_log_for_ever() {
+fn failed_sync_stops_the_log_permanently() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     append(&log, records(1, 0..2, 10)).unwrap();
@@ -214,7 +214,7 @@ fn a_failed_sync_stops_the_log_for_ever() {
 }
 
 #[test]
-fn a_full_disk_shows_before_the_log_stands_still_and_passes_by_itself() {
+fn full_disk_is_reported_before_the_log_blocks_and_clears_automatically() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     until("a spare is ready", || log.bytes_on_disk() == 2 * SEGMENT_BYTES);
@@ -222,7 +222,7 @@ fn a_full_disk_shows_before_the_log_stands_still_and_passes_by_itself() {
     assert!(log.has_room());
     // Roll over into the spare; the next spare cannot be created.
     append(&log, records(1, 0..10, 400)).unwrap();
-    until("the full disk shows", || !log.has_room());
+    until("the full disk is reported", || !log.has_room());
     // In-flight writes still fit.
     append(&log, records(1, 10..11, 400)).unwrap();
     let (sender, receiver) = mpsc::channel();
@@ -230,19 +230,19 @@ fn a_full_disk_shows_before_the_log_stands_still_and_passes_by_itself() {
     assert_eq!(all(&log).len(), 30, "reads are served");
     fs.set_room(None);
     receiver.recv_timeout(DEADLINE).expect("in time").expect("written");
-    until("there is room again", || log.has_room());
+    until("disk space is available again", || log.has_room());
     log.close();
     assert_eq!(all(&open(&fs).0), records(1, 0..30, 400));
 }
 
 #[test]
-fn a_log_that_stands_still_on_a_full_disk_can_be_closed() {
+fn log_blocked_on_a_full_disk_can_be_closed() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     fs.set_room(Some(0));
     let (sender, receiver) = mpsc::channel();
     log.append(records(1, 0..60, 400), Box::new(move |outcome| sender.send(outcome).unwrap()));
-    until("the full disk shows", || !log.has_room());
+    until("the full disk is reported", || !log.has_room());
     log.close();
     assert!(receiver.recv_timeout(DEADLINE).expect("in time").is_err());
 }
@@ -250,14 +250,14 @@ fn a_log_that_stands_still_on_a_full_disk_can_be_closed() {
 /// Regression test: the segment was sealed before the next one existed, and a restart had no disk space to create
 /// it.
 #[test]
-fn a_log_that_stood_still_on_a_full_disk_opens_there() {
+fn log_that_blocked_on_a_full_disk_reopens_on_it() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     until("a spare is ready", || log.bytes_on_disk() == 2 * SEGMENT_BYTES);
     append(&log, records(1, 0..5, 400)).unwrap();
     fs.set_room(Some(0));
     log.append(records(1, 5..60, 400), Box::new(drop));
-    until("the full disk shows", || !log.has_room());
+    until("the full disk is reported", || !log.has_room());
     let killed = fs.after_crash(Unsynced::Kept);
     killed.set_room(Some(0));
     let (reopened, state) = open(&killed);

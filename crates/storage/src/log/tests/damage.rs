@@ -30,7 +30,7 @@ fn refusal(fs: &Faulty) -> LogError {
 }
 
 #[test]
-fn a_last_record_torn_at_any_byte_is_cut() {
+fn last_record_torn_at_any_byte_is_truncated() {
     let (fs, path, begins) = written(3);
     let whole = fs.contents(&path);
     let last = begins[2];
@@ -49,7 +49,7 @@ fn a_last_record_torn_at_any_byte_is_cut() {
 }
 
 #[test]
-fn damage_in_the_middle_is_refused_and_named() {
+fn corruption_in_the_middle_is_rejected_with_file_and_offset() {
     let (fs, path, begins) = written(4);
     let whole = fs.contents(&path);
     for byte in 0..record_bytes(PAYLOAD) {
@@ -112,7 +112,7 @@ fn a_missing_segment_is_refused() {
 }
 
 #[test]
-fn a_log_that_must_exist_is_not_made_anew() {
+fn missing_log_is_not_recreated_if_it_must_exist() {
     let fs = Faulty::default();
     let options = LogOptions { must_exist: true, ..options() };
     let outcome = Log::open_in(Arc::new(fs), options);
@@ -141,7 +141,7 @@ fn a_record_repeated_over_a_torn_batch_does_not_revive_what_followed_it() {
 }
 
 #[test]
-fn damage_under_a_running_log_is_an_error_not_an_answer() {
+fn corruption_at_runtime_fails_the_read() {
     let fs = Faulty::default();
     let options = LogOptions { tail_cache_bytes_max: 0, ..options() };
     let (log, _) = Log::open_in(Arc::new(fs.clone()), options).unwrap();

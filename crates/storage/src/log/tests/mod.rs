@@ -38,7 +38,7 @@ fn records(term: u64, indices: std::ops::Range<u64>, bytes: usize) -> Vec<LogRec
 /// Runs a call and waits for its outcome.
 fn wait(call: impl FnOnce(Done)) -> io::Result<()> {
     let (sender, receiver) = mpsc::channel();
-    call(Box::new(move |outcome| sender.send(outcome).expect("somebody waits")));
+    call(Box::new(move |outcome| sender.send(outcome).expect("the receiver is alive")));
     receiver.recv_timeout(DEADLINE).expect("an outcome in time")
 }
 

@@ -223,7 +223,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 600, ..ProptestConfig::default() })]
 
     #[test]
-    fn watchers_see_every_event_once_in_order_whole_and_never_a_bookmark_ahead(
+    fn watchers_see_every_event_once_in_order_in_whole_revisions_and_no_early_bookmark(
         steps in vec(step(), 1..150),
     ) {
         let mut world = World::new(TIGHT);
@@ -236,7 +236,7 @@ proptest! {
     }
 
     #[test]
-    fn with_ample_bounds_the_same_holds(steps in vec(step(), 1..80)) {
+    fn watch_guarantees_hold_with_generous_limits(steps in vec(step(), 1..80)) {
         let mut world = World::new(Limits::default());
         for step in steps {
             world.step(step);

@@ -112,7 +112,7 @@ fn a_catch_up_turn_loads_a_bounded_amount_of_previous_values() {
 }
 
 #[test]
-fn ids_count_from_zero_and_skip_what_is_taken() {
+fn watch_ids_start_at_zero_and_skip_ids_in_use() {
     let mut scene = Scene::new(Limits::default());
     for request in [all_keys(), with_id(1), all_keys(), with_id(1), with_id(7)] {
         scene.create(request);
@@ -150,7 +150,7 @@ fn an_empty_range_and_a_negative_start_are_refused_in_the_created_response() {
 }
 
 #[test]
-fn events_come_live_filtered_and_whole() {
+fn live_events_are_filtered_and_delivered_in_whole_revisions() {
     let mut scene = Scene::new(Limits::default());
     scene.create(all_keys());
     scene.create(WatchCreateRequest { filters: vec![0], ..all_keys() });
@@ -201,7 +201,7 @@ fn a_cancel_is_answered_and_an_unknown_one_is_not() {
 }
 
 #[test]
-fn the_past_is_replayed_from_history_as_from_memory() {
+fn past_events_replay_identically_from_history_and_memory() {
     for limits in [Limits::default(), cold_limits()] {
         let mut scene = Scene::new(limits);
         for key in [b'a', b'b', b'a'] {
@@ -280,7 +280,7 @@ fn a_slow_watcher_costs_no_memory_and_compaction_overtakes_it() {
 }
 
 #[test]
-fn a_watcher_far_behind_does_not_hold_up_one_that_blinked() {
+fn watcher_far_behind_does_not_delay_one_slightly_behind() {
     let limits = Limits { catch_up_revisions_max: 4, ..cold_limits() };
     let mut scene = Scene::new(limits);
     for _ in 0..100 {
@@ -316,7 +316,7 @@ fn a_bookmark_for_the_stream_waits_until_all_its_watchers_are_synced() {
 }
 
 #[test]
-fn a_bookmark_asked_for_after_a_write_waits_until_the_hub_has_it() {
+fn bookmark_requested_after_a_write_waits_until_the_hub_has_the_write() {
     let mut scene = Scene::new(Limits::default());
     scene.create(all_keys());
     let rows = scene.model.write(&[(b'a', Some(vec![]))], false);
@@ -350,7 +350,7 @@ fn progress_is_notified_only_after_a_quiet_interval() {
 }
 
 #[test]
-fn a_giant_revision_is_split_for_those_who_asked_for_fragments() {
+fn large_revision_is_split_for_watchers_that_request_fragments() {
     let limits = Limits { fragment_bytes_max: 100, response_bytes_max: 10, ..Limits::default() };
     let mut scene = Scene::new(limits);
     scene.create(WatchCreateRequest { fragment: true, ..all_keys() });
@@ -372,7 +372,7 @@ fn a_giant_revision_is_split_for_those_who_asked_for_fragments() {
 }
 
 #[test]
-fn a_giant_revision_is_encoded_only_as_it_is_read() {
+fn large_revision_is_encoded_only_as_it_is_read() {
     let mut scene = Scene::new(Limits { fragment_bytes_max: 100, ..Limits::default() });
     scene.create(all_keys());
     assert_eq!(scene.sent(), ["0 @1 created"]);
@@ -384,7 +384,7 @@ fn a_giant_revision_is_encoded_only_as_it_is_read() {
 }
 
 #[test]
-fn revisions_share_responses_up_to_the_bound_and_none_is_torn() {
+fn revisions_share_responses_up_to_the_limit_and_none_is_split() {
     let limits = Limits { response_bytes_max: 100, ..Limits::default() };
     let mut scene = Scene::new(limits);
     scene.create(all_keys());
@@ -396,7 +396,7 @@ fn revisions_share_responses_up_to_the_bound_and_none_is_torn() {
 
 /// A snapshot replaces the store: what happened in between comes from history.
 #[test]
-fn after_a_snapshot_synced_watchers_go_on_from_where_they_were() {
+fn synced_watchers_resume_after_a_snapshot() {
     let mut scene = Scene::new(Limits::default());
     scene.create(all_keys());
     scene.create(from(6));

@@ -1,4 +1,4 @@
-//! A database that is a map.
+//! An in-memory `History` backed by a map.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -6,12 +6,12 @@ use std::sync::Mutex;
 
 use quorate_store::{Change, History, HistoryError, Record, Revision, RowKind};
 
-/// All rows handed out and not removed.
+/// All rows that the store has emitted and not removed.
 #[derive(Default)]
 pub struct MemoryHistory(Mutex<BTreeMap<Revision, (RowKind, Record)>>);
 
 impl MemoryHistory {
-    /// Does what the changes say.
+    /// Applies the store's changes.
     pub fn take(&self, changes: &[Change]) {
         let mut rows = self.0.lock().unwrap();
         for change in changes {

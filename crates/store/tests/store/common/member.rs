@@ -1,4 +1,4 @@
-//! One member: a store, its database, and what it told the database.
+//! A test member: a store, its database, and the changes passed to the database.
 
 use std::sync::Arc;
 
@@ -53,13 +53,13 @@ impl Member {
         self.apply_all(&[op]).remove(0)
     }
 
-    /// As a client, who may have said who it is.
+    /// Applies `op` as a client command; `user` is `None` for an anonymous client.
     pub fn apply_as(&mut self, user: Option<&AuthInfo>, op: Op) -> Outcome {
         let id = CommandId { member: MemberId(1), sequence: 1 };
         self.apply_commands(&[Command::of_client(id, user, op)]).remove(0)
     }
 
-    /// The user as of now.
+    /// Credentials for `name` at the current auth revision.
     pub fn user(&self, name: &str) -> AuthInfo {
         AuthInfo { user: name.into(), revision: self.store.auth_revision() }
     }
@@ -120,7 +120,7 @@ impl Member {
         }
     }
 
-    /// The same state after a restart, from what the database was told.
+    /// Simulates a restart by loading a new store from the recorded changes.
     pub fn restarted(&self) -> Self {
         let mut loader = Store::loader(self.options.clone());
         let mut leases = std::collections::BTreeMap::new();

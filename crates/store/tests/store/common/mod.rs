@@ -1,5 +1,4 @@
-//! What the suites share: a history in memory, a member under test, a naive model, and the
-//! requests to try on them.
+//! Shared test helpers: an in-memory history, a test member, a reference model and request generators.
 
 pub mod history;
 pub mod member;

@@ -1,5 +1,4 @@
-//! The naive model: every version of every key in a list, every question answered by looking at
-//! all of them.
+//! The reference model: keeps every version of every key in a list and serves each request by a full scan.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -109,7 +108,7 @@ impl Model {
         self.keys.entry(key.clone()).or_default().push((self.current + 1, kv));
     }
 
-    /// What `key` was at `revision`.
+    /// The version of `key` at `revision`.
     fn at(&self, key: &Bytes, revision: i64) -> Option<KeyValue> {
         let versions = self.keys.get(key)?;
         versions.iter().rev().find(|(main, _)| *main <= revision)?.1.clone()
@@ -244,7 +243,7 @@ impl Model {
         kvs.iter().all(|kv| matches(compare, kv))
     }
 
-    /// Puts are refused before ranges, whatever their order.
+    /// Validates puts before ranges, regardless of their order.
     fn check(
         &self,
         request: &TxnRequest,
@@ -297,8 +296,8 @@ impl Model {
         TxnResponse { header: Some(ResponseHeader::default()), succeeded, responses }
     }
 
-    /// Rows that a member needs after compaction, as (main revision, deletion, key): all of the
-    /// transaction compacted at and later, and before that what a read there finds.
+    /// Rows that must survive compaction, as (main revision, is deletion, key): all rows from the compact revision on,
+    /// and older rows that a read at the compact revision returns.
     pub fn reachable(&self) -> BTreeSet<(i64, bool, Bytes)> {
         let mut reachable = BTreeSet::new();
         for (key, versions) in &self.keys {
@@ -343,7 +342,7 @@ fn flatten<'a>(
     }
 }
 
-/// Turns groups of equals round, each group staying in order of key.
+/// Reverses the groups of equal sort values, keeping each group in key order.
 fn descending(kvs: Vec<KeyValue>, target: i32) -> Vec<KeyValue> {
     let same = |a: &KeyValue, b: &KeyValue| match target {
         0 => a.key == b.key,

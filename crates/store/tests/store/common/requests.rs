@@ -1,4 +1,4 @@
-//! Random requests over few keys, so that they meet.
+//! Random requests over a small key space, so that they overlap.
 
 use api::etcdserverpb::compare::TargetUnion;
 use api::etcdserverpb::request_op::Request;
@@ -11,7 +11,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use quorate_store::{LeaseId, Op, check_put, check_txn};
 
-/// Keys, prefixes of each other among them.
+/// Generates keys, some of which are prefixes of others.
 pub fn key() -> impl Strategy<Value = Bytes> {
     prop_oneof![
         8 => (0..24u8).prop_map(|n| Bytes::from(format!("k{n:02}"))),
@@ -125,8 +125,8 @@ pub fn txn() -> impl Strategy<Value = TxnRequest> {
         .prop_filter("depends on what etcd cannot execute", |txn| !keeps_of_deleted(txn))
 }
 
-/// A put that is to keep value or lease of a key that may be deleted before it in the same
-/// transaction passes etcd's checks and then ends its process; the model has no answer for that.
+/// Whether a put has `ignore_value` or `ignore_lease` on a key that the same transaction may delete first. That passes
+/// etcd's checks and then crashes etcd, so the model defines no result.
 fn keeps_of_deleted(txn: &TxnRequest) -> bool {
     let (mut keeps, mut deletes) = (false, false);
     look(txn, &mut keeps, &mut deletes);
@@ -144,7 +144,7 @@ fn look(txn: &TxnRequest, keeps: &mut bool, deletes: &mut bool) {
     }
 }
 
-/// What clients ask for. Compactions name a revision near the beginning of a short test.
+/// Generates client operations. Compactions use low revisions, which a short test reaches.
 pub fn op() -> impl Strategy<Value = Op> {
     let valid_put = put().prop_filter("refused", |put| check_put(put).is_ok());
     prop_oneof![

@@ -1,25 +1,25 @@
-//! Requests as clients write them, `PUT /a value=1 ttl=5`, and what the tree answers.
+//! Parses requests written as `PUT /a value=1 ttl=5` and runs them against a v2 tree.
 
 use quorate_store::v2::{
     Error, Event, Expected, Index, Moment, New, Path, Request, Tree, Write, json,
 };
 
-/// When the clock of a test begins: some day in 2026.
+/// The start time of the test clock, in 2026.
 pub const BEGIN: Moment = Moment(1_797_859_764_000_000_000);
 
-/// What a new member of etcd has written to its own part of the tree before the first request.
+/// The internal writes that a new etcd member makes before the first client request.
 pub const OWN_WRITES: [&str; 3] = ["PUT /own", "PUT /own", "DELETE /own"];
 
-/// How often the leader looks for what has come to its end.
+/// The interval at which the leader checks for expired nodes.
 pub const EXPIRY_PAUSE_MS: i64 = 500;
 
-/// A tree and a clock that goes a millisecond further with every request.
+/// A tree and a clock that advances one millisecond per request.
 pub struct Asked {
     pub tree: Tree,
     pub now: Moment,
 }
 
-/// A request in parts.
+/// A parsed request.
 pub struct Line<'a> {
     pub method: &'a str,
     pub path: Path,
@@ -27,7 +27,7 @@ pub struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    /// A value that begins with `<` goes on to the end of the line.
+    /// A value that begins with `<` extends to the end of the line.
     pub fn parse(text: &'a str) -> Self {
         let (method, rest) = text.split_once(' ').unwrap();
         let (path, mut rest) = rest.split_once(' ').unwrap_or((rest, ""));
@@ -53,7 +53,7 @@ impl<'a> Line<'a> {
         self.get(name).filter(|text| !text.is_empty()).map(|text| text.parse().unwrap())
     }
 
-    /// What it wants to have written; `None` for a GET.
+    /// The write that the request makes; `None` for a GET.
     pub fn write(&self, now: Moment) -> Option<Write> {
         let path = self.path.clone();
         let prev_index = self.number("prevIndex").unwrap_or(0);
@@ -86,7 +86,7 @@ impl Asked {
         self.now.0 += ms * 1_000_000;
     }
 
-    /// Status, index and body, as they are recorded.
+    /// Runs a request and returns its status, index and body in the recorded format.
     pub fn answer(&mut self, text: &str) -> String {
         self.later(1);
         let line = Line::parse(text);
@@ -123,7 +123,7 @@ pub fn status(event: &Event) -> u16 {
     if event.is_creation() { 201 } else { 200 }
 }
 
-/// An answer with stars for times, as it is recorded.
+/// Replaces the timestamps in a response with `*`, as in the recordings.
 pub fn without_times(answer: &str) -> String {
     let mut parts = answer.split(r#""expiration":""#);
     let mut text = parts.next().unwrap().to_owned();

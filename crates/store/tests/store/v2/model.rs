@@ -1,10 +1,10 @@
-//! The tree again, as a plain map of paths in which everything is found by looking at all of it.
+//! The reference model of the v2 tree: a plain map of paths, searched by full scans.
 
 use std::collections::BTreeMap;
 
 use quorate_store::v2::{Action, ErrorCode, Expected, Index, Moment, New, Node, Reach, Write};
 
-/// What stands under a path.
+/// A file or directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
     /// `None` for a directory.
@@ -22,7 +22,7 @@ impl Item {
     }
 }
 
-/// A write that went through.
+/// A successful write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Done {
     pub action: Action,
@@ -32,17 +32,17 @@ pub struct Done {
     pub is_refresh: bool,
 }
 
-/// What went wrong, and the cause.
+/// An error code and its cause.
 pub type Refused = (ErrorCode, String);
 
 #[derive(Default)]
 pub struct Model {
     pub items: BTreeMap<String, Item>,
-    /// All there ever were; the first has index 1.
+    /// All successful writes; the first has index 1.
     pub done: Vec<Done>,
 }
 
-/// The path of every directory on the way, and that of the node.
+/// The paths of the node's ancestor directories and of the node itself.
 fn steps(path: &str) -> Vec<String> {
     let ends = path.char_indices().filter(|(at, sign)| *sign == '/' && *at > 0).map(|(at, _)| at);
     let mut steps: Vec<String> = ends.map(|end| path[..end].to_owned()).collect();
@@ -208,7 +208,7 @@ impl Model {
         self.done[self.done.len() - 1].clone()
     }
 
-    /// What a GET shows below a path, in order.
+    /// The nodes that a GET lists below a path, in order.
     pub fn list(&self, top: &str, recursive: bool) -> Vec<(String, Item)> {
         let is_shown = |path: &str| {
             let rest = path.strip_prefix(top).unwrap_or_default();
@@ -222,7 +222,7 @@ impl Model {
         shown
     }
 
-    /// The index of the first event from `since` on that a watch hears of.
+    /// The index of the first event at or after `since` that matches a watch.
     pub fn first_event(&self, place: &str, recursive: bool, since: u64) -> Option<u64> {
         let concerns = |done: &Done| {
             let rest = done.path.strip_prefix(place).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Random writes: the tree does what the model does, and is the same again after it was stored.
+//! Property tests: under random writes the tree matches the model, and is unchanged by storing and loading.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,7 +54,7 @@ fn write() -> impl Strategy<Value = Write> {
     ]
 }
 
-/// What a database holds after it was told of every change.
+/// The database contents after all changes have been applied.
 #[derive(Default)]
 struct Rows {
     nodes: BTreeMap<String, Vec<u8>>,
@@ -117,7 +117,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_tree_does_what_the_model_does(writes in vec(write(), 1..40), stored_every in 1..9usize) {
+    fn tree_matches_the_model(writes in vec(write(), 1..40), stored_every in 1..9usize) {
         let (mut tree, mut model, mut rows) = (Tree::default(), Model::default(), Rows::default());
         for (step, write) in writes.into_iter().enumerate() {
             let at = Moment(step as i64);
@@ -134,7 +134,7 @@ proptest! {
             prop_assert_eq!(outcome, expected);
             if step % stored_every == 0 {
                 let loaded = rows.load();
-                prop_assert!(loaded == tree, "the tree is another one after it was stored");
+                prop_assert!(loaded == tree, "the tree differs after it was stored and loaded");
                 tree = loaded;
             }
         }

@@ -1,8 +1,8 @@
-//! What etcd 3.4.23 answered, request by request, against what the tree answers.
+//! Compares the tree's responses with those recorded from etcd 3.4.23.
 //!
 //! `PUT /a value=1` stands for `curl -X PUT 'http://127.0.0.1:2379/v2/keys/a?value=1'` on a new member with
-//! `--enable-v2`. The line behind it has the status, `X-Etcd-Index` and the body, with a star for times;
-//! `open` is a watch that is not answered yet.
+//! `--enable-v2`. The next line has the status, `X-Etcd-Index` and the body, with `*` for timestamps; `open` marks a
+//! watch that is still waiting.
 
 use quorate_store::v2::{Error, ErrorCode, Index, Request, Write, json};
 
@@ -37,9 +37,9 @@ fn pause(etcd: &mut Asked, seconds: f64) {
     }
 }
 
-/// What the table of codes makes of a cause is what etcd wrote.
+/// Error responses built from a code and a cause match etcd's.
 #[test]
-fn refusals_have_the_texts_of_etcd() {
+fn error_texts_match_etcd() {
     let codes = [
         ErrorCode::PrevValueRequired,
         ErrorCode::TtlNotANumber,
@@ -68,26 +68,26 @@ fn files_are_written_read_and_deleted() {
 }
 
 #[test]
-fn directories_are_made_listed_and_deleted() {
+fn directories_are_created_listed_and_deleted() {
     replay(include_str!("recorded/directories.txt"));
 }
 
 #[test]
-fn conditions_decide_what_is_written() {
+fn conditional_writes_match_etcd() {
     replay(include_str!("recorded/conditions.txt"));
 }
 
 #[test]
-fn nodes_go_when_their_time_is_over() {
+fn nodes_expire_after_their_ttl() {
     replay(include_str!("recorded/ttl.txt"));
 }
 
 #[test]
-fn keys_come_in_order() {
+fn in_order_keys_match_etcd() {
     replay(include_str!("recorded/in_order.txt"));
 }
 
 #[test]
-fn the_history_answers_who_comes_late() {
+fn watches_from_a_past_index_are_served_from_history() {
     replay(include_str!("recorded/history.txt"));
 }

@@ -1,4 +1,4 @@
-//! Long polls: what etcd 3.4.23 answered and when, and what happens around them.
+//! Long polls: responses and their timing as recorded from etcd 3.4.23, plus races and snapshots.
 
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -12,7 +12,7 @@ use quorate_store::{Change, Op, Reply, Store};
 use super::asked::{BEGIN, EXPIRY_PAUSE_MS, Line, OWN_WRITES, status, without_times};
 use crate::common::member::Member;
 
-/// A member whose hub is told of everything.
+/// A member whose hub is notified of every write.
 struct Etcd {
     member: Member,
     hub: Arc<Hub>,
@@ -20,7 +20,7 @@ struct Etcd {
     waits: HashMap<String, Wait>,
 }
 
-/// Whether it has an answer by now.
+/// Returns the response if it is ready.
 fn poll(wait: &mut Wait) -> Option<String> {
     match Pin::new(wait).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(answer) => Some(match answer {
@@ -114,9 +114,9 @@ fn long_polls_are_answered_when_etcd_answers_them() {
     }
 }
 
-/// What a client does that wants all events; in between it may be as slow as it likes.
+/// A client gets every event by watching again from the next index, however slow it is.
 #[test]
-fn who_waits_again_from_the_next_index_misses_and_repeats_nothing() {
+fn rewatching_from_the_next_index_misses_and_repeats_nothing() {
     let mut etcd = Etcd::new();
     let mut since = etcd.index().next();
     etcd.ask("PUT /d/x value=1");
@@ -142,7 +142,7 @@ fn who_waits_again_from_the_next_index_misses_and_repeats_nothing() {
     assert!(seen.len() > 30);
 }
 
-/// Ends with the event, on a thread of its own.
+/// Blocks the calling thread until the event arrives.
 fn block_on(mut wait: Wait) -> Arc<Event> {
     struct Unpark(Thread);
     impl Wake for Unpark {
@@ -159,7 +159,7 @@ fn block_on(mut wait: Wait) -> Arc<Event> {
     }
 }
 
-/// Between the look at the history and the waiting nothing may get lost.
+/// No event may be lost between checking the history and registering the waiter.
 #[test]
 fn nothing_is_missed_while_others_write() {
     const WRITES: u64 = 900;
@@ -177,7 +177,7 @@ fn nothing_is_missed_while_others_write() {
 }
 
 #[test]
-fn who_gives_up_waits_no_longer() {
+fn dropped_wait_is_unregistered() {
     let etcd = Etcd::new();
     let waits: Vec<Wait> = (0..1000).map(|_| etcd.wait("/a", true, None)).collect();
     assert_eq!(etcd.hub.waiting(), 1000);
@@ -186,7 +186,7 @@ fn who_gives_up_waits_no_longer() {
 }
 
 #[test]
-fn a_snapshot_tells_who_waits_what_it_knows() {
+fn snapshot_resolves_waiters_from_its_history() {
     let (mut here, mut leader) = (Etcd::new(), Etcd::new());
     let mut missed = here.wait("/a", false, None);
     let mut open = here.wait("/b", false, Some(2_000));
@@ -206,12 +206,12 @@ fn a_snapshot_tells_who_waits_what_it_knows() {
     assert_eq!(poll(&mut open), None);
 }
 
-/// The store as another member makes it of the leader's rows.
+/// The store that a follower builds from the leader's snapshot rows.
 fn restored(leader: &Etcd) -> Store {
     let mut loader = Store::loader(quorate_store::Options::default());
     leader.member.store.read(|store| {
         let tree = store.v2();
-        // Those that are no longer kept are errors.
+        // Events that have left the history return errors.
         let kept = (1..=tree.index().0)
             .filter_map(|index| tree.event_since(&Path::root(), true, Index(index)).ok()?);
         kept.for_each(|event| loader.v2_event(&event.to_bytes()).unwrap());

@@ -95,7 +95,7 @@ impl<S> CompatStream<S> {
         }
         let now = Instant::now();
         if (0..count).any(|_| self.pings.take(now)) {
-            tracing::debug!("a client pings too often and is cut off");
+            tracing::debug!("closing a client connection that sent too many pings");
             self.goaway = Some(Goaway::new(self.frames.last_stream()));
         }
     }

@@ -67,13 +67,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_first_ping_and_two_strikes_are_free() {
+    async fn first_ping_and_two_strikes_are_tolerated() {
         let (mut pings, _) = pings();
         assert_eq!(taken(&mut pings, SECOND), 3);
     }
 
     #[tokio::test]
-    async fn with_a_call_open_the_configured_pace_is_fair() {
+    async fn pings_at_the_configured_interval_are_allowed_during_a_call() {
         let (mut pings, activity) = pings();
         let call = Call::open(activity);
         assert_eq!(taken(&mut pings, 5 * SECOND), 20);
@@ -82,20 +82,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn with_a_call_open_a_faster_pace_is_not() {
+    async fn faster_pings_are_rejected_during_a_call() {
         let (mut pings, activity) = pings();
         let _call = Call::open(activity);
         assert_eq!(taken(&mut pings, 4 * SECOND), 3);
     }
 
     #[tokio::test]
-    async fn idle_for_two_hours_is_fair_too() {
+    async fn idle_pings_every_two_hours_are_allowed() {
         let (mut pings, _) = pings();
         assert_eq!(taken(&mut pings, IDLE_MIN), 20);
     }
 
     #[tokio::test]
-    async fn what_was_sent_wipes_the_strikes_out() {
+    async fn sending_data_resets_the_strikes() {
         let (mut pings, activity) = pings();
         let now = Instant::now();
         for _ in 0..10 {

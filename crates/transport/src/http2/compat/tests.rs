@@ -153,7 +153,7 @@ fn a_url_of_etcdctl_becomes_an_authority() {
 }
 
 #[test]
-fn every_scheme_is_mended_raw_and_coded_under_every_name() {
+fn every_scheme_is_repaired_raw_and_huffman_coded_under_every_name() {
     let names: [&[u8]; 6] = [
         b"\x41",
         b"\x01",
@@ -196,7 +196,7 @@ fn other_authorities_and_other_fields_stay_as_they_are() {
 }
 
 #[test]
-fn padding_and_priority_are_stepped_over() {
+fn padding_and_priority_are_skipped() {
     let (url, authority) = (block(b"\x41", true, "http://a"), block(b"\x41", true, "httpx--a"));
     let padded = |block: &[u8]| [&[3][..], block, b"\x01\x08h"].concat();
     let weighed = |block: &[u8]| [&[0x80, 0, 0, 0, 16][..], block].concat();
@@ -216,7 +216,7 @@ fn padding_and_priority_are_stepped_over() {
 }
 
 #[test]
-fn an_authority_is_mended_in_a_continuation_too() {
+fn authority_is_repaired_in_a_continuation_frame() {
     let frames = |authority| {
         let block = block(b"\x41", true, authority);
         let (first, rest) = block.split_at(2);
@@ -235,7 +235,7 @@ fn an_authority_is_mended_in_a_continuation_too() {
 }
 
 #[test]
-fn long_fields_and_table_sizes_before_it_are_stepped_over() {
+fn preceding_long_fields_and_table_size_updates_are_skipped() {
     let path = "/".repeat(300);
     let block = |authority| {
         // A size update, an indexed field with a long index, a path of 127 + 173 bytes.
@@ -247,7 +247,7 @@ fn long_fields_and_table_sizes_before_it_are_stepped_over() {
 }
 
 #[test]
-fn a_header_frame_above_the_limit_passes_without_being_held() {
+fn oversized_header_frame_passes_unbuffered() {
     let mut payload = block(b"\x41", false, "http://a");
     payload.resize(FRAME_BYTES_MAX + 1, 0x82);
     let bytes = [PREFACE, &frame(HEADERS, 4, &payload)].concat();
@@ -277,7 +277,7 @@ fn any_frame() -> impl Strategy<Value = Vec<u8>> {
 
 proptest! {
     #[test]
-    fn garbage_keeps_its_length_however_it_comes(
+    fn garbage_keeps_its_length_however_it_is_split(
         start in prop_oneof![Just(PREFACE.to_vec()), prop::collection::vec(any::<u8>(), 0..40)],
         frames in prop::collection::vec(any_frame(), 0..8),
         tail in prop::collection::vec(any::<u8>(), 0..60),
@@ -295,7 +295,7 @@ proptest! {
 
 /// A client that pings every second is disconnected with a GOAWAY that gives the reason.
 #[tokio::test(start_paused = true)]
-async fn one_who_pings_too_often_is_told_why_and_cut_off() {
+async fn client_that_pings_too_often_gets_goaway_and_is_disconnected() {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     let (mut client, server) = tokio::io::duplex(1024);

@@ -15,7 +15,7 @@ const DEADLINE: Duration = Duration::from_secs(20);
 /// Regression test: deletions had no disk space to run in, and free space was not checked again until the next
 /// write.
 #[test]
-fn the_last_of_the_room_is_for_deletions_and_writes_are_taken_again_without_one() {
+fn reserve_allows_deletions_and_writes_resume_when_space_is_free() {
     let temporary = directory();
     let asked = Arc::new(AtomicUsize::new(0));
     let backend = {
@@ -41,23 +41,23 @@ fn the_last_of_the_room_is_for_deletions_and_writes_are_taken_again_without_one(
     backend.enqueue(batch(3, vec![Change::RowsRemoved(removed)]));
     assert_eq!(flush(&backend), Some(LogPosition::new(1, 3)));
     // Free pages are released even though they are less than a quarter of the database.
-    until("the free pages are given back", || {
+    until("the free pages are released", || {
         backend.size_bytes() == backend.in_use_bytes().unwrap() && backend.size_bytes() < full
     });
     assert_eq!(backend.health(), Health::DiskFull);
     backend.0.shared.free_bytes.store(u64::MAX, Ordering::Relaxed);
-    until("there is room again", || backend.health() == Health::Good);
+    until("disk space is available again", || backend.health() == Health::Good);
 }
 
 #[test]
-fn a_full_disk_holds_up_neither_a_sync_nor_the_end() {
+fn full_disk_blocks_neither_sync_nor_shutdown() {
     let temporary = directory();
     let backend = open(&temporary);
     backend.enqueue(batch(1, vec![row(1, 10)]));
     flush(&backend);
     backend.0.shared.pages_max.store(1, Ordering::Relaxed);
     backend.enqueue(batch(2, (2..2_000).map(|main| row(main, 400)).collect()));
-    until("the full disk shows", || backend.health() == Health::DiskFull);
+    until("the full disk is reported", || backend.health() == Health::DiskFull);
 
     let (sender, flushed) = mpsc::channel();
     backend.flush(Box::new(move |outcome| sender.send(outcome).unwrap()));
