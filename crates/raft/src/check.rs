@@ -23,7 +23,7 @@ pub fn check(config: &Config) -> Result<(), StartError> {
         // The names that members have published are in the database, which is not read here.
         Standing::Member => {
             check_name(config, identity.member_id, &[])?;
-            let directory = directory.as_ref().expect("it has an identity");
+            let directory = directory.as_ref().expect("the directory has an identity");
             directory.check_log()?;
             Ok(Backend::check(&directory.database_directory())?)
         }

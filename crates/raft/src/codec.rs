@@ -16,10 +16,10 @@ use crate::types::{Entry, LogId, Membership, Payload, Peer, StoredMembership, Ty
 #[derive(Debug, Error, PartialEq, Eq)]
 pub(crate) enum DecodeError {
     /// The input is truncated.
-    #[error("message ends in the middle of {0}")]
+    #[error("truncated message: cannot read {0}")]
     Short(&'static str),
     /// A field has a value that is not defined.
-    #[error("{0} has an undefined value")]
+    #[error("invalid value for {0}")]
     Undefined(&'static str),
     /// The command inside is not one this release can apply.
     #[error(transparent)]
@@ -111,7 +111,7 @@ impl Wire for String {
     }
     fn parse(bytes: &mut Bytes) -> Result<Self> {
         let raw = Bytes::parse(bytes)?;
-        String::from_utf8(raw.to_vec()).map_err(|_| DecodeError::Undefined("a text"))
+        String::from_utf8(raw.to_vec()).map_err(|_| DecodeError::Undefined("a string"))
     }
 }
 
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_and_what_is_cut_is_refused() {
+    fn values_round_trip_and_truncated_input_is_rejected() {
         survives(log_id(3, 9));
         survives(Some(log_id(3, 9)));
         survives(Vote::new(4, 2));
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_of_every_kind_survive() {
+    fn every_entry_kind_round_trips() {
         let command = Command::new(
             CommandId { member: MemberId(1), sequence: 2 },
             Op::ClusterVersion("3.7.0".to_owned()),

@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn leaving_waits_for_commands_on_their_way() {
+    async fn leaving_waits_for_in_flight_commands() {
         let departure = Departure::default();
         let stays = departure.stay(LIMIT).await.expect("a member");
         let mut leaving = pin!(departure.prepare(later()));
@@ -80,15 +80,15 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_command_held_back_goes_on_unless_the_member_has_left() {
+    async fn blocked_command_resumes_unless_the_member_has_left() {
         let departure = Departure::default();
-        let prepared = departure.prepare(later()).await.expect("nobody needs it");
+        let prepared = departure.prepare(later()).await.expect("no command is in flight");
         let mut command = pin!(departure.stay(LIMIT));
         assert!(command.as_mut().now_or_never().is_none());
         drop(prepared);
-        drop(command.await.expect("it stayed"));
+        drop(command.await.expect("the member has not left"));
 
-        let prepared = departure.prepare(later()).await.expect("nobody needs it");
+        let prepared = departure.prepare(later()).await.expect("no command is in flight");
         let mut command = pin!(departure.stay(LIMIT));
         assert!(command.as_mut().now_or_never().is_none());
         prepared.complete();
@@ -96,9 +96,9 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn neither_waits_for_ever() {
+    async fn leaving_and_commands_both_time_out() {
         let departure = Departure::default();
-        let prepared = departure.prepare(later()).await.expect("nobody needs it");
+        let prepared = departure.prepare(later()).await.expect("no command is in flight");
         assert_eq!(departure.stay(LIMIT).await.err(), Some(Error::NotProposed));
         drop(prepared);
         let _stays = departure.stay(LIMIT).await.expect("a member");

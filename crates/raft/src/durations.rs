@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_are_the_numbers_a_person_would_write() {
+    fn bucket_bounds_are_round_numbers() {
         let histogram = DurationHistogram::new(Duration::from_micros(100), 16);
         let bounds = histogram.counts().buckets.into_iter().map(|(bound, _)| bound.to_string());
         let expected = [

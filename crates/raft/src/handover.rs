@@ -20,7 +20,7 @@ impl Shared {
         }
         let Some(successor) = self.best_successor(&[]) else { return };
         if let Err(error) = self.transfer(successor, HANDOVER_TIMEOUT).await {
-            tracing::warn!(%successor, %error, "leadership was not handed over");
+            tracing::warn!(%successor, %error, "leadership transfer failed");
         }
     }
 

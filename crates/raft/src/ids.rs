@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn founders_get_the_ids_etcd_gives_them() {
+    fn initial_member_ids_match_etcd() {
         // What etcd logs for its defaults: member 8e9e05c52164694d of cluster cdf818194e3a8c32.
         let member = founder_id(&["http://localhost:2380".to_owned()], "etcd-cluster");
         assert_eq!(member.to_string(), "8e9e05c52164694d");
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_member_never_gets_the_same_id_twice() {
+    fn joining_member_ids_are_never_repeated() {
         let urls = ["http://10.0.0.1:2380".to_owned()];
         assert_ne!(joiner_id(&urls, 1), joiner_id(&urls, 1));
     }

@@ -316,7 +316,7 @@ impl Joiner<'_> {
         }
         let has_member = directory.identity().is_some_and(|it| it.standing == Standing::Member);
         if !has_member && let Some(archive) = blocking(|| directory.unreplaced_archive())? {
-            tracing::warn!(archive = %archive.display(), "restoring an archive that nothing has replaced");
+            tracing::warn!(archive = %archive.display(), "restoring archived data, because the replacement member never received any data");
             blocking(|| directory.restore_archive(&archive))?;
             return Ok(Round::AtOnce);
         }
@@ -330,7 +330,7 @@ impl Joiner<'_> {
         match action {
             Action::Resume => Ok(Round::Done),
             Action::Found | Action::Reseed if listens => {
-                let reason = "listens for a cluster that has a member at this address".to_owned();
+                let reason = "waiting to see whether an existing cluster contacts this address".to_owned();
                 Ok(Round::After { reason, hint: Some(PAUSE_MIN) })
             }
             Action::Found => self.found(&directory, founding).await,
@@ -369,7 +369,7 @@ impl Joiner<'_> {
     fn beyond_repair(&self) -> StartError {
         let damage = match &self.settings.finding {
             Some(Finding::Corrupt(damage)) => damage,
-            _ => "the data are corrupt",
+            _ => "the data is corrupt",
         };
         let reason =
             format!("{damage}; there is no other member to rebuild it from: restore a backup");
@@ -387,7 +387,8 @@ impl Joiner<'_> {
             Agreement::Reached => {
                 if self.settings.boot.as_ref().is_some_and(|boot| boot.witness.is_none()) {
                     tracing::warn!(
-                        "founds a new, empty cluster; without --witness the loss of all disks looks the same"
+                        "bootstrapping a new, empty cluster; without --witness, a first start cannot be told \
+                         from the loss of all disks"
                     );
                 }
                 return Ok(Round::Done);
@@ -395,7 +396,7 @@ impl Joiner<'_> {
             Agreement::Missing(reason) => reason,
             // The next round sends a join request to the recovered cluster.
             Agreement::Recovered { at, .. } => format!("{at} has recovered the cluster"),
-            Agreement::Bootstrapped(at) => format!("{at} knows the data that this member had"),
+            Agreement::Bootstrapped(at) => format!("{at} reports that this member was already bootstrapped with other data"),
         };
         Ok(Round::After { reason, hint: Some(PAUSE_MIN) })
     }

@@ -20,7 +20,7 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
 /// Returned while a member is down, because that member may run the first release.
 const NOT_EVERYBODY_ANSWERS: &str =
-    "etcdserver: the first v2 key has to wait until every member answers that it knows such keys";
+    "etcdserver: cannot create the first v2 key until every member confirms that it supports v2 keys";
 
 /// The response to [`KNOWS_COMMAND`]: whether this release supports a command kind.
 pub(crate) fn answer(kind: &[u8]) -> Bytes {

@@ -111,7 +111,7 @@ impl Shared {
     /// Backdates the start of this member's leadership by `age`.
     pub(crate) fn pretend_to_lead_for(&self, age: Duration) {
         let since = StdInstant::now().checked_sub(age);
-        self.leading.lock().since = Some(since.expect("the machine runs for longer"));
+        self.leading.lock().since = Some(since.expect("the host's uptime is long enough"));
     }
 }
 
@@ -151,7 +151,7 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
         if let Ok(Err(_)) = tokio::time::timeout(limit, metrics.changed()).await {
             let reason = shared
                 .why_ended()
-                .unwrap_or_else(|| StopReason::Failed("raft has ended".to_owned()));
+                .unwrap_or_else(|| StopReason::Failed("raft has stopped".to_owned()));
             return shared.stopped(reason);
         }
     }
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_that_stood_still_leads_since_it_went_on() {
+    fn suspension_restarts_the_leaders_tenure() {
         let second = Duration::from_secs(1);
         let (began, mut leading) = (StdInstant::now(), Leading::default());
         assert_eq!(leading.since(began), None);

@@ -3,7 +3,7 @@
 //!
 //! The only crate that names openraft; nothing of openraft is visible outside. The agent calls it
 //! and is called back through [`Hooks`]. It must never acknowledge a command before it is on the
-//! disks of a majority and applied here, and never send a command to a leader twice.
+//! disks of a quorum and applied here, and never send a command to a leader twice.
 
 // The test harness refers to this crate by its external name.
 #[cfg(test)]
@@ -23,7 +23,7 @@ mod founding;
 mod group_commit;
 mod handover;
 #[cfg(test)]
-#[allow(dead_code, reason = "the program beside it uses the rest")]
+#[allow(dead_code, reason = "the integration tests use the rest")]
 #[path = "../tests/members/common/mod.rs"]
 mod harness;
 mod hooks;

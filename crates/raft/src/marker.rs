@@ -117,7 +117,7 @@ pub(crate) async fn read(
 ) -> Result<(WitnessReading, Option<Marker>), String> {
     let reading = in_time(witness, limit, witness.read()).await?;
     let marker = reading.text.as_deref().map(serde_json::from_str).transpose();
-    let unknown = |error| format!("the witness {} holds no marker: {error}", witness.place());
+    let unknown = |error| format!("the witness {} holds an invalid marker: {error}", witness.place());
     Ok((reading, marker.map_err(unknown)?))
 }
 
@@ -136,6 +136,6 @@ async fn in_time<T>(
     asking: impl Future<Output = Result<T, String>>,
 ) -> Result<T, String> {
     let answer = tokio::time::timeout(limit, asking).await;
-    let answer = answer.unwrap_or_else(|_| Err("no answer in time".to_owned()));
-    answer.map_err(|error| format!("waits for the witness {}: {error}", witness.place()))
+    let answer = answer.unwrap_or_else(|_| Err("timed out".to_owned()));
+    answer.map_err(|error| format!("waiting for the witness {}: {error}", witness.place()))
 }

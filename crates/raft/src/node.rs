@@ -543,7 +543,7 @@ impl Node {
     /// The archives of earlier members in this data directory, oldest first.
     pub fn archives(&self) -> Vec<PathBuf> {
         self.shared.local.data_dir.archives().unwrap_or_else(|error| {
-            tracing::warn!(%error, "the archives cannot be listed");
+            tracing::warn!(%error, "cannot list the archives");
             Vec::new()
         })
     }

@@ -25,7 +25,7 @@ impl Owner {
         if owner != known
             && let Err(error) = directory.set_boot_record(BootRecord::Owner, Some(&line))
         {
-            tracing::warn!(%error, "the data directory does not record whose it is");
+            tracing::warn!(%error, "cannot record the member name and token in the data directory");
         }
     }
 }

@@ -174,7 +174,7 @@ impl Shared {
         };
         let proposal = Proposal { command, term, refuse: Box::new(refuse) };
         if let Err(error) = self.group_commit.propose(proposal).await {
-            tracing::debug!(%error, "raft takes no proposals");
+            tracing::debug!(%error, "raft no longer accepts proposals");
         }
     }
 

@@ -184,7 +184,7 @@ mod tests {
     use crate::harness::{cluster, introduce, leader};
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn only_a_member_that_is_the_whole_cluster_reads_without_a_question() {
+    async fn only_a_single_member_cluster_reads_without_read_index() {
         for count in [1, 3] {
             let (_, members) = cluster(count, 100_000, 100_000).await;
             introduce(&members).await;
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_question_that_was_lost_is_asked_again_soon() {
+    async fn lost_read_index_request_is_retried_soon() {
         let began = Instant::now();
         let mut asked = 0;
         let lost_once = || {
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn nobody_waits_beyond_the_deadline() {
+    async fn no_read_waits_beyond_the_deadline() {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         assert_eq!(ask_until(deadline, pending).await, Err(Error::Timeout));
         assert_eq!(Instant::now(), deadline);
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_member_that_ends_asks_no_more() {
+    async fn stopping_member_sends_no_more_read_index_requests() {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let stopped = || ready(Err(Error::Stopped));
         assert_eq!(ask_until(deadline, stopped).await, Err(Error::Stopped));

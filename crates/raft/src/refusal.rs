@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn rule_2_only_what_was_read_and_is_wrong_is_corrupt() {
+    fn rule_2_only_readable_but_invalid_data_is_corrupt() {
         let (path, reason, doing) = (PathBuf::new, String::new, "reading");
         let log = |error| StartError::from(DataDirError::Log(error));
         let source = std::io::ErrorKind::PermissionDenied.into();

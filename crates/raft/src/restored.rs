@@ -72,7 +72,7 @@ mod tests {
     use crate::machine::stored_membership;
 
     #[test]
-    fn a_restored_cluster_has_its_members_and_another_id_than_a_founded_one() {
+    fn restored_cluster_has_its_members_and_a_different_id_than_a_bootstrapped_one() {
         let ids = [MemberId(2), MemberId(1)];
         let members = ids.map(|id| RestoredMember {
             id,

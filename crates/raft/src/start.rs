@@ -39,7 +39,7 @@ pub enum StartError {
     Backend(#[from] storage::BackendError),
     /// Something stored does not have its documented form.
     #[error(
-        "the stored raft state cannot be read: {0}; replace this member, its data stays untouched"
+        "the stored raft state cannot be read: {0}; replace this member (its data is left untouched)"
     )]
     Stored(#[from] io::Error),
     /// The existing cluster does not answer.
@@ -57,7 +57,8 @@ pub enum StartError {
     },
     /// The data directory belongs to a different member than the one being started.
     #[error(
-        "data directory {} belongs to member {owner}, and this is to be member {name}; start {name} with its own --data-dir, or this one with --name {owner}", path.display()
+        "data directory {} belongs to member {owner}, but this member is named {name}; start {name} with its \
+         own --data-dir, or use this directory with --name {owner}", path.display()
     )]
     OtherMember {
         /// The data directory.
@@ -90,7 +91,9 @@ pub enum StartError {
     },
     /// The data directory is empty, but the cluster has already seen this member with other data.
     #[error(
-        "member {member} has already been bootstrapped: {at} knows the data it had, and this data directory is empty; remove the member (etcdctl member remove {member}), add it again (etcdctl member add) and start it with --initial-cluster-state existing, or start it with --join-seeds={at}"
+        "member {member} has already been bootstrapped: {at} has seen it with data, but this data directory \
+         is empty; remove the member (etcdctl member remove {member}), add it again (etcdctl member add) and \
+         start it with --initial-cluster-state existing, or start it with --join-seeds={at}"
     )]
     Bootstrapped {
         /// This member.
@@ -103,7 +106,8 @@ pub enum StartError {
     Bootstrap(String),
     /// The data directory is configured to bootstrap a cluster, but has belonged to a member before.
     #[error(
-        "{} holds the archived data of an earlier member and must not found a cluster again; join the existing one (--join-seeds, --initial-cluster-state existing), or choose an empty data directory", path.display()
+        "{} holds the archived data of an earlier member and must not bootstrap a cluster again; join the \
+         existing cluster (--join-seeds, --initial-cluster-state existing), or choose an empty data directory", path.display()
     )]
     HasPast {
         /// The data directory.
@@ -111,7 +115,8 @@ pub enum StartError {
     },
     /// The data directory was initialized for joining and has no data yet, but is now configured to bootstrap.
     #[error(
-        "{} was made to join an existing cluster and has no data yet; start it with --initial-cluster-state existing, or choose an empty data directory", path.display()
+        "{} was initialized to join an existing cluster and has no data yet; start it with \
+         --initial-cluster-state existing, or choose an empty data directory", path.display()
     )]
     NotAFounder {
         /// The data directory.
@@ -119,14 +124,17 @@ pub enum StartError {
     },
     /// A quorum of the original cluster came back before the recovered member started.
     #[error(
-        "{running} members of the cluster that this one was recovered from run again, and are a majority there: it may have taken writes since. To go on from this member, stop them and start it; to go on from them, put member.before-recovery-... in its data directory back in the place of member"
+        "{running} members of the original cluster are running again and form a quorum, so that cluster may \
+         have accepted writes since the recovery. To keep the recovered cluster, stop those members and \
+         start this one; to keep the original cluster, replace member with member.before-recovery-... in \
+         this data directory"
     )]
     ParentLives {
         /// How many members of the original cluster are running.
         running: usize,
     },
     /// `--force-new-cluster` was given, but the cluster has not lost its quorum.
-    #[error("--force-new-cluster would make a second cluster: {0}")]
+    #[error("--force-new-cluster would create a second cluster: {0}")]
     NotLost(String),
     /// A self-managing member cannot continue without an operator.
     #[error("{reason}")]
@@ -137,13 +145,13 @@ pub enum StartError {
         reason: String,
     },
     /// Joining must restart with a new configuration.
-    #[error("the founders have changed")]
+    #[error("the initial members have changed")]
     Outdated,
     /// The settings contradict each other.
-    #[error("raft settings: {0}")]
+    #[error("invalid raft settings: {0}")]
     Settings(String),
     /// openraft failed to start.
-    #[error("raft does not start: {0}")]
+    #[error("cannot start raft: {0}")]
     Raft(String),
 }
 
@@ -442,7 +450,7 @@ mod tests {
     use crate::harness::{Plan, config, listeners};
 
     #[tokio::test]
-    async fn a_disk_goes_on_under_a_new_name_and_address_but_not_as_another_member() {
+    async fn directory_may_change_name_and_address_but_not_become_another_member() {
         let (listener, url) = listeners(1).await.pop().expect("one");
         let plan = Plan { founders: Vec::new(), join: true, snapshot_count: 1, catchup: 1 };
         let member = |id, name: &str, url: &str| MemberInfo {
@@ -460,13 +468,13 @@ mod tests {
             (config.name, config.data_dir) = (name.to_owned(), folder.into());
             recorded_owner(&config, MemberId(1), &members).map(str::to_owned)
         };
-        assert_eq!(owner("7f3d776b", "/var/lib/data"), None, "a container made anew on its volume");
+        assert_eq!(owner("7f3d776b", "/var/lib/data"), None, "a container recreated on its volume");
         assert_eq!(owner("b", "/var/lib/data").as_deref(), Some("a"), "there is a member b");
-        assert_eq!(owner("c", "a.etcd").as_deref(), Some("a"), "it is called after a");
+        assert_eq!(owner("c", "a.etcd").as_deref(), Some("a"), "the directory is named after a");
         assert_eq!(owner("a", "a.etcd"), None);
         config.advertise_peer_urls = vec!["http://127.0.0.1:2".to_owned()];
         config.name = "d".to_owned();
         let owner = recorded_owner(&config, MemberId(1), &members);
-        assert_eq!(owner, Some("a"), "it would serve at the place of another member");
+        assert_eq!(owner, Some("a"), "it would serve at another member's address");
     }
 }

@@ -14,16 +14,19 @@ pub enum StopReason {
     Removed,
     /// Another member has recovered the cluster without this one.
     #[error(
-        "a majority of this member's cluster was lost, and another member has recovered it without this one; started again, this member joins the recovered cluster, and its data are kept beside the new ones"
+        "the cluster lost its quorum and another member has recovered it without this member; after a \
+         restart this member joins the recovered cluster and archives its old data"
     )]
     Superseded,
     /// The disk has lost entries that this member had acknowledged.
     #[error(
-        "the data directory is an older copy: it lacks entries that this member has acknowledged, so it must not vote; started again, it joins as a new member once the others have a quorum, and keeps these data in an archive"
+        "the data directory is an older copy: it lacks entries that this member has acknowledged, so this \
+         member must not vote; after a restart it joins as a new member once the others have a quorum, and \
+         archives this data"
     )]
     RolledBack,
     /// This member stops in order to recover its cluster from quorum loss.
-    #[error("a majority has lost its data, and this member has the best copy")]
+    #[error("quorum is lost: a majority of members lost their data, and this member has the newest copy")]
     QuorumLost,
     /// The database or the raft log was read and is damaged. A self-healing member is rebuilt from the others.
     #[error("{0}")]

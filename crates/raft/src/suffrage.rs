@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_is_none_that_was_removed() {
+    fn joining_member_is_not_reported_as_removed() {
         let before = membership(&[1], &[1]);
         assert_eq!(Suffrage::of(OWN, &before, &applied(&[1], &[1])), Suffrage::Joiner);
         let added = membership(&[1], &[1, OWN]);
@@ -69,7 +69,7 @@ mod tests {
     /// Regression test: a voter being removed briefly returned the "not supported for learner" error. Clients do
     /// not retry that error on another endpoint, and etcd never returns it in this case.
     #[test]
-    fn a_member_that_is_taken_out_is_no_learner() {
+    fn member_being_removed_is_not_a_learner() {
         let without = membership(&[1], &[1]);
         let before = applied(&[1, OWN], &[1, OWN]);
         assert_eq!(Suffrage::of(OWN, &without, &before), Suffrage::Removed);

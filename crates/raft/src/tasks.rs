@@ -56,7 +56,7 @@ pub(crate) async fn follow_removals(shared: Arc<Shared>) {
             if local.machine.is_removed(member.0)
                 && let Err(error) = tokio::task::block_in_place(|| local.data_dir.unpin(member))
             {
-                tracing::warn!(%member, %error, "the pin of a removed member stays");
+                tracing::warn!(%member, %error, "cannot delete the pinned incarnation of a removed member");
             }
         }
         if local.is_removed() {
@@ -77,7 +77,7 @@ fn prune_archives(shared: &Shared) -> bool {
     let local = &shared.local;
     let votes = local.machine.membership.read().stored.voter_ids().any(|id| id == local.member);
     if votes && let Err(error) = blocking(|| local.data_dir.prune_archives()) {
-        tracing::warn!(%error, "old archives stay");
+        tracing::warn!(%error, "cannot delete old archives");
     }
     votes
 }

@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_has_a_place_and_a_way_to_speak() {
+    fn peer_address_has_a_location_and_a_transport() {
         let address = PeerAddress::parse("http://127.0.0.1:2380/").expect("valid");
         assert_eq!((address.authority.as_str(), address.is_tls), ("127.0.0.1:2380", false));
         assert_eq!(address.host(), "127.0.0.1");

@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_waits_too_long_is_told_and_nobody_else() {
+    async fn only_expired_waiters_time_out() {
         let waiters = Waiters::new(MemberId(1));
         let soon = Instant::now() + Duration::from_secs(7);
         let mut late = waiters.register(waiters.next_id(), 1, soon, None).expect("room");
@@ -274,7 +274,7 @@ mod tests {
 
     /// Regression test: every write in flight to a leader that died waited for the full 7-second timeout.
     #[tokio::test]
-    async fn a_command_of_a_term_that_is_over_may_be_proposed_again() {
+    async fn command_of_an_ended_term_may_be_proposed_again() {
         let waiters = Waiters::new(MemberId(1));
         let register =
             |only_in| waiters.register(waiters.next_id(), 1, later(), only_in).expect("room");
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_waits_for_a_raft_that_has_ended() {
+    async fn waiters_are_released_when_raft_stops() {
         let waiters = Waiters::new(MemberId(1));
         let mut waiting = waiters.register(waiters.next_id(), 1, later(), None).expect("room");
         waiters.give_up();
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_in_flight_is_bounded() {
+    fn in_flight_proposals_are_bounded() {
         let waiters = Waiters::new(MemberId(1));
         let held: Vec<_> = (0..PROPOSALS_IN_FLIGHT_MAX)
             .map(|_| {
@@ -338,9 +338,9 @@ mod tests {
         let (first, second) = (register(half).expect("room"), register(half).expect("room"));
         assert_eq!(register(1).err(), Some(Error::TooManyRequests));
         drop(first);
-        let third = register(half).expect("room again");
+        let third = register(half).expect("below the limit again");
         drop((second, third));
-        assert!(register(PROPOSAL_BYTES_IN_FLIGHT_MAX + 1).is_ok(), "one alone is not refused");
+        assert!(register(PROPOSAL_BYTES_IN_FLIGHT_MAX + 1).is_ok(), "a single command is never rejected");
         assert_eq!(waiters.bytes_in_flight.load(Ordering::Relaxed), 0);
     }
 }

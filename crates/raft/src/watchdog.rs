@@ -72,14 +72,14 @@ async fn give_away(shared: &Shared, silence: Duration) {
     let Some(successor) = shared.best_successor(&[]) else {
         tracing::error!(
             silence_ms,
-            "the disk of the raft log does not answer; nobody else can lead"
+            "raft log writes are stalled, and no other member can take over leadership; check the disk"
         );
         return;
     };
     tracing::error!(
         silence_ms,
         %successor,
-        "the disk of the raft log does not answer: giving leadership away; check the disk"
+        "raft log writes are stalled: transferring leadership; check the disk"
     );
     transfer_to(shared, successor).await;
 }
@@ -87,7 +87,7 @@ async fn give_away(shared: &Shared, silence: Duration) {
 /// Transfers leadership and logs the result.
 pub(crate) async fn transfer_to(shared: &Shared, successor: MemberId) {
     match shared.transfer(successor, 2 * shared.election_timeout).await {
-        Ok(()) => tracing::info!(%successor, "leadership was given away"),
-        Err(error) => tracing::warn!(%successor, %error, "leadership was not given away"),
+        Ok(()) => tracing::info!(%successor, "leadership transferred"),
+        Err(error) => tracing::warn!(%successor, %error, "leadership transfer failed"),
     }
 }

@@ -9,7 +9,7 @@ use crate::peer::LinkError;
 /// Regression test: a client lost its lease when the leader failed, because the member that forwarded the renewal
 /// returned an error immediately.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_question_is_answered_by_the_next_leader() {
+async fn forwarded_request_is_served_by_the_next_leader() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let first = members.remove(leader(&members).await);
@@ -25,14 +25,14 @@ async fn a_question_is_answered_by_the_next_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_is_disputed_from_the_moment_it_gives_leadership_away() {
+async fn leadership_is_disputed_once_a_transfer_starts() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let leading = members.remove(leader(&members).await);
     // Leadership goes to a dead member, so that no other member leads for a while.
     let gone = members.pop().expect("a follower");
     gone.node.kill().await;
-    until("a majority that has just answered", || leading.node.leads_undisputed()).await;
+    until("a recent response from a quorum", || leading.node.leads_undisputed()).await;
     let given = leading.node.shared().transfer(gone.node.member_id(), Duration::ZERO).await;
     assert_eq!(given, Err(Error::TransferTookTooLong));
     assert!(!leading.node.leads_undisputed());
@@ -40,7 +40,7 @@ async fn a_leader_is_disputed_from_the_moment_it_gives_leadership_away() {
 
 /// Regression test: the client got a lost-connection error and could not retry, because the member had exited.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_removes_itself_says_so_although_the_answer_is_lost() {
+async fn self_removal_succeeds_even_if_the_response_is_lost() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let leading = members.remove(leader(&members).await).node;
@@ -51,8 +51,8 @@ async fn a_member_that_removes_itself_says_so_although_the_answer_is_lost() {
     let removing = async {
         // This follows the removal request on the same connection.
         round_trip().await;
-        shared.take_out(asked.member_id().0).await.expect("a majority");
-        until("the farewell", || asked.shared().local.is_removed()).await;
+        shared.take_out(asked.member_id().0).await.expect("a quorum");
+        until("the removal notice", || asked.shared().local.is_removed()).await;
         leading.kill().await;
     };
     let (answer, ()) = tokio::join!(biased; asked.member_remove(asked.member_id()), removing);
@@ -60,7 +60,7 @@ async fn a_member_that_removes_itself_says_so_although_the_answer_is_lost() {
 }
 
 #[test]
-fn a_change_is_handed_on_only_when_it_has_not_begun() {
+fn membership_change_is_forwarded_again_only_if_it_has_not_started() {
     let not_sent = LinkError::NotSent(std::io::ErrorKind::ConnectionRefused.into());
     let not_begun = [not_sent, LinkError::Failed(Error::NotLeader)];
     assert!(not_begun.iter().all(|error| is_for_the_next(true, error)));

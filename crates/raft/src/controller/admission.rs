@@ -125,7 +125,7 @@ pub(crate) fn decide(
     probed: &Probed,
 ) -> Result<Decision, Unprobed> {
     if let Some(fault) = claim.fault() {
-        return Ok(Decision::Refuse(format!("the claim cannot be granted: {fault}")));
+        return Ok(Decision::Refuse(format!("invalid join request: {fault}")));
     }
     if !now.leads_for_certain {
         return Ok(Decision::Wait("the leader has only just been elected".to_owned()));
@@ -146,7 +146,7 @@ pub(crate) fn decide(
         return Ok(wait);
     }
     if now.platform.excludes(&claim.name) {
-        return Ok(Decision::Standby(format!("the platform desires no member {:?}", claim.name)));
+        return Ok(Decision::Standby(format!("the platform does not list {:?} as a desired member", claim.name)));
     }
     let mut matches = now.members.iter().filter(|member| is_meant(claim, member));
     match (matches.next(), matches.next()) {
@@ -174,8 +174,8 @@ fn succeed_namesake(
     }
     let ids: Vec<_> = named.iter().chain(&others).map(|it| format!("{:x}", it.id)).collect();
     Ok(Decision::Refuse(format!(
-        "its name and peer URLs belong to several members, {}; change the name or the URLs, or \
-         remove one of them",
+        "the name and peer URLs of the joining member match several members, {}; change the name or the \
+         URLs, or remove one of those members",
         ids.join(" and ")
     )))
 }
@@ -200,18 +200,19 @@ fn busy(claim: &Claim, now: &Circumstances) -> Option<Decision> {
         }
         Some(open) => {
             let (kind, name) = (open.kind.as_str(), &open.name);
-            return Some(Decision::Wait(format!("the {kind} of member {name:?} is under way")));
+            return Some(Decision::Wait(format!("the {kind} operation for member {name:?} is in progress")));
         }
         None => {}
     }
     if now.is_paused {
         return Some(Decision::Wait(
-            "upkeep is paused on the leader (--agent-pause); restart it without that flag"
+            "automatic membership changes are paused on the leader (--agent-pause); restart the leader \
+             without that flag"
                 .to_owned(),
         ));
     }
     if now.is_changing {
-        return Some(Decision::Wait("the members are being changed".to_owned()));
+        return Some(Decision::Wait("a membership change is in progress".to_owned()));
     }
     // A manually added member that is unresponsive may never start, so it does not block other joins.
     let learner = |member: &&Candidate| {
@@ -243,7 +244,7 @@ fn place(now: &Circumstances, probed: &Probed) -> Result<Decision, Unprobed> {
     }
     let Some(size) = desired else {
         return Ok(Decision::Refuse(format!(
-            "the cluster has {VOTERS_MAX} voting members, which is the most; remove one first"
+            "the cluster already has the maximum of {VOTERS_MAX} voting members; remove one first"
         )));
     };
     for member in now.members.iter().filter(|member| member.is_to_vote && now.seems_dead(member)) {
@@ -252,8 +253,8 @@ fn place(now: &Circumstances, probed: &Probed) -> Result<Decision, Unprobed> {
         }
     }
     Ok(Decision::Standby(format!(
-        "the cluster has the {size} voting members that it is to have, and none is dead; to grow it, \
-         raise --cluster-size on all members"
+        "the cluster already has its desired {size} voting members, and none is dead; to grow it, raise \
+         --cluster-size on all members"
     )))
 }
 
@@ -274,7 +275,7 @@ fn succeed(claim: &Claim, member: &Candidate, probed: &Probed) -> Result<Decisio
         )),
         // The join request itself is evidence that the old disk is gone, so no quorum has to confirm it.
         (_, Life::Silent) => Decision::Replace(id),
-        _ => Decision::Wait(format!("member {id:x} has not been silent for long enough yet")),
+        _ => Decision::Wait(format!("member {id:x} has not been unreachable for long enough to be replaced")),
     })
 }
 

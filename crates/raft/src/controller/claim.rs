@@ -43,7 +43,7 @@ impl Claim {
     pub(super) fn fault(&self) -> Option<&'static str> {
         let urls = || self.peer_urls.iter().chain(&self.client_urls);
         if self.name.is_empty() || self.name.len() > NAME_BYTES_MAX {
-            return Some("the name is empty or longer than 256 bytes");
+            return Some("the member name is empty or longer than 256 bytes");
         }
         if self.peer_urls.is_empty() {
             return Some("there is no peer URL");
@@ -116,7 +116,7 @@ impl Wire for Claim {
             kind: match u8::parse(bytes)? {
                 0 => ClaimKind::Join,
                 1 => ClaimKind::ReplaceSelf,
-                _ => return Err(DecodeError::Undefined("the kind of a claim")),
+                _ => return Err(DecodeError::Undefined("the join request kind")),
             },
         })
     }
@@ -151,7 +151,7 @@ impl Wire for ClaimAnswer {
             },
             1 => Self::Wait { reason: String::parse(bytes)?, after_ms: u64::parse(bytes)? },
             2 => Self::Refuse { reason: String::parse(bytes)? },
-            _ => return Err(DecodeError::Undefined("the answer to a claim")),
+            _ => return Err(DecodeError::Undefined("the join response")),
         })
     }
 }
@@ -171,7 +171,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn claims_and_their_answers_survive() {
+    fn join_requests_and_responses_round_trip() {
         let replace = Claim { kind: ClaimKind::ReplaceSelf, ..claim() };
         for claim in [claim(), replace] {
             assert_eq!(Claim::parse(&mut claim.to_bytes()), Ok(claim));
@@ -187,7 +187,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_claim_without_name_or_address_or_without_bounds_is_at_fault() {
+    fn join_request_without_name_or_url_or_over_the_limits_is_invalid() {
         assert_eq!(claim().fault(), None);
         let url = "http://127.0.0.1:7".to_owned();
         for faulty in [

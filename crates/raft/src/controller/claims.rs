@@ -42,7 +42,7 @@ impl Shared {
                 members: known_members(&self.membership()),
             },
             // After any error, a repeated request resumes the operation.
-            Err(error) => wait(format!("it is not a member yet: {error}")),
+            Err(error) => wait(format!("the join has not completed yet: {error}")),
         }
     }
 
@@ -88,8 +88,8 @@ impl Shared {
             self.drive().await
         };
         wait(match evicting.await {
-            Ok(_) => format!("member {newcomer:x} died while it joined, and has been taken out"),
-            Err(error) => format!("member {newcomer:x} is not taken out yet: {error}"),
+            Ok(_) => format!("member {newcomer:x} failed while joining and has been removed"),
+            Err(error) => format!("cannot remove the failed joining member {newcomer:x} yet: {error}"),
         })
     }
 
@@ -126,7 +126,7 @@ impl Shared {
             ..known.clone()
         };
         self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(member, peer)]))).await?;
-        tracing::info!(member = format!("{member:x}"), name = claim.name, "claim adopts a member");
+        tracing::info!(member = format!("{member:x}"), name = claim.name, "join request matches a member that was added but never started");
         Ok(member)
     }
 
@@ -151,7 +151,7 @@ impl Shared {
         tracing::info!(
             member = format!("{member:x}"),
             name = claim.name,
-            "claim is taken up again"
+            "resuming an interrupted join"
         );
         self.drive().await?;
         self.admitted(member)

@@ -50,7 +50,7 @@ async fn reports(member: &Member, text: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_of_a_running_member_stays_out_also_once_the_original_has_stopped() {
+async fn copy_of_a_running_member_stays_out_even_after_the_original_stops() {
     let [first, second, third] = three().await;
     let (directory, url) = stop(third).await;
     let copied = copy_of(directory.path());
@@ -149,7 +149,7 @@ async fn members_that_all_leave_silent_addresses_find_each_other_through_one_see
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_of_a_joining_directory_becomes_a_member_of_its_own() {
+async fn copy_of_a_joining_directory_becomes_a_separate_member() {
     let first = found("m0").await;
     let seeds = [first.url.clone()];
     let (listener, url) = listeners(1).await.remove(0);

@@ -37,7 +37,7 @@ impl Scene {
         let (_, mut members) = cluster(3, 100_000, 100_000).await;
         introduce(&members).await;
         let first = &members[leader(&members).await].node;
-        until("the record of all disks", || first.incarnations_recorded() == 3).await;
+        until("all incarnations to be recorded", || first.incarnations_recorded() == 3).await;
         let leading = members.remove(leader(&members).await);
         let gone = members.pop().expect("a follower");
         let lost = gone.node.member_id().0;
@@ -68,9 +68,9 @@ impl Scene {
         let (id, lost) = (operation.member, self.lost);
         // Hold the lock so that no background task drives the operation.
         let alone = shared.changing.lock().await;
-        shared.begin(operation.clone()).await.expect("a majority");
+        shared.begin(operation.clone()).await.expect("a quorum");
         if !matches!(after, After::Recording) {
-            shared.take_out(lost).await.expect("a majority");
+            shared.take_out(lost).await.expect("a quorum");
         }
         if matches!(after, After::Adding) {
             let peer = Peer {
@@ -78,7 +78,7 @@ impl Scene {
                 becomes_voter: true,
                 incarnation: operation.incarnation,
             };
-            shared.take_in(id, peer).await.expect("a majority");
+            shared.take_in(id, peer).await.expect("a quorum");
         }
         end(&self.leading.node).await;
         drop(alone);
@@ -91,7 +91,7 @@ impl Scene {
             snapshot_count: 100_000,
             catchup: 100_000,
         };
-        until("the end of the last task of its process", || {
+        until("all tasks of the killed member to stop", || {
             storage::DataDir::open(directory.path()).is_ok()
         })
         .await;
@@ -180,22 +180,22 @@ async fn finishes(after: After) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replacement_whose_leader_ends_after_recording_it_is_finished() {
+async fn replacement_completes_after_leader_crash_following_the_record() {
     finishes(After::Recording).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replacement_whose_leader_ends_after_removing_the_old_member_is_finished() {
+async fn replacement_completes_after_leader_crash_following_the_removal() {
     finishes(After::Removing).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replacement_whose_leader_ends_after_adding_the_new_member_is_finished() {
+async fn replacement_completes_after_leader_crash_following_the_addition() {
     finishes(After::Adding).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_newcomer_that_never_comes_is_taken_out_by_the_next_leader_at_the_deadline() {
+async fn next_leader_removes_an_absent_joining_member_at_the_deadline() {
     let (_, members) = cluster(1, 100_000, 100_000).await;
     let member = &members[0];
     put(&member.node, "k", "v").await;
@@ -231,7 +231,7 @@ async fn a_newcomer_that_never_comes_is_taken_out_by_the_next_leader_at_the_dead
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_record_of_a_leader_that_was_overtaken_changes_nothing() {
+async fn record_from_a_deposed_leader_changes_nothing() {
     let (_, members) = cluster(1, 100_000, 100_000).await;
     let member = &members[0];
     put(&member.node, "k", "v").await;
@@ -253,7 +253,7 @@ async fn is_given_up(kind: OperationKind) {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let first = &members[leader(&members).await].node;
-    until("the record of all disks", || first.incarnations_recorded() == 3).await;
+    until("all incarnations to be recorded", || first.incarnations_recorded() == 3).await;
     let leading = members.remove(leader(&members).await);
     let leaver = members[0].node.member_id().0;
     {
@@ -269,7 +269,7 @@ async fn is_given_up(kind: OperationKind) {
             },
             _ => new_operation(kind, leaver, "leaver"),
         };
-        shared.begin(operation).await.expect("a majority");
+        shared.begin(operation).await.expect("a quorum");
         until("the record everywhere", || {
             members.iter().all(|member| member.node.operation().is_some())
         })
@@ -292,17 +292,17 @@ async fn is_given_up(kind: OperationKind) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replacement_that_a_new_leader_inherits_spares_a_member_that_is_back() {
+async fn inherited_replacement_keeps_a_member_that_came_back() {
     is_given_up(OperationKind::Replace).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removal_that_a_new_leader_inherits_is_given_up_when_it_would_cost_the_majority() {
+async fn inherited_removal_is_aborted_if_it_would_lose_quorum() {
     is_given_up(OperationKind::Remove).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_newcomer_that_caught_up_and_is_gone_gets_no_vote() {
+async fn joining_member_that_died_after_catching_up_is_not_promoted() {
     let (_, members) = cluster(1, 100_000, 100_000).await;
     let member = &members[0];
     put(&member.node, "k", "v").await;
@@ -337,12 +337,12 @@ async fn a_newcomer_that_caught_up_and_is_gone_gets_no_vote() {
 
 /// The whole machine is suspended, as in a live migration: the leader hears from no member, although none is dead.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_stood_still_takes_nobody_for_dead() {
+async fn suspended_leader_considers_no_member_dead() {
     let (_, members) = cluster(3, 100_000, 100_000).await;
     put(&members[0].node, "k", "v").await;
     let others: Vec<u64> = shared(&members[0].node).membership().voter_ids().collect();
     let mut leading = None;
-    until("a leader that can tell", || {
+    until("a leader that knows the members' liveness", || {
         let can_tell = |shared: &&Arc<Shared>| {
             let led = shared.leads_since().is_some_and(|at| at.elapsed() > Duration::from_secs(2));
             led && others.iter().all(|id| shared.life_of(*id) == Life::Alive)
@@ -351,7 +351,7 @@ async fn a_leader_that_stood_still_takes_nobody_for_dead() {
         leading.is_some()
     })
     .await;
-    let leading = leading.expect("one can tell");
+    let leading = leading.expect("a leader knows the members' liveness");
     // Block both worker threads of the runtime.
     let still = || std::thread::sleep(Duration::from_secs(4));
     let standing: Vec<_> = (0..2).map(|_| tokio::spawn(async move { still() })).collect();
@@ -374,7 +374,7 @@ async fn a_leader_that_stood_still_takes_nobody_for_dead() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removal_that_came_to_its_turn_too_late_is_not_carried_out() {
+async fn removal_that_timed_out_in_the_queue_is_not_executed() {
     let (_, members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let leading = &members[leader(&members).await];
@@ -382,7 +382,7 @@ async fn a_removal_that_came_to_its_turn_too_late_is_not_carried_out() {
     let alone = shared(&leading.node).changing.lock().await;
     // A forwarded request outlives the peer that gave up on it, so it must time out too.
     let asked = tokio::time::timeout(common::PATIENCE, leading.node.member_remove(other));
-    let answer = asked.await.expect("it waits for its turn no longer than anybody waits for it");
+    let answer = asked.await.expect("a queued removal times out with its request");
     assert!(answer.is_err(), "{answer:?}");
     drop(alone);
     // Any request that has acquired the lock by now completes before this.
@@ -397,7 +397,7 @@ async fn a_removal_that_came_to_its_turn_too_late_is_not_carried_out() {
 /// A process archived the directory and exited before it sent a join request. The next process is configured to
 /// bootstrap and finds no peer.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_founder_that_was_removed_and_restarted_founds_no_second_cluster() {
+async fn removed_initial_member_does_not_bootstrap_a_second_cluster() {
     let first = common::found("m0").await;
     let identity = first.directory.path().join("member/identity");
     first.node.shutdown().await;
@@ -422,7 +422,7 @@ async fn a_founder_that_was_removed_and_restarted_founds_no_second_cluster() {
         tokio::select! {
             joined = crate::join(&config, &progress) => panic!("the process {process}: {joined:?}"),
             waiting = seen.wait_for(|now| matches!(now, crate::JoinProgress::Waiting { .. })) => {
-                waiting.expect("it goes on");
+                waiting.expect("the join keeps waiting");
             }
         }
     }
@@ -430,14 +430,14 @@ async fn a_founder_that_was_removed_and_restarted_founds_no_second_cluster() {
     let config = common::config(&plan, directory.path(), listen_at(&url).await, &url);
     match Node::start(config, Arc::<common::Recorder>::default()).await {
         Err(error) => assert!(matches!(error, crate::StartError::HasPast { .. }), "{error}"),
-        Ok(_) => panic!("it founded again"),
+        Ok(_) => panic!("the member bootstrapped again"),
     }
     assert!(!identity.exists());
 }
 
 /// The member has been removed and cannot continue. Reporting that it stays would leave it idle forever.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_left_and_cannot_write_it_down_ends() {
+async fn member_stops_if_it_cannot_record_that_it_left() {
     let (_, members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     let leaver = &members[(leader(&members).await + 1) % 3];
@@ -457,12 +457,12 @@ async fn a_member_that_left_and_cannot_write_it_down_ends() {
 /// it retried. After 400 terms both were still members. Here the other member returns leadership whenever it
 /// receives it, and handles no requests in between.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_that_leave_do_not_pass_leadership_to_and_fro() {
+async fn two_leaving_members_do_not_pass_leadership_back_and_forth() {
     let (_, mut members) = cluster(2, 100_000, 100_000).await;
     introduce(&members).await;
     let first = members.remove(leader(&members).await);
     let other = members.pop().expect("the other one");
-    until("the record of both disks", || first.node.incarnations_recorded() == 2).await;
+    until("both incarnations to be recorded", || first.node.incarnations_recorded() == 2).await;
     let gives_back = async {
         let mut leadership = other.node.leadership();
         loop {
@@ -474,7 +474,7 @@ async fn two_that_leave_do_not_pass_leadership_to_and_fro() {
     };
     let left = tokio::select! {
         left = first.node.leave() => left,
-        () = gives_back => unreachable!("it ends never"),
+        () = gives_back => unreachable!("the loop never ends"),
     };
     assert_eq!(left, Ok(()));
     first.node.shutdown().await;

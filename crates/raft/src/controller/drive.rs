@@ -100,7 +100,7 @@ impl Shared {
             kind = operation.kind.as_str(),
             member = format!("{:x}", operation.member),
             name = operation.name,
-            "membership operation begins"
+            "membership operation started"
         );
         self.record(None, Some(operation)).await
     }
@@ -222,7 +222,7 @@ impl Shared {
             Step::Remove(member) => self.take_out_safely(member).await,
             Step::RollBack(member) => {
                 let name = &operation.name;
-                tracing::warn!(%name, "the newcomer did not catch up in time and is taken out");
+                tracing::warn!(%name, "the joining member did not catch up in time; removing it");
                 self.take_out_safely(member).await
             }
             Step::Add(member, peer) => self.take_in(member, peer).await,
@@ -233,12 +233,12 @@ impl Shared {
             }
             Step::GiveUp => {
                 let (kind, name) = (operation.kind.as_str(), &operation.name);
-                tracing::warn!(kind, %name, "membership operation would do harm and is given up");
+                tracing::warn!(kind, %name, "membership operation aborted: it is no longer safe");
                 self.record(Some(operation.id), None).await
             }
             Step::Close => {
                 let (kind, name) = (operation.kind.as_str(), &operation.name);
-                tracing::info!(kind, %name, "membership operation is done");
+                tracing::info!(kind, %name, "membership operation completed");
                 self.record(Some(operation.id), None).await
             }
         }

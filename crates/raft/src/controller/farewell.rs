@@ -28,7 +28,7 @@ impl Farewell {
         let saying = link.request(Kind::Removed, Bytes::new(), FAREWELL_TIMEOUT);
         // The outer timeout also bounds a reconnect, which has its own limits.
         if !matches!(timeout(FAREWELL_TIMEOUT, saying).await, Ok(Ok(_))) {
-            tracing::info!("a member that was removed may not know it yet");
+            tracing::info!("cannot deliver the removal notice; the removed member may not know of its removal yet");
         }
     }
 }

@@ -37,7 +37,8 @@ pub(crate) async fn watch_first_sync(shared: Arc<Shared>, seeds: SeedSource) {
         let is_abandoned = local.silence() >= upkeep.timers.newcomer_silence();
         if is_abandoned && shared.keeps_predecessor() && !cluster_answers(&shared, &seeds).await {
             tracing::warn!(
-                "the cluster is gone before this member has its data; returning to the archive"
+                "the cluster became unreachable before this member received its data; restoring the archived \
+                 data"
             );
             local.learn_of_removal();
             return shared.stopped(StopReason::Removed);

@@ -177,7 +177,7 @@ impl Shared {
             if let Err(error) =
                 blocking(|| directory.set_boot_record(BootRecord::Copy, Some(listed)))
             {
-                tracing::debug!(%error, "the mark of a copy is written in the next round");
+                tracing::debug!(%error, "cannot mark this data directory as a copy; will retry");
             }
         }
     }

@@ -16,7 +16,7 @@ use crate::node::Shared;
 pub(crate) async fn run_leader_loop(shared: Arc<Shared>) {
     if shared.upkeep.is_paused {
         return tracing::warn!(
-            "upkeep is paused: as the leader this member admits and removes nobody by itself"
+            "automatic membership changes are paused: this leader will not admit or remove members by itself"
         );
     }
     let (mut leadership, mut metrics) =
@@ -81,10 +81,10 @@ impl Shared {
             // The next leader comes to the same conclusion.
             return self.hand_over().await;
         }
-        tracing::warn!(name = self.name_of(member), ?cause, "the leader removes a member");
+        tracing::warn!(name = self.name_of(member), ?cause, "the leader is removing a member");
         let removing = self.answer_retirement(Retirement { member, reason, is_own_wish: false });
         if let Ok(Err(error)) = tokio::time::timeout(self.request_timeout, removing).await {
-            tracing::info!(%error, "the member is not removed yet");
+            tracing::info!(%error, "cannot remove the member yet");
         }
     }
 }

@@ -37,7 +37,7 @@ pub enum LeaveError {
     LastVoter,
     /// There is no leader, or the leader did not respond in time.
     #[error(
-        "no majority of the members agreed in time: {0}; start members that are down and try again"
+        "no quorum confirmed the leave request in time: {0}; start the members that are down and try again"
     )]
     NoQuorum(String),
     /// The leader refuses, or the disk failed.
@@ -49,7 +49,7 @@ pub enum LeaveError {
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum RemoveError {
     /// There is no such member.
-    #[error("there is no such member; see the list of members")]
+    #[error("no such member; check the member list")]
     NotFound,
     /// No voter would remain.
     #[error("this is the last voting member; it cannot be removed")]
@@ -58,7 +58,7 @@ pub enum RemoveError {
     #[error("{0}")]
     Unsafe(String),
     /// There is no leader, or the leader did not respond in time.
-    #[error("no majority of the members agreed in time: {0}")]
+    #[error("no quorum confirmed the removal in time: {0}")]
     NoQuorum(String),
 }
 
@@ -138,7 +138,7 @@ impl Wire for Verdict {
             2 => Self::LastVoter,
             3 => Self::Unsafe(text),
             4 => Self::Busy(text),
-            _ => return Err(DecodeError::Undefined("the answer to a removal")),
+            _ => return Err(DecodeError::Undefined("the removal response")),
         })
     }
 }
@@ -166,7 +166,7 @@ impl Shared {
             // A removal that is in the log but not committed may be rolled back.
             let applied = self.local.machine.membership.read();
             return Ok(match applied.stored.get_node(&asked.member) {
-                Some(_) => Verdict::Busy("its removal is not committed yet".to_owned()),
+                Some(_) => Verdict::Busy("the removal is not committed yet".to_owned()),
                 None => Verdict::NotFound,
             });
         }
@@ -175,23 +175,23 @@ impl Shared {
             Ok(()) => {}
             Err(Harm::LastVoter) => return Ok(Verdict::LastVoter),
             Err(Harm::NoMajority { .. }) if is_unclear(&voters) => {
-                let why = "a member that is to stay has not caught up, or whether it is alive is not known yet";
+                let why = "a remaining member has not caught up, or its liveness is not known yet";
                 return Ok(Verdict::Busy(why.to_owned()));
             }
             Err(Harm::NoMajority { alive, voters }) => {
                 return Ok(Verdict::Unsafe(format!(
-                    "only {alive} of the {voters} voting members that stay are alive; start the \
-                     others or remove them first"
+                    "only {alive} of the {voters} remaining voting members are alive; start the others or \
+                     remove them first"
                 )));
             }
         }
         let open = self.open_operation();
         if let Some(open) = open.filter(|open| !is_about(open, asked.member)) {
             let (kind, name) = (open.kind.as_str(), &open.name);
-            return Ok(Verdict::Busy(format!("the {kind} of member {name:?} is under way")));
+            return Ok(Verdict::Busy(format!("the {kind} operation for member {name:?} is in progress")));
         }
         if self.check_majority_without(asked.member).await.is_err() {
-            return Ok(Verdict::Busy("a member that is to stay does not answer".to_owned()));
+            return Ok(Verdict::Busy("a remaining member does not respond".to_owned()));
         }
         self.carry_out(asked).await
     }
@@ -205,7 +205,7 @@ impl Shared {
             ..new_operation(kind, asked.member, &self.name_of(asked.member))
         };
         let name = &operation.name;
-        tracing::info!(kind = kind.as_str(), %name, reason = %asked.reason, "a member goes");
+        tracing::info!(kind = kind.as_str(), %name, reason = %asked.reason, "removing a member");
         self.record(expected, Some(operation)).await?;
         if asked.member == self.local.member {
             // This member stops being the leader once it is removed, so the next leader closes the operation.
@@ -215,7 +215,7 @@ impl Shared {
         }
         Ok(match self.local.machine.is_removed(asked.member) {
             true => Verdict::Removed,
-            false => Verdict::Busy("the members that are alive have just changed".to_owned()),
+            false => Verdict::Busy("the set of live members has just changed".to_owned()),
         })
     }
 
@@ -270,7 +270,7 @@ impl Shared {
                     tokio::task::block_in_place(|| self.local.data_dir.retire(Standing::Left));
                 marking.map_err(|error| {
                     // The member is removed regardless, and nothing else will stop it.
-                    let reason = format!("this member has left, and cannot write it down: {error}");
+                    let reason = format!("this member has left the cluster but cannot record that in its data directory: {error}");
                     self.local.leaving.store(false, Ordering::Release);
                     self.stopped(crate::StopReason::Failed(reason.clone()));
                     LeaveError::Failed(reason)
@@ -349,7 +349,7 @@ impl Shared {
 }
 
 fn commands_hang() -> LeaveError {
-    LeaveError::NoQuorum("what its clients wrote last is not decided".to_owned())
+    LeaveError::NoQuorum("client writes on this member are still pending".to_owned())
 }
 
 fn is_about(open: &OpenOperation, member: u64) -> bool {
@@ -368,7 +368,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_asked_and_answered_survives() {
+    fn removal_requests_and_replies_round_trip() {
         let asked = Retirement { member: 3, reason: RemovalReason::ScaleIn, is_own_wish: true };
         assert_eq!(Retirement::parse(&mut asked.to_bytes()), Ok(asked));
         for verdict in [

@@ -133,7 +133,7 @@ pub(crate) async fn announce_addresses(shared: Arc<Shared>) {
         rounds_alone = if shared.sees_quorum() { 0 } else { rounds_alone.saturating_add(1) };
         let message = match (is_duplicate, rounds_alone >= ROUNDS_UNREPORTED) {
             (true, _) => Some(format!(
-                "another process runs as this member at {listed}, where the cluster lists it; stop this one"
+                "another process runs as this member at its listed address {listed}; stop this process"
             )),
             (false, true) => Some(format!(
                 "this member has moved from {listed} and finds no quorum; start the other members, or name \
@@ -236,7 +236,7 @@ impl Shared {
         }
         let moving = tokio::time::timeout(self.request_timeout, self.move_member(announced));
         if let Ok(Err(error)) = moving.await {
-            tracing::info!(%error, "the new address of a member is not recorded yet");
+            tracing::info!(%error, "cannot record a member's new address yet");
         }
     }
 
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn an_announcement_has_bounds() {
+    fn announcement_size_is_bounded() {
         let url = "http://127.0.0.1:1".to_owned();
         assert!(announcement(vec![url.clone()]).is_sound());
         let long = "u".repeat(URL_BYTES_MAX + 1);
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn an_announcement_survives() {
+    fn announcement_round_trips() {
         let announced = announcement(vec!["http://127.0.0.1:1".to_owned()]);
         let bytes = announced.to_bytes();
         assert_eq!(Announcement::parse(&mut bytes.clone()), Ok(announced.clone()));

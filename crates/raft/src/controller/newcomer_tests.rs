@@ -24,7 +24,7 @@ const LONG: Duration = LEARNER_SILENCE_MAX.saturating_mul(2);
 
 const CLAIMANT: Incarnation = Incarnation([8; 16]);
 
-/// Entries after which the leader makes a snapshot, and that it keeps before it.
+/// The number of entries between two snapshots, and the number kept behind a snapshot.
 const ENTRIES: u64 = 10;
 
 async fn leader_for_long() -> (Member, Arc<Shared>) {
@@ -61,7 +61,7 @@ fn is_member(shared: &Shared, id: u64) -> bool {
 /// Regression test: a leader that had led for longer than the silence limit removed a joining member as soon as it
 /// was added, so no member could join until the next election.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_newcomer_is_not_silent_since_before_it_came() {
+async fn joining_member_silence_is_counted_from_its_admission() {
     let (member, shared) = leader_for_long().await;
     let (_listener, url) = listeners(1).await.pop().expect("an address");
     let claim = Claim {
@@ -81,7 +81,7 @@ async fn a_newcomer_is_not_silent_since_before_it_came() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_newcomer_whose_machine_died_is_taken_out() {
+async fn dead_joining_member_is_removed() {
     let (member, shared) = leader_for_long().await;
     let (listener, url) = listeners(1).await.pop().expect("an address");
     drop(listener);
@@ -89,7 +89,7 @@ async fn a_newcomer_whose_machine_died_is_taken_out() {
     let id = added(&shared, &url).await;
     let deadline = Instant::now() + common::PATIENCE;
     while shared.drive().await != Ok(Driven::Closed) {
-        assert!(Instant::now() < deadline, "it is still there");
+        assert!(Instant::now() < deadline, "the joining member was not removed");
         // A brief suspension of the process restarts the leader's time in office.
         shared.pretend_to_lead_for(LONG);
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -156,12 +156,12 @@ async fn start(
 /// A member that is installing a snapshot acknowledges nothing, not even heartbeats, and a large snapshot on a slow
 /// disk takes minutes. If it were removed for that, it would start over and never finish.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_newcomer_that_installs_a_big_snapshot_is_not_given_up() {
+async fn joining_member_is_kept_while_it_installs_a_large_snapshot() {
     let (member, shared) = leader_for_long().await;
     for _ in 0..3 * ENTRIES {
         put(&member.node, "k", "v").await;
     }
-    until("a log that lacks its beginning", || {
+    until("a purged log", || {
         member.node.log().state().0.is_some_and(|purged| purged.index > 0)
     })
     .await;
@@ -179,7 +179,7 @@ async fn a_newcomer_that_installs_a_big_snapshot_is_not_given_up() {
         tokio::time::sleep(3 * Duration::from_millis(100)).await;
     }
     assert_eq!(shared.drive().await, Ok(Driven::Waits));
-    assert!(is_member(&shared, id), "it was taken out");
+    assert!(is_member(&shared, id), "the joining member was removed");
     drop(go_on);
     drop(alone);
     until("its vote", || member.node.voters() == 2).await;

@@ -101,7 +101,7 @@ impl FromStr for RemovalReason {
 
     fn from_str(text: &str) -> Result<Self, String> {
         Self::ALL.into_iter().find(|reason| reason.as_str() == text).ok_or_else(|| {
-            format!("reason {text:?} is not known; use scale-in, replaced or operator")
+            format!("unknown removal reason {text:?}; use scale-in, replaced or operator")
         })
     }
 }
@@ -182,7 +182,7 @@ impl Wire for OperationKind {
         Self::ALL
             .into_iter()
             .find(|kind| kind.number() == number)
-            .ok_or(DecodeError::Undefined("the kind of an operation"))
+            .ok_or(DecodeError::Undefined("the operation kind"))
     }
 }
 
@@ -195,7 +195,7 @@ impl Wire for RemovalReason {
         Self::ALL
             .into_iter()
             .find(|reason| reason.number() == number)
-            .ok_or(DecodeError::Undefined("the reason of a removal"))
+            .ok_or(DecodeError::Undefined("the removal reason"))
     }
 }
 
@@ -273,7 +273,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn every_operation_survives_and_a_cut_one_is_refused() {
+    fn operations_round_trip_and_truncated_ones_are_rejected() {
         for kind in OperationKind::ALL {
             let record = Record { expected: Some(1), next: Some(operation(kind)) };
             let encoded = record.to_bytes();
@@ -285,7 +285,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_reason_is_read_by_its_name_only() {
+    fn removal_reason_parses_only_from_its_name() {
         for reason in RemovalReason::ALL {
             assert_eq!(reason.as_str().parse(), Ok(reason));
         }
@@ -293,7 +293,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn only_the_member_an_operation_names_goes_for_its_reason() {
+    fn removal_reason_applies_only_to_the_member_the_operation_names() {
         assert_eq!(operation(OperationKind::Leave).reason_for(9), RemovalReason::ScaleIn);
         assert_eq!(operation(OperationKind::Leave).reason_for(3), RemovalReason::Operator);
         assert_eq!(operation(OperationKind::Replace).reason_for(3), RemovalReason::Replaced);

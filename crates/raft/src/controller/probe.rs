@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_answer_is_life_and_death_takes_a_majority() {
+    fn one_response_means_reachable_and_unreachable_needs_a_quorum() {
         let (yes, no) = (Some(true), Some(false));
         assert_eq!(Reach::of(&[no, no, no, yes, None]), Reach::Reached);
         assert_eq!(Reach::of(&[no, no, None]), Reach::Unreached);

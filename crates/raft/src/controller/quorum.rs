@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn a_living_voter_goes_only_when_the_living_stay_a_majority() {
+    fn live_voter_is_removed_only_if_a_live_quorum_remains() {
         for (lives, allowed) in [
             ("aa", true),
             ("aaa", true),
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_of_which_nothing_is_known_holds_up_a_removal_only_where_it_is_needed() {
+    fn voter_of_unknown_liveness_delays_a_removal_only_if_quorum_needs_it() {
         for (lives, clearance) in [
             ("aa?", Clearance::Unclear),
             ("aaa?", Clearance::Clear),
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_silent_voter_or_a_learner_may_always_go_and_the_last_voter_never() {
+    fn unreachable_voter_or_learner_is_always_removable_and_last_voter_never() {
         assert_eq!(check_removal(&voters("saa"), 1), Ok(()));
         assert_eq!(check_removal(&voters("sa"), 1), Ok(()));
         assert_eq!(check_removal(&voters("aas"), 9), Ok(()), "a learner");

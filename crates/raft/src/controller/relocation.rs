@@ -118,13 +118,13 @@ mod tests {
     }
 
     #[test]
-    fn a_vacated_old_address_needs_nobody_and_one_where_a_member_starts_is_waited_for() {
+    fn vacated_old_address_needs_no_confirmation_and_a_starting_member_there_is_awaited() {
         assert_eq!(decide(&facts(3, OldAddress::Vacated, &[])), Release);
         assert_eq!(decide(&facts(3, OldAddress::Starting, &[2, 3])), Unconfirmed([].into()));
     }
 
     #[test]
-    fn the_operator_overrides_only_silence() {
+    fn operator_confirmation_overrides_only_an_unreachable_old_address() {
         let stated = |old| MoveFacts { is_operator_confirmed: true, ..facts(3, old, &[2]) };
         let silent = || stated(OldAddress::Silent);
         assert_eq!(decide(&silent()), Release);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_stays_one_while_its_original_restarts() {
+    fn copy_remains_a_copy_while_its_original_restarts() {
         assert_eq!(decide(&facts(3, OldAddress::Occupied, &[2, 3])), Copy);
         let later = |old| decide(&MoveFacts { is_known_copy: true, ..facts(3, old, &[2, 3]) });
         assert_eq!([later(OldAddress::Vacated), later(OldAddress::Silent)], [Copy, Copy]);

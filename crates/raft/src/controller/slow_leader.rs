@@ -62,7 +62,7 @@ impl Shared {
         };
         let unfit: Vec<_> = self.membership().voter_ids().filter(is_unfit).map(MemberId).collect();
         let Some(successor) = self.best_successor(&unfit) else { return };
-        tracing::warn!(%successor, "the disk of the raft log is slow: giving leadership away; check the disk");
+        tracing::warn!(%successor, "raft log fsyncs are slow: transferring leadership; check the disk");
         crate::watchdog::transfer_to(self, successor).await;
     }
 }
@@ -80,13 +80,13 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_is_slow_after_a_long_run_of_slow_syncs_and_not_after_hiccups() {
+    fn disk_is_slow_after_a_long_run_of_slow_fsyncs_but_not_after_spikes() {
         let start = Instant::now();
         let is_slow =
             |syncs: SlowSyncs, at: u32| syncs.have_lasted(10 * SECOND, start + at * SECOND);
         assert!(is_slow(slow_at(start, 0..=10), 10));
         assert!(!is_slow(slow_at(start, 0..=9), 10));
-        assert!(!is_slow(slow_at(start, 0..=10), 13), "it is over");
+        assert!(!is_slow(slow_at(start, 0..=10), 13), "the slow period has ended");
         assert!(!is_slow(slow_at(start, (0..=30).step_by(5)), 30));
     }
 

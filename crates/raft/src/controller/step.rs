@@ -202,7 +202,7 @@ mod tests {
         let before = membership(&[&[1, 2, 3]], &[1, 2, 3]);
         assert_eq!(step(Replace, &before, EARLY), Step::Remove(3));
         let vacant = membership(&[&[1, 2]], &[1, 2]);
-        let Step::Add(9, peer) = step(Replace, &vacant, EARLY) else { panic!("the newcomer") };
+        let Step::Add(9, peer) = step(Replace, &vacant, EARLY) else { panic!("expected the step that adds the joining member") };
         assert_eq!((peer.becomes_voter, peer.incarnation), (true, Some([4; 16])));
         // Added by a leader that always adds members as learners.
         let learning = membership(&[&[1, 2]], &[1, 2, 9]);
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_whose_vote_raises_the_majority_catches_up_first() {
+    fn joining_member_catches_up_first_if_its_vote_increases_the_quorum() {
         use OperationKind::Join;
         let learning = membership(&[&[1, 2, 3]], &[1, 2, 3, 9]);
         assert_eq!(step(Join, &learning, EARLY), Step::CatchUp);
@@ -224,7 +224,7 @@ mod tests {
 
     /// A silent joining voter blocks other joins and leaves. A live but slow one may be needed for the quorum.
     #[test]
-    fn a_newcomer_that_votes_already_is_taken_out_when_it_is_silent_and_not_when_it_is_late() {
+    fn joining_voter_is_removed_when_unreachable_but_not_when_late() {
         use OperationKind::Join;
         let voting = membership(&[&[1, 2, 9]], &[1, 2, 9]);
         let silent = step_with(Join, &voting, EARLY, false, Some(Trouble::Silent));
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_that_is_late_or_silent_is_taken_out_and_a_caught_up_one_never() {
+    fn late_or_unreachable_joining_member_is_removed_unless_caught_up() {
         use OperationKind::Join;
         let learning = membership(&[&[1]], &[1, 9]);
         assert_eq!(step(Join, &learning, LATE), Step::RollBack(9));
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stalled_learner_is_taken_out_and_a_stalled_voter_holds_up_nobody() {
+    fn stalled_learner_is_removed_and_stalled_voter_blocks_nothing() {
         let stalled = |members| {
             step_with(OperationKind::Join, &members, EARLY, false, Some(Trouble::Stalled))
         };
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_that_was_removed_meanwhile_is_not_added_again() {
+    fn joining_member_removed_meanwhile_is_not_added_again() {
         let facts = |operation| {
             next_step(&Facts {
                 operation,
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_removal_that_would_do_harm_by_now_is_given_up_and_one_that_is_not_clear_waits() {
+    fn unsafe_removal_is_aborted_and_undecided_removal_waits() {
         let all = membership(&[&[1, 3, 9]], &[1, 3, 9]);
         for kind in [OperationKind::Remove, OperationKind::Leave, OperationKind::Replace] {
             let operation = &operation(kind);

@@ -19,7 +19,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_change_begins_the_time_anew() {
+    fn every_change_restarts_the_timer() {
         let (start, mut value) = (Instant::now(), Unchanged::default());
         let seen = [(3, 0), (3, 5), (1, 6), (3, 7), (3, 9)]
             .map(|(size, at)| value.look(size, start + Duration::from_secs(at)).as_secs());

@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn one_voter_more_raises_the_majority_of_an_odd_number() {
+    fn extra_voter_increases_the_quorum_of_an_odd_cluster() {
         for (voters, raises) in [(1, true), (2, false), (3, true), (4, false), (5, true)] {
             let ids: Vec<u64> = (1..=voters).collect();
             // Learners do not count.
@@ -119,12 +119,12 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_goes_to_a_member_or_to_one_that_comes_with_it() {
+    fn vote_is_given_to_an_existing_or_newly_added_member() {
         let known = membership(&[&[1, 2]], &[1, 2, 3]);
         let promoted = with_vote(&known, 3, None).expect("a learner");
         assert_eq!(promoted.get_joint_config(), &[BTreeSet::from([1, 2, 3])]);
         let peer = Peer { becomes_voter: true, ..Peer::default() };
-        let added = with_vote(&known, 4, Some(peer.clone())).expect("a newcomer");
+        let added = with_vote(&known, 4, Some(peer.clone())).expect("a joining member");
         assert_eq!(added.get_joint_config(), &[BTreeSet::from([1, 2, 4])]);
         assert_eq!(added.get_node(&4), Some(&peer));
         assert_eq!(with_vote(&known, 4, None), Err(Error::MemberNotFound));

@@ -15,12 +15,12 @@ use crate::node::Node;
 use crate::timers::LEARNER_SILENCE_MAX;
 use crate::{JoinProgress, join};
 
-/// Two members that know each other, and a third one's address. They make a snapshot every
-/// `snapshot_count` entries and keep nothing before it.
+/// Starts two members and reserves an address for a third. The members take a snapshot every `snapshot_count` entries
+/// and purge the whole log behind it.
 async fn two_and_an_address(snapshot_count: u64) -> (Vec<Member>, TcpListener, String) {
     let (_, members) = cluster(2, snapshot_count, 1).await;
     introduce(&members).await;
-    until("the record of both disks", || {
+    until("both incarnations to be recorded", || {
         members.iter().all(|member| member.node.incarnations_recorded() == 2)
     })
     .await;
@@ -70,7 +70,7 @@ async fn go_on_without(is_leader_lost: bool) {
         put(&member.node, "after", "v").await;
         assert_eq!(common::get(&member.node, "before").await.as_deref(), Some("v"));
     }
-    until("the record of its disk", || members[0].node.incarnations_recorded() == 3).await;
+    until("the new member's incarnation to be recorded", || members[0].node.incarnations_recorded() == 3).await;
     for member in members.iter().chain([&third]) {
         assert_eq!(member.hooks.fatal(), None);
         member.node.shutdown().await;
@@ -80,12 +80,12 @@ async fn go_on_without(is_leader_lost: bool) {
 /// Regression test: the new member stayed a learner until it had caught up, and promoting it needed the lost
 /// member.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_of_three_go_on_when_a_follower_is_lost_before_the_newcomer_starts() {
+async fn quorum_survives_follower_loss_before_the_third_member_starts() {
     go_on_without(false).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_of_three_go_on_when_the_leader_is_lost_before_the_newcomer_starts() {
+async fn quorum_survives_leader_loss_before_the_third_member_starts() {
     go_on_without(true).await;
 }
 
@@ -96,7 +96,7 @@ async fn go_on_after_a_snapshot(is_leader_lost: bool) {
     for _ in 0..3 * SHORT_LOG {
         put(&members[0].node, "k", "v").await;
     }
-    until("logs that lack their beginning", || {
+    until("purged logs", || {
         let purged = |member: &Member| member.node.log().state().0.map_or(0, |purged| purged.index);
         members.iter().all(|member| purged(member) > SHORT_LOG)
     })
@@ -112,7 +112,7 @@ async fn go_on_after_a_snapshot(is_leader_lost: bool) {
     lost.node.shutdown().await;
     drop(lost);
     let left = &members[0].node;
-    until("the loss of the majority", || left.status().leader.is_none()).await;
+    until("quorum loss", || left.status().leader.is_none()).await;
     drop(go_on);
     for node in [left, &third] {
         put(node, "after", "v").await;
@@ -123,23 +123,23 @@ async fn go_on_after_a_snapshot(is_leader_lost: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn two_of_three_go_on_when_a_follower_is_lost_while_the_newcomer_takes_over_a_snapshot() {
+async fn quorum_survives_follower_loss_while_the_third_member_installs_a_snapshot() {
     go_on_after_a_snapshot(false).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn two_of_three_go_on_when_the_leader_is_lost_while_the_newcomer_takes_over_a_snapshot() {
+async fn quorum_survives_leader_loss_while_the_third_member_installs_a_snapshot() {
     go_on_after_a_snapshot(true).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_of_three_go_on_when_one_is_lost_before_a_claimant_has_caught_up() {
+async fn quorum_survives_member_loss_before_the_joining_member_catches_up() {
     let (mut members, listener, url) = two_and_an_address(LONG_LOG).await;
     let seeds = [members[0].url.clone(), members[1].url.clone()];
     let directory = tempfile::tempdir().expect("a temporary directory");
     let config = common::joining(directory.path(), listener, &url, "new", &seeds);
     let (progress, seen) = watch::channel(JoinProgress::Inspecting);
-    join(&config, &progress).await.expect("a claim that is granted");
+    join(&config, &progress).await.expect("the join request is accepted");
     let JoinProgress::Granted { member: id, .. } = seen.borrow().clone() else { panic!("granted") };
     let lost = members.remove(leader(&members).await);
     lost.node.shutdown().await;
@@ -163,7 +163,7 @@ async fn two_and_a_claimant() -> (Vec<Member>, MemberId) {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let config = common::joining(directory.path(), listener, &url, "new", &seeds);
     let (progress, seen) = watch::channel(JoinProgress::Inspecting);
-    join(&config, &progress).await.expect("a claim that is granted");
+    join(&config, &progress).await.expect("the join request is accepted");
     let JoinProgress::Granted { member: id, .. } = seen.borrow().clone() else { panic!("granted") };
     until("its vote", || members.iter().all(|member| votes(&member.node, id))).await;
     (members, id)
@@ -171,7 +171,7 @@ async fn two_and_a_claimant() -> (Vec<Member>, MemberId) {
 
 /// The new member votes from its admission, and must be removed if it never starts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_claimant_with_a_vote_that_never_comes_is_taken_out() {
+async fn joining_voter_that_never_starts_is_removed() {
     let (members, id) = two_and_a_claimant().await;
     let long = LEARNER_SILENCE_MAX.saturating_mul(2);
     until("its removal", || {
@@ -194,7 +194,7 @@ async fn a_claimant_with_a_vote_that_never_comes_is_taken_out() {
 /// The removal could not be committed, and the new member could no longer restore the quorum if it started after
 /// all.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_claimant_that_is_late_is_not_taken_out_when_the_other_member_has_died() {
+async fn late_joining_voter_is_kept_when_another_member_has_died() {
     let (mut members, id) = two_and_a_claimant().await;
     let leading = members.remove(leader(&members).await);
     let shared = leading.node.shared();
@@ -252,7 +252,7 @@ async fn a_replacement_is_added_while_the_dead_member_is_still_one_of_five() {
 
 /// Promoting a learner that died after catching up would make every write wait for it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_learner_that_is_gone_is_not_promoted_at_the_price_of_the_majority() {
+async fn dead_learner_is_not_promoted_if_that_would_lose_quorum() {
     let (_, mut members) = cluster(1, LONG_LOG, 1).await;
     let first = members.pop().expect("one");
     put(&first.node, "k", "v").await;

@@ -9,7 +9,7 @@ use crate::peer::NetworkFactory;
 use crate::types::Vote;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_has_ended_is_succeeded_without_a_timeout_by_one_that_stands() {
+async fn exited_leader_is_replaced_without_an_election_timeout() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     // No election timeout has any effect from here on.
@@ -34,7 +34,7 @@ async fn a_leader_that_has_ended_is_succeeded_without_a_timeout_by_one_that_stan
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_that_gave_up_a_living_leader_is_bound_again() {
+async fn follower_rejects_votes_again_once_its_leader_proves_alive() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     members.iter().for_each(|member| member.node.stand_for_election(false));
@@ -55,9 +55,9 @@ async fn a_follower_that_gave_up_a_living_leader_is_bound_again() {
     for _ in 0..10 {
         until("a heartbeat", || follower.is_bound_again()).await;
         let answer = network.pre_vote(request.clone(), RPCOption::new(rival.request_timeout)).await;
-        if answer.is_err_and(|error| error.to_string().contains("hears of its leader")) {
+        if answer.is_err_and(|error| error.to_string().contains("in contact with its leader")) {
             return;
         }
     }
-    panic!("the question reaches raft each time");
+    panic!("every vote request reached raft");
 }

@@ -149,10 +149,10 @@ impl<'a> Founding<'a> {
                 Judgement::Begin => return Agreement::Reached,
                 Judgement::Bootstrapped(founder) => {
                     let at = self.others[founder].at.clone();
-                    return Agreement::Bootstrapped(at.expect("it has answered"));
+                    return Agreement::Bootstrapped(at.expect("the peer has responded"));
                 }
                 Judgement::Recovered(founder, cluster) => {
-                    let at = self.others[founder].at.clone().expect("it has answered");
+                    let at = self.others[founder].at.clone().expect("the peer has responded");
                     return Agreement::Recovered { cluster, at };
                 }
                 Judgement::Wait => {}
@@ -161,12 +161,12 @@ impl<'a> Founding<'a> {
             if now >= self.told_next {
                 self.told_next = now + TELL_EVERY;
                 let missing = self.missing();
-                tracing::warn!(missing, "waits for all founders before it begins a new cluster");
-                tell(format!("waits for founders: {missing}"));
+                tracing::warn!(missing, "waiting for all initial members before bootstrapping a new cluster");
+                tell(format!("waiting for initial members: {missing}"));
             }
             if now >= deadline {
                 return Agreement::Missing(format!(
-                    "waits for founders: {}; start them, or correct --initial-cluster",
+                    "waiting for initial members: {}; start them, or correct --initial-cluster",
                     self.missing()
                 ));
             }
@@ -206,7 +206,7 @@ impl<'a> Founding<'a> {
 impl Other {
     /// Queries the peer at each of its addresses in turn, until one gives a usable response.
     async fn ask(&mut self, dialer: &Dialer, own: &Founder, own_urls: &[String]) {
-        let mut silence = "has no address that can be reached".to_owned();
+        let mut silence = "has no usable peer URL".to_owned();
         for at in &self.addresses {
             let testimony = match discover_as(dialer, at, Some(own)).await {
                 Ok(found) => weigh(own, own_urls, self.member, &found),

@@ -87,7 +87,7 @@ pub(super) fn weigh(
     // An address may lead to a different member, or even back to this one.
     match found.speaker.map(|speaker| MemberId(speaker.member)) {
         Some(other) if speaks_for_itself && other != asked => {
-            Testimony::Silent(format!("is not there: member {other} answers in its place"))
+            Testimony::Silent(format!("is not at that address: member {other} answers there"))
         }
         _ => testimony,
     }
@@ -104,7 +104,7 @@ fn read(own: &Founder, peer_urls: &[String], found: &Discovered) -> Testimony {
         return match found.members.iter().any(|member| member.id == own.member) {
             true => Testimony::Bootstrapped,
             false => Testimony::Silent(format!(
-                "is to be in another cluster, {:x}: compare --initial-cluster and \
+                "is configured for another cluster, {:x}: compare --initial-cluster and \
                  --initial-cluster-token",
                 found.cluster
             )),
@@ -152,16 +152,16 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_begins_only_when_everybody_says_that_it_has_nothing() {
+    fn bootstrap_starts_only_when_every_initial_member_is_empty() {
         let nothing = (Testimony::Nothing(OTHER), true);
-        assert_eq!(judged(&[]), Judgement::Begin, "a founder on its own");
+        assert_eq!(judged(&[]), Judgement::Begin, "a single initial member");
         assert_eq!(judged(&[nothing.clone(), nothing.clone()]), Judgement::Begin);
         assert_eq!(judged(&[nothing.clone(), (silent(), false)]), Judgement::Wait);
         assert_eq!(judged(&[nothing, (silent(), true)]), Judgement::Wait, "it may have a new disk");
     }
 
     #[test]
-    fn one_that_has_begun_is_followed_when_the_others_have_spoken_once() {
+    fn started_cluster_is_joined_once_the_others_have_responded() {
         let begun = (Testimony::Expected, true);
         assert_eq!(judged(&[begun.clone(), (silent(), true)]), Judgement::Begin);
         assert_eq!(judged(&[begun, (silent(), false)]), Judgement::Wait);
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_knows_a_lost_disk_outweighs_everybody_but_a_majority() {
+    fn report_of_a_lost_disk_outweighs_everything_but_a_quorum_record() {
         let known = (Testimony::Bootstrapped, false);
         for other in [Testimony::Nothing(OTHER), Testimony::Expected, silent()] {
             let heard = [(other, true), known.clone()];
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_was_recovered_has_a_place_for_whom_it_misses() {
+    fn recovered_cluster_readmits_its_missing_members() {
         let lost = |id| {
             let (cluster, peer) = (0xd, Peer::default());
             let lineage = Lineage::default().after(OWN.cluster, [(id, &peer)].into_iter());
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn by_etcds_rule_silence_speaks_for_founding_and_a_lost_disk_against_it() {
+    fn etcd_policy_bootstraps_despite_silence_but_not_after_a_lost_disk() {
         let silent = Heard { now: silent(), has_spoken: false };
         assert_eq!(judge(&[silent.clone(), silent.clone()], true), Judgement::Begin);
         let known = Heard { now: Testimony::Bootstrapped, has_spoken: false };
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_member_says_to_this_founder_counts_before_its_list() {
+    fn bootstrap_status_takes_priority_over_the_member_list() {
         let listed = [(1, true), (2, true)];
         let says = |word| weighed(0xc, &listed, Some((2, word)));
         assert_eq!(says(Word::Expected), Testimony::Expected);
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_release_says_it_by_its_list() {
+    fn first_release_status_is_derived_from_its_member_list() {
         assert_eq!(weighed(0xc, &[(1, false), (2, true)], None), Testimony::Expected);
         assert_eq!(weighed(0xc, &[(1, true), (2, true)], None), Testimony::Bootstrapped);
         assert_eq!(weighed(0xc, &[(2, true), (3, true)], None), Testimony::Bootstrapped);
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn founders_of_another_cluster_are_waited_for_until_they_are_told_otherwise() {
+    fn initial_members_configured_for_another_cluster_are_awaited() {
         let nothing = Some((2, Word::Nothing(OTHER)));
         assert!(matches!(weighed(9, &[], nothing), Testimony::Silent(_)));
         assert!(matches!(weighed(9, &[(2, true)], None), Testimony::Silent(_)));
@@ -231,14 +231,14 @@ mod tests {
 
     /// Behind the address of a service any of the members may answer, this one too.
     #[test]
-    fn nobody_speaks_for_another_founder() {
+    fn response_from_another_member_does_not_count_for_an_initial_member() {
         for other in [1, 3] {
             let nothing = weighed(0xc, &[], Some((other, Word::Nothing(OTHER))));
             assert!(matches!(nothing, Testimony::Silent(_)), "{other}");
             let begun = weighed(0xc, &[(1, false)], Some((other, Word::Expected)));
             assert!(matches!(begun, Testimony::Silent(_)), "{other}");
             let known = weighed(0xc, &[(1, true)], Some((other, Word::Bootstrapped)));
-            assert_eq!(known, Testimony::Bootstrapped, "anybody knows that there is a cluster");
+            assert_eq!(known, Testimony::Bootstrapped, "any member can report that the cluster exists");
         }
     }
 }

@@ -38,7 +38,7 @@ async fn joined(config: &Config) -> Result<(), StartError> {
 }
 
 async fn started(config: Config) -> Node {
-    Node::start(config, Arc::<Recorder>::default()).await.expect("a founder starts")
+    Node::start(config, Arc::<Recorder>::default()).await.expect("an initial member starts")
 }
 
 /// Responds as an empty initial member, without ever querying the others.
@@ -58,14 +58,14 @@ async fn begun((config, directory): (Config, TempDir)) -> (Node, TempDir) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_founder_that_missed_the_beginning_is_let_in_with_its_own_directory_alone() {
+async fn late_initial_member_is_admitted_only_with_its_own_directory() {
     let mut founders = founders(3).await;
     let (mut late, own) = founders.pop().expect("three");
     let others = join_all(founders.into_iter().map(begun));
     // The late member responded to the others, but stopped before it had their responses.
     let mut running = tokio::select! {
         running = others => running,
-        () = only_answers(&late) => unreachable!("it answers for ever"),
+        () = only_answers(&late) => unreachable!("the responder never returns"),
     };
     put(&running[0].0, "a", "1").await;
 
@@ -83,12 +83,12 @@ async fn a_founder_that_missed_the_beginning_is_let_in_with_its_own_directory_al
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_founder_that_crashed_before_its_first_entry_goes_on_and_the_others_follow() {
+async fn initial_member_resumes_bootstrap_after_a_crash_before_its_first_entry() {
     let founders = founders(3).await;
     tokio::select! {
-        agreed = joined(&founders[0].0) => agreed.expect("the others have nothing"),
-        () = only_answers(&founders[1].0) => unreachable!("it answers for ever"),
-        () = only_answers(&founders[2].0) => unreachable!("it answers for ever"),
+        agreed = joined(&founders[0].0) => agreed.expect("the other members are empty"),
+        () = only_answers(&founders[1].0) => unreachable!("the responder never returns"),
+        () = only_answers(&founders[2].0) => unreachable!("the responder never returns"),
     }
     let directory = DataDir::open(&founders[0].0.data_dir).expect("its own");
     assert!(directory.identity().is_some_and(|identity| !identity.has_log));
@@ -102,7 +102,7 @@ async fn a_founder_that_crashed_before_its_first_entry_goes_on_and_the_others_fo
 
 /// Regression test: the member waited for itself, because its listed address led back to it under another ID.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_founder_may_spell_its_own_address_otherwise_than_it_is_listed() {
+async fn initial_member_may_advertise_another_spelling_of_its_listed_address() {
     let (mut config, directory) = founders(1).await.pop().expect("one");
     config.name = "m0".to_owned();
     let advertised = config.advertise_peer_urls[0].replace("127.0.0.1", "localhost");

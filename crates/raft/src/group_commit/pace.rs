@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn one_or_two_clients_wait_for_nobody() {
+    fn one_or_two_clients_are_not_delayed() {
         assert_eq!(
             [next_group(1, 0, false), next_group(1, 1, false), next_group(2, 0, false)],
             [Some(1); 3]
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_few_clients_wait_for_each_other_and_many_for_half() {
+    fn few_clients_wait_for_all_and_many_wait_for_half() {
         assert_eq!(
             [6, 20, 100].map(|writers| next_group(writers, 0, false)),
             [6, 16, 50].map(Some)
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn an_urgent_group_waits_only_while_raft_works() {
+    fn urgent_group_waits_only_while_raft_is_busy() {
         assert_eq!([next_group(6, 0, true), next_group(6, 6, true)], [Some(1), Some(16)]);
     }
 
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_round_that_never_ends_holds_nobody_beyond_the_deadline() {
+    fn unfinished_round_delays_no_proposal_beyond_the_deadline() {
         let (mut pace, _) = after(100);
         assert!(pace.releases(1, 100, false, pace.deadline()));
     }

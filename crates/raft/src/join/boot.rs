@@ -33,7 +33,7 @@ impl BootSettings {
     }
 
     pub(super) async fn restore_backup(&self, to: PathBuf) -> Result<Backup, String> {
-        let backups = self.backups.clone().ok_or("there is no store")?;
+        let backups = self.backups.clone().ok_or("no backup store is configured")?;
         spawn_blocking(move || backups.restore(&to)).await.map_err(|error| error.to_string())?
     }
 }

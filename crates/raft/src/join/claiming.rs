@@ -49,11 +49,11 @@ impl Joiner<'_> {
             incarnation: self.incarnation(&directory)?,
             kind: self.kind(answers),
         };
-        let mut last = "nobody answers the claim".to_owned();
+        let mut last = "no member responded to the join request".to_owned();
         let mut members: Vec<_> = answers.iter().filter(|it| it.found.cluster == cluster).collect();
         members.sort_by_key(|member| !member.has_quorum());
         for answer in members {
-            let reason = format!("claims membership of cluster {cluster:x} at {}", answer.address);
+            let reason = format!("requesting to join cluster {cluster:x} at {}", answer.address);
             self.tell(JoinProgress::Claiming { reason });
             match claim_at(&self.dialer, &answer.address, &claim).await {
                 Ok(ClaimAnswer::Granted { cluster: granted, member, members }) => {
@@ -63,19 +63,19 @@ impl Joiner<'_> {
                         return self.redraw(&directory);
                     }
                     if granted == cluster {
-                        tracing::info!(members = members.len(), "the claim is granted");
+                        tracing::info!(members = members.len(), "join request accepted");
                         return self
                             .granted(directory, &claim, cluster, MemberId(member), space)
                             .await;
                     }
-                    last = format!("the claim was granted by another cluster, {granted:x}");
+                    last = format!("the join request was accepted by another cluster, {granted:x}");
                 }
                 Ok(ClaimAnswer::Wait { reason, after_ms }) => {
                     let pause = Duration::from_millis(after_ms);
                     return Ok(match answer.has_quorum() {
                         true => Round::Deferred { reason, pause },
                         false => {
-                            let reason = format!("{reason}; start its other members");
+                            let reason = format!("{reason}; start the cluster's other members");
                             Round::After { reason, hint: Some(pause) }
                         }
                     });
@@ -85,7 +85,7 @@ impl Joiner<'_> {
                 }
                 Ok(ClaimAnswer::Refuse { reason }) => return self.refused(&reason),
                 Err(error) => {
-                    last = format!("{} does not answer the claim: {error}", answer.address)
+                    last = format!("{} did not respond to the join request: {error}", answer.address)
                 }
             }
         }
@@ -146,7 +146,7 @@ impl Joiner<'_> {
             if bytes > 0 {
                 tracing::warn!(
                     bytes,
-                    "deleted archived data to free disk space; the quorum has them"
+                    "deleted archived data to free disk space; a quorum holds the cluster's data"
                 );
             }
         }
@@ -162,14 +162,15 @@ impl Joiner<'_> {
             let incarnation = Incarnation::random()?;
             blocking(|| directory.adopt_claim(incarnation))?;
         }
-        let reason = "its incarnation has joined from another address; retries with a new one";
+        let reason = "this data directory's incarnation has already joined from another address; retrying with a new \
+         incarnation";
         Ok(Round::after(reason.to_owned()))
     }
 
     /// Handles a rejection. It may be temporary: the member with the same name may stop, or a member may be
     /// removed. Under `boot` a lasting rejection terminates the process, but only once, to avoid a restart loop.
     fn refused(&mut self, reason: &str) -> Result<Round, StartError> {
-        let reason = format!("the claim is refused: {reason}");
+        let reason = format!("join request rejected: {reason}");
         let is_final =
             self.debounce.has_lasted("refused", REFUSED_FOR * self.config.election_timeout);
         if is_final

@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_round_that_finds_something_else_or_nothing_starts_the_time_again() {
+    async fn different_or_missing_condition_restarts_the_timer() {
         let (mut debounce, limit) = (Debounce::default(), Duration::from_secs(1));
         for (found, has_lasted) in
             [("a", false), ("a", true), ("b", false), ("", false), ("b", false)]

@@ -108,10 +108,12 @@ impl Situation<'_> {
         let boot = self.boot?;
         if let Some(cluster) = boot.callers.iter().filter(|it| !self.is_over(**it)).min() {
             return Some(format!(
-                "cluster {cluster:x} runs and calls for a member at this address; name one of its members with --join-seeds"
+                "cluster {cluster:x} is running and expects a member at this address; name one of its \
+                 members with --join-seeds"
             ));
         }
-        let reason = "the cluster of the backups may have grown, and run without this member; name its members with --join-seeds, or give --cluster-size";
+        let reason = "the backed-up cluster may have grown and still be running without this member; name its members \
+         with --join-seeds, or set --cluster-size";
         (boot.is_backup_only && boot.platform.desired_size.is_none()).then(|| reason.to_owned())
     }
 
@@ -215,8 +217,8 @@ fn no_quorum(now: &Situation<'_>, cluster: u64) -> Action {
     let all = running().map(|it| it.found.members.len()).max().unwrap_or_default();
     let up: BTreeSet<_> = running().map(|it| it.found.speaker.map(|it| it.member)).collect();
     let remedy = match now.boot.is_some_and(|boot| boot.recovers) {
-        true => "it recovers by itself when all have answered for --quorum-loss-after",
-        false => "if the others are lost for good, stop one that has data and run quorate recover",
+        true => "it recovers automatically once all members have been reachable for --quorum-loss-after",
+        false => "if the others are permanently lost, stop a member that has data and run quorate recover",
     };
     Action::Wait(format!(
         "cluster {cluster:x} has no quorum: {} of {all} members are up with data; {remedy}",

@@ -204,7 +204,8 @@ impl Joiner<'_> {
                 Memory::Unknown(reading.doubt.clone().unwrap_or_default())
             }
             (None, Some(uptime)) if uptime < uptime_min => Memory::Unknown(format!(
-                "the witness {} has just started and may have forgotten a cluster; it counts after {uptime_min:.0?}",
+                "the witness {} has just started and may have forgotten a cluster; it is trusted after \
+                 {uptime_min:.0?} of uptime",
                 witness.place()
             )),
             (None, uptime) => Memory::Absent { is_durable: uptime.is_none() },
@@ -255,6 +256,6 @@ async fn ask_backups(settings: &BootSettings, boot: &mut Surroundings) {
                 };
             }
         }
-        Err(error) => boot.memory = Memory::Unknown(format!("waits for the backups: {error}")),
+        Err(error) => boot.memory = Memory::Unknown(format!("waiting for the backup store: {error}")),
     }
 }

@@ -74,7 +74,7 @@ impl Monitor {
             if members != shown || now >= due {
                 let error = self.visit(witness, members.clone()).await.err();
                 if let Some(error) = error.as_ref().filter(|_| error != complaint) {
-                    tracing::warn!(error, "the witness is not up to date; the cluster goes on");
+                    tracing::warn!(error, "cannot update the witness; the cluster keeps running");
                 }
                 (shown, complaint) = (members, error);
                 due = now + self.upkeep.timers.scaled(PUBLISH_EVERY);
@@ -183,7 +183,7 @@ fn renewed(mut own: Marker, known: Option<&Marker>) -> Result<Marker, String> {
         own.founders.clone_from(&known.founders);
     } else if !own.supersedes(known.cluster.0) && !own.members.iter().any(|it| it.is_at(&urls)) {
         return Err(format!(
-            "it is that of cluster {:x}; give each cluster its own",
+            "the witness belongs to cluster {:x}; give each cluster its own witness",
             known.cluster.0
         ));
     }
@@ -207,7 +207,7 @@ impl Shared {
         let directory = &self.local.data_dir;
         let record = blocking(|| directory.boot_record(BootRecord::Quarantine)).ok().flatten();
         let Some(voters) = record.and_then(|line| line.parse::<usize>().ok()) else { return };
-        tracing::info!(voters, "serves no clients until the recovered cluster has enough voters");
+        tracing::info!(voters, "not serving clients until the recovered cluster has enough voters");
         let mut long_wait = LongWait::new(&self.upkeep);
         let reason = format!(
             "the recovered cluster serves no clients until it has {voters} voters; start more members"
@@ -221,7 +221,8 @@ impl Shared {
             tokio::time::sleep(PAUSE_MIN).await;
         }
         if let Err(error) = blocking(|| directory.set_boot_record(BootRecord::Quarantine, None)) {
-            tracing::warn!(%error, "the next start waits for as many voters again");
+            tracing::warn!(%error, "cannot clear the recovery quarantine on disk; the next start will wait for the same number of \
+             voters");
         }
     }
 }
@@ -231,13 +232,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn force_stays_used_up_under_a_leader_without_the_flag() {
+    fn force_stays_consumed_under_a_leader_without_the_flag() {
         let known = Marker { is_forced: true, ..Marker::default() };
         assert_eq!(renewed(Marker::default(), Some(&known)), Ok(known));
     }
 
     #[test]
-    fn a_leader_replaces_the_marker_of_its_parent_and_never_that_of_a_stranger() {
+    fn leader_replaces_the_parent_marker_but_never_another_clusters() {
         let marker = |cluster, superseded: &[u64], revision| Marker {
             cluster: Id(cluster),
             superseded: superseded.iter().copied().map(Id).collect(),

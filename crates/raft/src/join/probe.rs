@@ -92,7 +92,7 @@ pub(super) async fn probe(
         match asking.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
             Ok((found, presence)) => Some(Answer { address, found, presence }),
             Err(error) => {
-                tracing::debug!(%address, %error, "a seed does not answer");
+                tracing::debug!(%address, %error, "seed does not respond");
                 None
             }
         }

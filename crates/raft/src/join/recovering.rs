@@ -43,7 +43,7 @@ impl Joiner<'_> {
             return false;
         };
         self.has_newer_backup(boot, found).await.unwrap_or_else(|error| {
-            tracing::warn!(error, "recovers from its own data, though a backup may be newer");
+            tracing::warn!(error, "recovering from this member's data, although a backup may be newer");
             false
         })
     }
@@ -61,7 +61,7 @@ impl Joiner<'_> {
             return Ok(false);
         }
         self.check_may_reseed(boot, found).await?;
-        self.wait("verifies the newest backup".to_owned());
+        self.wait("verifying the newest backup".to_owned());
         let directory = self.open().await.map_err(|error| error.to_string())?;
         let clear = || blocking(|| directory.clear_scratch()).map_err(|error| error.to_string());
         let restored = boot.restore_backup(clear()?).await;
@@ -74,7 +74,7 @@ impl Joiner<'_> {
         let config = self.config;
         let has_size = config.upkeep.platform.borrow().desired_size.is_some();
         if boot.witness.is_none() && (!has_size || config.bootstrap_fault.is_some()) {
-            return Err("a restore needs --witness, or the founders and --cluster-size".to_owned());
+            return Err("an automatic restore needs --witness, or the list of initial members and --cluster-size".to_owned());
         }
         let mut seeds = blocking(|| (self.settings.seeds)());
         seeds.extend(found.others.iter().flat_map(|member| member.peer_urls.clone()));
@@ -82,7 +82,7 @@ impl Joiner<'_> {
             probe(&self.dialer, &seeds, &config.advertise_peer_urls, None, PROBE_TIMEOUT).await;
         match answers.iter().find(|answer| answer.is_damaged()) {
             Some(peer) => {
-                Err(format!("{} keeps damaged data until there is a quorum", peer.address))
+                Err(format!("{} is keeping corrupt data until there is a quorum", peer.address))
             }
             None => Ok(()),
         }
@@ -94,20 +94,21 @@ impl Joiner<'_> {
         directory: DataDir,
         facts: &Facts,
     ) -> Result<Round, StartError> {
-        let settings = self.settings.boot.as_ref().expect("only boot reseeds");
-        let boot = facts.boot.as_ref().expect("only boot reseeds");
-        let mut marker = facts.marker().expect("there was a cluster").clone();
+        let settings = self.settings.boot.as_ref().expect("only quorate boot recreates a cluster");
+        let boot = facts.boot.as_ref().expect("only quorate boot recreates a cluster");
+        let mut marker = facts.marker().expect("the marker of the lost cluster exists").clone();
         let parent = marker.cluster.0;
         let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
         let limit = settings.recovers_after.filter(|_| !is_forced).unwrap_or(Duration::ZERO);
         let limit = self.config.upkeep.timers.scaled(limit);
         if !self.debounce.has_lasted(&marker.to_text(), limit) {
             return Ok(Round::after(format!(
-                "all disks of cluster {parent:x} are lost; begins it anew when that has lasted {limit:.0?}"
+                "all disks of cluster {parent:x} are lost; recreating the cluster if that lasts for \
+                 {limit:.0?}"
             )));
         }
         if boot.has_backup {
-            self.wait("restores the newest backup".to_owned());
+            self.wait("restoring the newest backup".to_owned());
             let scratch = blocking(|| directory.clear_scratch())?;
             if let Err(error) = settings.restore_backup(scratch).await {
                 return Ok(Round::after(format!("cannot restore a backup: {error}")));
@@ -145,7 +146,7 @@ impl Joiner<'_> {
         size: usize,
     ) -> Result<(), StartError> {
         let found = survivor.findings();
-        self.wait(format!("recovers cluster {:x}", found.cluster));
+        self.wait(format!("recovering cluster {:x}", found.cluster));
         let skipped = REVISIONS_SKIPPED.saturating_add((reached - found.revision).max(0));
         let size = self.config.upkeep.platform.borrow().admitted_size().unwrap_or(size);
         survivor.quarantine = Some(size / 2 + 1);
@@ -156,7 +157,7 @@ impl Joiner<'_> {
             cluster = format!("{:x}", recovered.cluster),
             last_revision = recovered.last_revision,
             revision = recovered.revision,
-            "recovered from the loss of a majority: writes after last_revision are lost"
+            "recovered from the loss of quorum: writes after last_revision are lost"
         );
         recovery::check_parent(self.config).await
     }

@@ -21,7 +21,7 @@ impl Joiner<'_> {
         let automatic = self.settings.boot.as_ref().and_then(|boot| boot.recovers_after);
         let automatic = automatic.filter(|_| recovers);
         let limit = self.config.upkeep.timers.scaled(automatic.unwrap_or(STUCK_AFTER));
-        let found = if recovers { "the heir is lost" } else { "the heir is silent" };
+        let found = if recovers { "recovered cluster is lost" } else { "recovered cluster is unreachable" };
         if self.debounce.has_lasted(found, limit) {
             note_heir(&directory, true)?;
             if let Some(marker) = facts.marker().filter(|_| automatic.is_some()) {
@@ -35,7 +35,7 @@ impl Joiner<'_> {
         }
         Ok(Round::after(
             "the cluster was recovered without this member, and no member of the recovered cluster answers; \
-             this member keeps its data. Start that cluster; if it is lost for good, stop this member and \
+             this member keeps its data. Start that cluster; if it is permanently lost, stop this member and \
              run quorate recover"
                 .to_owned(),
         ))

@@ -29,8 +29,8 @@ const USED_TOKEN_MIN: Duration = Duration::from_secs(3);
 impl Joiner<'_> {
     pub(super) async fn propose(&mut self, facts: &Facts, ready: Vec<(Agent, [u8; 16])>) -> Round {
         let is_complete = ready.len() == self.config.initial_cluster.len();
-        if !is_complete && !self.debounce.has_lasted("a majority of founders", STRAGGLERS_FOR) {
-            let reason = "waits a moment for the last founders".to_owned();
+        if !is_complete && !self.debounce.has_lasted("a majority of initial members", STRAGGLERS_FOR) {
+            let reason = "waiting briefly for the remaining initial members".to_owned();
             return Round::After { reason, hint: Some(PAUSE_MIN) };
         }
         let cluster = rand::rng().random_range(1..=u64::MAX);
@@ -56,7 +56,7 @@ impl Joiner<'_> {
         let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
         let Some(witness) = witness else { return Ok(()) };
         let is_stored = marker::swap(witness, &facts.reading, marker).await?;
-        is_stored.then_some(()).ok_or_else(|| "another member was at the witness first".to_owned())
+        is_stored.then_some(()).ok_or_else(|| "another member updated the witness first".to_owned())
     }
 
     pub(super) fn begin_as(
@@ -65,7 +65,7 @@ impl Joiner<'_> {
         facts: &Facts,
         member: MemberId,
     ) -> Result<Round, StartError> {
-        let marker = facts.marker().expect("the place is in it");
+        let marker = facts.marker().expect("the member ID came from the marker");
         blocking(|| directory.set_boot_record(BootRecord::Genesis, Some(&marker.to_text())))?;
         self.identify(directory, marker.cluster.0, member)?;
         fail_point("founder:identified");

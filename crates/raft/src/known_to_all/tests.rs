@@ -23,7 +23,7 @@ async fn write_v2(member: &Member) -> Result<Index, Error> {
 }
 
 #[test]
-fn who_does_not_know_the_question_does_not_know_the_command() {
+fn member_that_rejects_the_query_does_not_support_the_command() {
     let unknown = Error::Internal("question 206 is not known to this release".to_owned());
     assert_eq!(verdict(Ok(answer(&[CommandKind::V2 as u8]))), Ok(()));
     assert_eq!(verdict(Ok(answer(&[200]))), Err(Error::NotCapable));
@@ -55,6 +55,6 @@ async fn without_every_member_there_is_no_first_v2_key() {
     stopped.node.kill().await;
     let refused = write_v2(&members[0]).await;
     assert!(matches!(refused, Err(Error::Unavailable(_))), "{refused:?}");
-    put(&members[0].node, "k", "v3 goes on").await;
+    put(&members[0].node, "k", "v3 still works").await;
     assert_eq!(index(&members[0]), Index(0));
 }

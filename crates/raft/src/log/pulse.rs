@@ -97,23 +97,23 @@ mod tests {
     }
 
     #[test]
-    fn a_log_stands_still_while_writes_wait_and_none_is_done() {
+    fn log_is_stalled_while_writes_are_pending_and_none_completes() {
         let (pulse, mut ear) = (Arc::<Pulse>::default(), Stethoscope::default());
         let start = Instant::now();
         let (first, second) = (write(&pulse), write(&pulse));
         assert_eq!(ear.listen(&pulse, start, STEP), Duration::ZERO);
         assert_eq!(ear.listen(&pulse, start + STEP, STEP), STEP);
         first(Ok(()));
-        assert_eq!(ear.listen(&pulse, start + 2 * STEP, STEP), Duration::ZERO, "one was done");
+        assert_eq!(ear.listen(&pulse, start + 2 * STEP, STEP), Duration::ZERO, "a write completed");
         assert_eq!(ear.listen(&pulse, start + 3 * STEP, STEP), STEP);
         second(Ok(()));
-        assert_eq!(ear.listen(&pulse, start + 4 * STEP, STEP), Duration::ZERO, "nothing waits");
+        assert_eq!(ear.listen(&pulse, start + 4 * STEP, STEP), Duration::ZERO, "no write is pending");
         let _third = write(&pulse);
-        assert_eq!(ear.listen(&pulse, start + 5 * STEP, STEP), Duration::ZERO, "it has just begun");
+        assert_eq!(ear.listen(&pulse, start + 5 * STEP, STEP), Duration::ZERO, "the write has just started");
     }
 
     #[test]
-    fn a_process_that_stood_still_does_not_blame_the_disk() {
+    fn process_suspension_is_not_counted_as_a_disk_stall() {
         let (pulse, mut ear) = (Arc::<Pulse>::default(), Stethoscope::default());
         let start = Instant::now();
         let _waiting = write(&pulse);

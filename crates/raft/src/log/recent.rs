@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn gives_what_it_has_and_nothing_with_a_hole() {
+    fn returns_only_contiguous_cached_entries() {
         let mut recent = recent(5..10);
         assert_eq!(indexes(&recent, 4, 6), None);
         assert_eq!(indexes(&recent, 6, 8), Some(vec![6, 7]));
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_that_does_not_follow_starts_over() {
+    fn non_contiguous_entry_resets_the_cache() {
         let mut recent = recent(5..10);
         recent.push(Entry { log_id: log_id(1, 20), payload: EntryPayload::Blank });
         assert_eq!(indexes(&recent, 9, 21), None);

@@ -177,7 +177,7 @@ impl MachineState {
     /// Changes the open operation. Returns the proposer's outcome and the encoded membership state to store.
     fn apply_record(&self, command: &Command) -> io::Result<(Outcome, bytes::Bytes)> {
         let Op::MembershipRecord(body) = command.op() else {
-            return Err(io::Error::other("a command taken for a membership record is none"));
+            return Err(io::Error::other("a command classified as a membership record is not one"));
         };
         let record = Record::parse(&mut body.clone()).map_err(io::Error::other)?;
         let mut current = self.membership.write();

@@ -67,7 +67,7 @@ impl MachineState {
         let mut changes = Vec::new();
         let has_more = self.store.compact_step(upto, rows_max, &mut changes);
         for change in changes {
-            let Change::RowsRemoved(rows) = change else { unreachable!("compaction only removes") };
+            let Change::RowsRemoved(rows) = change else { unreachable!("compaction only removes rows") };
             removals.rows.extend(rows.into_iter().map(Reverse));
         }
         has_more

@@ -57,7 +57,7 @@ impl MachineState {
         match receiver.recv_timeout(FLUSH_LIMIT) {
             Ok(outcome) => outcome.map(drop).map_err(io::Error::other),
             Err(mpsc::RecvTimeoutError::Timeout) => {
-                Err(io::Error::other("the database did not come to rest; look at its disk"))
+                Err(io::Error::other("timed out flushing the database; check its disk"))
             }
             Err(mpsc::RecvTimeoutError::Disconnected) => {
                 Err(io::Error::other("the database thread has stopped"))
@@ -99,7 +99,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_frozen_state_says_who_is_a_member_and_who_was() {
+    async fn frozen_state_lists_current_and_removed_members() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let machine = machine(directory.path());
         let empty = machine.freeze().expect("frozen");
@@ -113,7 +113,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn what_was_applied_is_frozen_without_what_compaction_has_given_up_by_then() {
+    async fn frozen_state_has_applied_rows_without_compacted_ones() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let machine = machine(directory.path());
         let compactor = Compactor::start(&machine, 3);

@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_lost_has_a_place_until_it_has_come() {
+    fn lost_member_is_listed_as_missing_until_it_rejoins() {
         let (b, c) = (peer("http://b:1"), peer("http://c:1"));
         let mut lineage = Lineage::default().after(7, [(2, &b), (3, &c)].into_iter());
         assert!(lineage.goes_on_for(7) && !lineage.goes_on_for(8));

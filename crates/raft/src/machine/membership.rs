@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn the_open_operation_says_why_a_member_went_and_travels_along() {
+    fn tombstone_takes_its_reason_from_the_open_operation() {
         let mut membership = ClusterMembership::default();
         membership.advance(stored(1, &[1, 9]), nobody);
         let leave = sample_operation(OperationKind::Leave);
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_based_on_another_operation_than_the_open_one_is_void() {
+    fn record_that_expects_another_open_operation_is_ignored() {
         let mut membership = ClusterMembership::default();
         let open = sample_operation(OperationKind::Join);
         assert!(membership.record(Record { expected: None, next: Some(open.clone()) }));

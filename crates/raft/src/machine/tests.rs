@@ -114,7 +114,7 @@ async fn rows_removed_while_commands_are_applied_do_not_come_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_member_published_just_before_it_left_is_forgotten_on_every_member() {
+async fn attributes_published_just_before_removal_are_dropped_on_every_member() {
     // Regression test: members apply the log in batches of different sizes, and the outcome differed between them.
     let attributes = MemberAttributes { member: MemberId(2), ..MemberAttributes::default() };
     let entries =
@@ -161,7 +161,7 @@ async fn the_log_may_be_purged_up_to_a_snapshot_because_all_of_it_is_synced() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_whose_database_is_ahead_of_its_log_goes_on_from_the_database() {
+async fn member_resumes_from_a_database_that_is_ahead_of_its_log() {
     // The other members committed entries that this member had not yet synced to its log. It applied them, the
     // database happened to be synced, and then the power failed.
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -191,9 +191,9 @@ async fn a_member_whose_database_is_ahead_of_its_log_goes_on_from_the_database()
             .with_id(1)
             .get_initial_state()
             .await
-            .expect("a state to go on from");
+            .expect("a state to resume from");
         assert_eq!(state.vote_ref(), &vote);
-        assert_eq!(state.log_ids.last(), Some(&log_id(2, 8)), "it must not vote as one with less");
+        assert_eq!(state.log_ids.last(), Some(&log_id(2, 8)), "the member must not vote with a shorter log");
         assert_eq!(state.local_committed(), Some(&log_id(2, 8)));
         let log = log_store.get_log_state().await.expect("readable");
         assert_eq!(log.last_log_id, Some(log_id(2, 8)));
@@ -203,7 +203,7 @@ async fn a_member_whose_database_is_ahead_of_its_log_goes_on_from_the_database()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_database_that_stands_still_holds_up_applying_and_nothing_else() {
+async fn stalled_database_blocks_only_applying() {
     // Applying runs on raft's own thread, which would send no heartbeats while blocked.
     let directory = tempfile::tempdir().expect("a temporary directory");
     let machine = machine(directory.path());
@@ -248,7 +248,7 @@ fn stored_revisions(machine: &MachineState) -> Vec<i64> {
 
 /// Regression test: rows were deleted in key order, which wrote one database page per row.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rows_go_oldest_first_and_no_restart_or_backup_in_between_brings_a_key_back() {
+async fn rows_are_deleted_oldest_first_and_no_restart_or_backup_resurrects_a_key() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let machine = machine(directory.path());
     let key = |index: u64| (99 - index % 20).to_string().into();
@@ -293,7 +293,7 @@ async fn a_compaction_applied_while_rows_are_removed_is_finished_too() {
 
 /// Regression test: they were deleted together with the first compaction's rows, before they were hashed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rows_of_a_second_compaction_stay_until_it_has_its_turn() {
+async fn rows_of_a_second_compaction_stay_until_it_runs() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let machine = machine(directory.path());
     let compact = |index, revision| {

@@ -158,12 +158,12 @@ impl Node {
         // Anything that a full disk keeps out of the database is still in the log.
         shared.local.machine.backend.drain();
         if let Err(error) = shared.raft.shutdown().await {
-            tracing::warn!(%error, "raft did not stop in order");
+            tracing::warn!(%error, "raft did not shut down cleanly");
         }
         shared.local.machine.waiters.give_up();
         self.tasks.lock().await.shutdown().await;
         if let Err(error) = shared.local.machine.flush().await {
-            tracing::warn!(%error, "the database was not flushed; the log still has everything");
+            tracing::warn!(%error, "cannot flush the database; no data is lost, because the raft log still has every entry");
         }
         shared.log.close();
         shared.local.machine.backend.close();

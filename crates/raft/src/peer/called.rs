@@ -42,6 +42,6 @@ async fn answer_call(shared: Arc<Shared>, call: Call) {
         Err(error) => Err(error),
     };
     if let Err(error) = served {
-        tracing::debug!(by = call.by, %error, "a connection that a peer asked for has ended");
+        tracing::debug!(by = call.by, %error, "call-back connection closed");
     }
 }

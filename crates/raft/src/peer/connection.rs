@@ -69,7 +69,7 @@ impl std::fmt::Display for LinkError {
         match self {
             Self::NotSent(error) => write!(f, "not sent: {error}"),
             Self::Unknown(what) => write!(f, "outcome unknown: {what}"),
-            Self::Failed(error) => write!(f, "the peer answered: {error}"),
+            Self::Failed(error) => write!(f, "the peer returned an error: {error}"),
         }
     }
 }
@@ -248,7 +248,7 @@ pub(super) async fn reply(receiver: oneshot::Receiver<Reply>, limit: Duration) -
     match tokio::time::timeout(limit, receiver).await {
         Ok(Ok(reply)) => reply,
         Ok(Err(_)) => Err(LinkError::Unknown("the connection was lost")),
-        Err(_) => Err(LinkError::Unknown("no reply in time")),
+        Err(_) => Err(LinkError::Unknown("timed out waiting for the response")),
     }
 }
 
@@ -360,7 +360,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_reply_nobody_waits_for_is_a_round_trip_too() {
+    async fn unawaited_reply_counts_as_a_round_trip() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("bound");
         let stream = TcpStream::connect(address).await.expect("connected");

@@ -61,7 +61,7 @@ async fn keep_in_touch_with(shared: Arc<Shared>, id: u64) -> u64 {
         shared.local.is_cut_off.store(shared.is_cut_off(), Ordering::Relaxed);
         match contact.note(Instant::now(), answers) {
             Some(Turn::Away) => report_away(&shared, id),
-            Some(Turn::Back) => tracing::info!(peer = %MemberId(id), "member answers again"),
+            Some(Turn::Back) => tracing::info!(peer = %MemberId(id), "member is reachable again"),
             None => {}
         }
         tokio::time::sleep(pause).await;
@@ -79,7 +79,7 @@ fn report_away(shared: &Shared, id: u64) {
         peer = %MemberId(id),
         name,
         peer_urls,
-        "member does not answer; it is asked again until it does"
+        "member is unreachable; retrying until it responds"
     );
 }
 
@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_that_is_away_is_told_of_once_and_once_when_it_is_back() {
+    fn unreachable_member_is_logged_once_and_again_when_it_returns() {
         let (now, second) = (Instant::now(), Duration::from_secs(1));
         let mut contact = Contact::new(now, 2 * second);
         assert_eq!(contact.note(now + second, false), None);

@@ -82,6 +82,6 @@ impl Dialer {
             complaints.clear();
         }
         complaints.insert(address.clone(), reason.to_owned());
-        tracing::warn!(%address, reason, "no TLS connection to a peer; it is tried again");
+        tracing::warn!(%address, reason, "cannot open a TLS connection to a peer; will retry");
     }
 }

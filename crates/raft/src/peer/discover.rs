@@ -92,7 +92,8 @@ pub struct DiscoveredMember {
 pub enum DiscoverError {
     /// There was no peer to query.
     #[error(
-        "--initial-cluster names no other member of the existing cluster; name the peer URLs of one that runs"
+        "--initial-cluster names no other member of the existing cluster; add the peer URLs of a running \
+         member"
     )]
     Nobody,
     /// Nobody answered.
@@ -159,7 +160,7 @@ impl Wire for Speaker {
             2 => Word::Expected,
             3 => Word::Recorded,
             4 => Word::Bootstrapped,
-            _ => return Err(DecodeError::Undefined("what a member says to a founder")),
+            _ => return Err(DecodeError::Undefined("the bootstrap status")),
         };
         Ok(Self { member, word })
     }
@@ -271,7 +272,7 @@ pub(crate) async fn discover(
     for (answer, at) in join_all(asked).await {
         match answer {
             Ok(found) if found.members.is_empty() => {
-                last = Some(io::Error::other("it does not know the members itself yet"));
+                last = Some(io::Error::other("the peer has no member list yet"));
             }
             Ok(found) => answers.push((at, found)),
             Err(error) => last = Some(error),
@@ -350,7 +351,7 @@ async fn converse(
         .await?
         .ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionReset))?;
     if answer.kind != Kind::Reply {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "not an answer"));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "unexpected frame instead of a response"));
     }
     Ok(answer.payload)
 }

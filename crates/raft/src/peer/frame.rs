@@ -97,7 +97,7 @@ impl Kind {
             .iter()
             .copied()
             .find(|kind| *kind as u8 == byte)
-            .ok_or_else(|| invalid(format!("frame kind {byte} is not defined")))
+            .ok_or_else(|| invalid(format!("unknown frame kind {byte}")))
     }
 }
 
@@ -176,7 +176,7 @@ pub(super) async fn read_at_most(
         payload: payload.freeze(),
     };
     if frame.header()[4..8] != header[4..8] {
-        return Err(invalid("a frame's checksum does not match".to_owned()));
+        return Err(invalid("frame checksum mismatch".to_owned()));
     }
     Ok(Some(frame))
 }
@@ -205,7 +205,7 @@ mod tests {
 
     /// Regression test: 256 unidentified connections could each make a member allocate 20 MiB.
     #[tokio::test]
-    async fn a_frame_above_the_limit_is_refused_by_its_header() {
+    async fn oversized_frame_is_rejected_by_its_header() {
         let buffer = encoded();
         assert!(read_at_most(&mut &buffer[..], 7).await.is_ok());
         let error = read_at_most(&mut &buffer[..HEADER_BYTES], 6).await.unwrap_err();
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_frame_survives_the_wire() {
+    async fn frame_round_trips() {
         let buffer = encoded();
         let frame = read(&mut &buffer[..]).await.expect("valid").expect("one frame");
         assert_eq!((frame.kind, frame.number), (Kind::Call, 7));
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn half_a_frame_and_a_damaged_one_are_errors() {
+    async fn truncated_and_corrupt_frames_are_errors() {
         let buffer = encoded();
         for length in 1..buffer.len() {
             assert!(read(&mut &buffer[..length]).await.is_err(), "cut at {length}");

@@ -176,7 +176,7 @@ impl Local {
             self.data_dir.retire(Standing::Removed)
         });
         if let Err(error) = noted {
-            tracing::warn!(%error, "the rollback is not noted on disk; the peers will tell again");
+            tracing::warn!(%error, "cannot record the disk rollback; the peers will report it again");
         }
         self.machine.waiters.give_up();
         self.hooks.fatal(crate::StopReason::RolledBack);
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_are_bounded_and_survive_the_wire_and_the_disk() {
+    fn marks_are_bounded_and_round_trip_on_wire_and_disk() {
         let water = HighWater::default();
         water.raise((0..1000).map(|member| mark(member, 7, member)));
         assert_eq!(water.marks().len(), MARKS_MAX);

@@ -1,8 +1,8 @@
-//! Reproduces openraft issue 2116, and tests the gate that protects a member from it.
+//! Reproduces openraft issue 2116, and tests the install lock that protects a member from it.
 //!
-//! A follower is installing a snapshot, slowly. Meanwhile it is sent entries, a new leader is
-//! elected and sends the same entries in two runs, and, because its log is purged fast, a second
-//! snapshot: what a starved cluster with a short log does all the time.
+//! A follower is slowly installing a snapshot. Meanwhile it receives entries. A new leader is elected, sends the same
+//! entries in two batches and, because its log is purged quickly, sends a second snapshot. A CPU-starved cluster with a
+//! short log does this all the time.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -128,8 +128,8 @@ impl Follower {
         snapshot_at(&self.directory.path().join(format!("leader-{}", last.index)), last)
     }
 
-    /// Sends what the leaders send while the first snapshot is being installed, and returns when
-    /// raft knows of all of it.
+    /// Sends both leaders' entries while the first snapshot is being installed, and returns when raft has received all
+    /// of them.
     async fn send_entries(&self) {
         let raft = self.raft.clone();
         tokio::spawn(async move {
@@ -209,12 +209,12 @@ async fn openraft_still_panics_when_a_second_snapshot_comes_during_an_installati
     follower.knows_of(log_id(2, SECOND)).await;
     drop(follower.go_on);
     let second = second.await.expect("not the task that panics");
-    // When this fails after an upgrade of openraft, the gate and docs/decisions/0006 can go.
+    // If this fails after an openraft upgrade, remove the install lock and docs/decisions/0006.
     assert_eq!(second.err(), Some(Fatal::Panicked));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn behind_the_gate_a_second_snapshot_waits_for_the_first() {
+async fn install_lock_makes_a_second_snapshot_wait_for_the_first() {
     let follower = Follower::start().await;
     let gate = Gate::default();
     let install = |vote, last| {
@@ -230,11 +230,11 @@ async fn behind_the_gate_a_second_snapshot_waits_for_the_first() {
     assert_eq!(second.await.expect("it ends").expect("raft runs"), new_leader());
     assert_eq!(follower.machine.applied(), Some(log_id(2, SECOND)));
     assert_eq!(follower.raft.metrics().borrow_watched().running_state, Ok(()));
-    follower.raft.shutdown().await.expect("in order");
+    follower.raft.shutdown().await.expect("a clean shutdown");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_snapshot_of_what_the_log_has_is_not_installed() {
+async fn snapshot_covered_by_the_log_is_not_installed() {
     // The leader lost its connection after it had sent the entries up to 30, and purged its log up
     // to 20. openraft would go back to 20 and not apply the rest before the next write.
     let follower = Follower::start().await;
@@ -251,5 +251,5 @@ async fn a_snapshot_of_what_the_log_has_is_not_installed() {
     };
     assert!(follower.raft.append_entries(next).await.expect("raft runs").is_success());
     follower.machine.wait_applied(30).await;
-    follower.raft.shutdown().await.expect("in order");
+    follower.raft.shutdown().await.expect("a clean shutdown");
 }

@@ -182,7 +182,7 @@ pub(super) fn take_append(bytes: &mut Bytes) -> Result<AppendEntriesRequest<Type
     let first = request.prev_log_id.map_or(0, |prev| prev.index + 1);
     let mut numbered = (first..).zip(request.entries.iter());
     let consecutive = numbered.all(|(index, entry): (u64, &Entry)| index == entry.log_id.index);
-    if consecutive { Ok(request) } else { Err(DecodeError::Undefined("the order of entries")) }
+    if consecutive { Ok(request) } else { Err(DecodeError::Undefined("the entry order")) }
 }
 
 pub(super) fn put_append_result(result: &StreamAppendResult<TypeConfig>) -> Bytes {
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_of_the_first_release_is_understood_and_understands() {
+    fn messages_are_compatible_with_the_first_release() {
         let incarnation = Incarnation([7; 16]);
         let hello = Hello { cluster: 1, from: 2, incarnation, to: 3, answers_echo: true };
         let sent = hello.to_bytes();
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_names_an_heir_where_there_is_one() {
+    fn rejection_names_the_recovered_cluster_if_there_is_one() {
         for heir in [None, Some(7)] {
             let refusal = Refusal { removed: true, text: "a".to_owned(), heir };
             assert_eq!(Refusal::parse(&mut refusal.to_bytes()), Ok(refusal));
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn an_append_with_a_hole_is_refused() {
+    fn append_with_a_gap_is_rejected() {
         let entry = |index| Entry { log_id: log_id(2, index), payload: EntryPayload::Blank };
         let append = |prev: Option<u64>, indexes: &[u64]| {
             let request = AppendEntriesRequest {
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn append_results_survive() {
+    fn append_results_round_trip() {
         let results: [StreamAppendResult<TypeConfig>; 4] = [
             Ok(None),
             Ok(Some(log_id(2, 3))),
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn votes_and_transfers_survive() {
+    fn votes_and_transfers_round_trip() {
         let mut vote = VoteRequest::new(Vote::new(3, 1), Some(log_id(2, 9)));
         vote.leadership_transfer = true;
         assert_eq!(take_vote_request(&mut put_vote_request(&vote)), Ok(vote));

@@ -56,7 +56,7 @@ pub(crate) async fn note_peers(shared: Arc<Shared>) {
 
 pub(super) fn read(local: &Local, note: Note) -> String {
     blocking(|| local.data_dir.note(note)).unwrap_or_else(|error| {
-        tracing::warn!(?note, %error, "a note on the peers is unreadable; it is learnt again");
+        tracing::warn!(?note, %error, "cannot read cached peer state; it will be learned again from the peers");
         String::new()
     })
 }
@@ -72,7 +72,7 @@ async fn keep(
         changed.notified().await;
         if let Err(error) = blocking(|| local.data_dir.write_note(note, &lines())) {
             // A disk that is full or fails is reported by the log and the database.
-            tracing::debug!(%error, "a note on the peers is written later");
+            tracing::debug!(%error, "cannot save cached peer state; will retry");
             changed.notify_one();
         }
         tokio::time::sleep(pause).await;

@@ -117,7 +117,7 @@ impl Opener {
                 self.local.refused_by(self.target, &refusal);
                 Err(io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text))
             }
-            _ => Err(io::Error::new(io::ErrorKind::InvalidData, "not a hand-shake answer")),
+            _ => Err(io::Error::new(io::ErrorKind::InvalidData, "unexpected frame instead of a handshake response")),
         }
     }
 }

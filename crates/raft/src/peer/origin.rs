@@ -54,8 +54,8 @@ pub(super) async fn check(
         return Ok(());
     }
     Err(format!(
-        "its certificate is for {}, and it connects from {from}; issue one that names this address, \
-         or start with --peer-skip-client-san-verification",
+        "the peer certificate's SANs are {}, but the peer connects from {from}; issue a certificate with \
+         this address as a SAN, or start with --peer-skip-client-san-verification",
         listed(certificate)
     ))
 }
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_certificate_is_good_from_where_it_says() {
+    async fn certificate_is_accepted_from_an_address_in_its_sans() {
         assert_eq!(comes_from(&[], &[]).await, Ok(()));
         assert_eq!(comes_from(&["10.0.0.1", "127.0.0.1"], &[]).await, Ok(()));
         assert_eq!(comes_from(&["::ffff:127.0.0.1"], &[]).await, Ok(()));
@@ -155,9 +155,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_certificate_is_no_good_from_elsewhere() {
+    async fn certificate_is_rejected_from_other_addresses() {
         let error = comes_from(&["10.0.0.1"], &["nowhere.invalid"]).await.expect_err("elsewhere");
-        assert!(error.starts_with("its certificate is for 10.0.0.1, nowhere.invalid, and"));
+        assert!(error.starts_with("the peer certificate's SANs are 10.0.0.1, nowhere.invalid, but"));
         assert!(comes_from(&["10.0.0.1"], &[]).await.is_err());
         assert!(comes_from(&[], &["*.nowhere.invalid"]).await.is_err());
     }
@@ -165,7 +165,7 @@ mod tests {
     /// Regression test: lookups ran sequentially, so one name with dead DNS servers used up the handshake timeout
     /// and a member with a valid certificate could not connect.
     #[tokio::test(start_paused = true)]
-    async fn a_name_that_is_not_answered_holds_up_no_other() {
+    async fn hanging_lookup_does_not_block_other_names() {
         let begin = tokio::time::Instant::now();
         let slow = LOOK_UPS_LIMIT / 2;
         let answer = |number: usize| async move {
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wildcard_stands_for_one_label() {
+    fn wildcard_matches_one_label() {
         assert!(is_below("a.example.com", "example.com"));
         assert!(is_below("a.Example.com.", "example.com"));
         assert!(!is_below("a.b.example.com", "example.com"));

@@ -171,7 +171,7 @@ mod tests {
     /// Regression test: connections in both directions may die at once. The call-back was requested only on the
     /// dead one, and repeated after more than two seconds.
     #[tokio::test(start_paused = true)]
-    async fn a_peer_that_comes_by_another_way_is_asked_there_too() {
+    async fn call_back_is_also_requested_over_a_peers_new_connection() {
         let path = Path::default();
         let ((lost, mut lost_asked), (way, mut asked)) = (mpsc::channel(1), mpsc::channel(1));
         path.is_heard_over(&lost);

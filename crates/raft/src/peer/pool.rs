@@ -29,8 +29,8 @@ use crate::url::PeerAddress;
 /// The error message for a member whose incarnation differs from the one that the cluster has recorded.
 fn other_incarnation(member: u64, pinned: Incarnation) -> String {
     format!(
-        "member {member:x} has another data directory (incarnation {pinned}): this one is a copy or \
-         was begun anew, and must not run as that member; remove the member and join again"
+        "member {member:x} has another data directory (incarnation {pinned}): this directory is a copy or \
+         was recreated, and must not run as that member; remove the member and join again"
     )
 }
 
@@ -263,14 +263,14 @@ impl Local {
         if hello.cluster != self.cluster {
             let (theirs, ours) = (hello.cluster, self.cluster);
             if self.machine.membership.read().lineage.goes_on_for(theirs) {
-                let text = format!("cluster {theirs:x} was recovered and is cluster {ours:x} now");
+                let text = format!("cluster {theirs:x} was recovered and is now cluster {ours:x}");
                 return Err(Refusal { removed: true, text, heir: Some(ours) });
             }
-            return refuse(false, format!("cluster {theirs:x} is not our cluster {ours:x}"));
+            return refuse(false, format!("cluster ID mismatch: cluster {theirs:x} is not our cluster {ours:x}"));
         }
         if hello.to != self.member {
             let (wanted, ours) = (hello.to, self.member);
-            return refuse(false, format!("member {wanted:x} is not here, this is {ours:x}"));
+            return refuse(false, format!("member ID mismatch: the request is for member {wanted:x}, but this is member {ours:x}"));
         }
         if self.machine.is_removed(hello.from) {
             return refuse(true, format!("member {:x} was removed from the cluster", hello.from));
@@ -313,7 +313,7 @@ impl Local {
     pub(crate) fn learn_of_removal(&self) -> bool {
         let is_surprise = !self.leaving.load(Ordering::Acquire);
         if is_surprise && let Err(error) = blocking(|| self.data_dir.retire(Standing::Removed)) {
-            tracing::warn!(%error, "that this member was removed is not on its disk");
+            tracing::warn!(%error, "cannot record this member's removal in its data directory");
         }
         self.removal_learnt.send_replace(true);
         is_surprise
@@ -332,7 +332,7 @@ impl Local {
             let recorded =
                 directory.leave_to(&heir).and_then(|()| directory.retire(Standing::Removed));
             if let Err(error) = recorded {
-                tracing::warn!(%error, "cannot record the recovery; the next start asks again");
+                tracing::warn!(%error, "cannot record that the cluster was recovered; the next start will query the peers again");
             }
         };
         blocking(|| self.superseded.call_once(record));
@@ -349,7 +349,7 @@ impl Local {
         } else if refusal.removed {
             self.hear_farewell();
         } else if self.complained.lock().insert(target) {
-            tracing::warn!(peer = %MemberId(target), reason = refusal.text, "peer refuses this member");
+            tracing::warn!(peer = %MemberId(target), reason = refusal.text, "peer rejected this member");
         }
     }
 }

@@ -114,7 +114,7 @@ impl Presence {
         }
         answer.advance(TAG.len());
         let presence = serde_json::from_str(&String::parse(answer)?);
-        presence.map(Some).map_err(|_| DecodeError::Undefined("what a peer holds"))
+        presence.map(Some).map_err(|_| DecodeError::Undefined("a peer's disk state"))
     }
 }
 

@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_not_taken_comes_back_once_and_nothing_more_is_taken() {
+    fn unaccepted_proposals_are_returned_once_and_later_ones_rejected() {
         let (written, tallies) = (Written::default(), Tallies::default());
         let tally = tallies.begin(7);
         assert!((10..15).all(|sequence| written.note(sequence)));
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn proposals_that_were_forgotten_count_as_taken_or_lost_without_a_word() {
+    fn forgotten_proposals_are_never_reported_as_unaccepted() {
         let written = Written::default();
         let all = PROPOSALS_IN_FLIGHT_MAX as u64 + 3;
         assert!((0..all).all(|sequence| written.note(sequence)));

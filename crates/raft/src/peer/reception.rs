@@ -114,7 +114,7 @@ impl Reception {
                 },
                 Some(ended) = conversations.next() => {
                     if let Err(error) = ended {
-                        tracing::debug!(%error, "a question of a peer ended");
+                        tracing::debug!(%error, "discovery request failed");
                     }
                 }
                 _ = shown.changed() => {}
@@ -151,7 +151,7 @@ impl Reception {
         }
         if asked.kind != Kind::Discover {
             // A raft peer, which this process cannot serve yet. The peer will retry.
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "no question who is here"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "not a discovery request"));
         }
         if let Ok(visitor) = Founder::parse(&mut asked.payload.clone()) {
             self.hear(&visitor);
@@ -168,7 +168,7 @@ impl Reception {
         let answer = match (presence.filter(|_| asked.payload.ends_with(TAG)), founder) {
             (Some((cluster, presence)), _) => presence.before(&found(cluster)),
             (None, Some(founder)) => found(founder.cluster).to_bytes(),
-            (None, None) => return Err(io::Error::other("it founds no cluster")),
+            (None, None) => return Err(io::Error::other("this member is not bootstrapping a cluster")),
         };
         frame::write(&mut stream, &Frame::new(Kind::Reply, asked.number, answer)).await
     }

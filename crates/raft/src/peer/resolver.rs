@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_last_answer_stands_while_dns_fails_or_hangs_and_after_a_restart() {
+    async fn cached_address_is_used_during_dns_failure_and_after_restart() {
         let resolver = Arc::<Resolver>::default();
         assert_eq!(resolver.resolve_by("a:2380", ready(None)).await, None);
         assert_eq!(resolver.resolve_by("a:2380", ready(at(1))).await, at(1));

@@ -124,7 +124,7 @@ impl Entrance {
     fn complain(&self, from: IpAddr, reason: &str) {
         let mut complained = self.complained.lock();
         if complained.len() < COMPLAINTS_MAX && complained.insert(from) {
-            tracing::warn!(%from, reason, "refused a peer");
+            tracing::warn!(%from, reason, "rejected a peer connection");
         }
     }
 }
@@ -216,7 +216,7 @@ async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<Opening> {
         Kind::Discover | Kind::Claim | Kind::Announce => {
             Ok(Opening::Question(Frame { payload, ..frame }))
         }
-        _ => Err(io::Error::new(io::ErrorKind::InvalidData, "the first frame is no hand-shake")),
+        _ => Err(io::Error::new(io::ErrorKind::InvalidData, "the first frame is not a handshake")),
     }
 }
 
@@ -255,9 +255,9 @@ async fn pass_on(shared: &Shared, claim: &Claim) -> ClaimAnswer {
     let answer = shared.call_leader(Method::Claim as u8, claim.to_bytes()).await;
     match answer.map(|mut answer| ClaimAnswer::parse(&mut answer)) {
         Ok(Ok(answer)) => answer,
-        Ok(Err(error)) => ClaimAnswer::Refuse { reason: format!("the leader's answer: {error}") },
+        Ok(Err(error)) => ClaimAnswer::Refuse { reason: format!("invalid response from the leader: {error}") },
         Err(error) => ClaimAnswer::Wait {
-            reason: format!("the cluster has no leader that answers: {error}"),
+            reason: format!("the cluster has no reachable leader: {error}"),
             after_ms: NO_LEADER_PAUSE_MS,
         },
     }
@@ -363,7 +363,7 @@ impl Session {
                     continue;
                 }
                 // The peer learns the reason in its next handshake.
-                return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "it was removed"));
+                return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "the peer was removed from the cluster"));
             }
             if self.shared.local.is_rolled_back()
                 || self.shared.local.forks.is_forked_from(self.from)
@@ -386,7 +386,7 @@ impl Session {
             }
             Kind::Propose | Kind::ProposeInTerm => {
                 if !self.tally.take() {
-                    let reason = "its proposals are made on another connection";
+                    let reason = "the peer's proposals have moved to another connection";
                     return Err(io::Error::new(io::ErrorKind::ConnectionAborted, reason));
                 }
                 let (mut command, replies) = (frame.payload, self.replies.clone());
@@ -432,7 +432,7 @@ impl Session {
         self.shared.local.hears();
         let append = Append { number, payload, has_entries: !request.entries.is_empty() };
         let taken = self.appends().send((append, request)).await;
-        taken.map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "raft takes no appends"))
+        taken.map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "raft no longer accepts appends"))
     }
 
     fn appends(&mut self) -> &mpsc::Sender<(Append, AppendEntriesRequest<TypeConfig>)> {
@@ -498,7 +498,7 @@ impl Session {
 }
 
 fn no_snapshot() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "a piece of a snapshot that was not begun")
+    io::Error::new(io::ErrorKind::InvalidData, "received a snapshot chunk before the start of a snapshot")
 }
 
 /// Handles any request except appends, snapshots and proposals. An undecodable request gets no response, because
@@ -510,7 +510,7 @@ async fn answer(shared: &Shared, from: u64, frame: Frame) -> Result<Frame, Decod
             if shared.is_bound_again()
                 && !wire::take_vote_request(&mut payload.clone())?.leadership_transfer =>
         {
-            Err(Error::Unavailable("this voter hears of its leader".to_owned()))
+            Err(Error::Unavailable("this voter is still in contact with its leader".to_owned()))
         }
         Kind::Vote | Kind::PreVote
             if shared.lacks_committed_entries(&wire::take_vote_request(&mut payload.clone())?) =>
@@ -540,7 +540,7 @@ async fn answer(shared: &Shared, from: u64, frame: Frame) -> Result<Frame, Decod
             match shared.raft.handle_transfer_leader(request).await {
                 Ok(Ok(())) => Ok(Bytes::new()),
                 Ok(Err(refused)) => {
-                    tracing::info!(%refused, "leadership transfer to this member refused");
+                    tracing::info!(%refused, "rejected a leadership transfer to this member");
                     Ok(Bytes::new())
                 }
                 Err(error) => Err(stopped(error)),
@@ -563,6 +563,6 @@ async fn answer(shared: &Shared, from: u64, frame: Frame) -> Result<Frame, Decod
 }
 
 fn stopped(error: impl std::fmt::Display) -> Error {
-    tracing::debug!(%error, "raft does not answer");
+    tracing::debug!(%error, "raft does not respond");
     Error::Stopped
 }

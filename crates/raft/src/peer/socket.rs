@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_by_a_file_is_one_like_any_other_without_an_address() {
+    async fn unix_socket_connection_works_and_has_no_address() {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path().join("peer.sock");
         let socket = PeerSocket::Unix(UnixListener::bind(&path).expect("bound"), Box::new(()));

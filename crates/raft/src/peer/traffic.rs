@@ -142,7 +142,7 @@ impl Traffic {
 impl Traffic {
     /// Counters that appear to have been created `age` ago.
     pub(super) fn aged(age: Duration) -> Self {
-        let born = Instant::now().checked_sub(age).expect("the machine runs for longer");
+        let born = Instant::now().checked_sub(age).expect("the host's uptime is long enough");
         Self { born, ..Self::default() }
     }
 

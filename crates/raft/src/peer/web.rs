@@ -36,7 +36,7 @@ pub(super) async fn answer(stream: &mut Stream, first: &[u8], facts: &Facts) -> 
     while !request.windows(4).any(|end| end == b"\r\n\r\n") {
         let count = stream.read(&mut chunk).await?;
         if count == 0 || request.len() + count > REQUEST_BYTES_MAX {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "not a request for a page"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "not a valid HTTP request"));
         }
         request.extend_from_slice(&chunk[..count]);
     }
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_no_other_page() {
+    fn other_paths_return_404() {
         let facts = Facts { cluster: 1, version: None, members: Vec::new() };
         for path in ["/", "/members/", "/versions", "/raft", ""] {
             let request = format!("GET {path} HTTP/1.1\r\n\r\n");

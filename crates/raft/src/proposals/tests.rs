@@ -12,7 +12,7 @@ const ATTEMPTS_MAX: usize = 3;
 
 /// Regression test: such writes waited until their clients timed out.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn writes_on_their_way_to_a_leader_that_dies_are_made_once_by_the_next() {
+async fn writes_in_flight_to_a_dying_leader_are_applied_once_by_the_next() {
     for _ in 0..ATTEMPTS_MAX {
         let (_, mut members) = cluster(3, 100_000, 100_000).await;
         introduce(&members).await;
@@ -26,7 +26,7 @@ async fn writes_on_their_way_to_a_leader_that_dies_are_made_once_by_the_next() {
         }
         assert!((acknowledged..=WRITES).contains(&written()), "{acknowledged}, {}", written());
     }
-    panic!("some are lost each time");
+    panic!("writes were lost in every attempt");
 }
 
 async fn write_while_it_dies(asked: &Member, leading: &Member) -> i64 {

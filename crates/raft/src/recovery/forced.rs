@@ -29,12 +29,12 @@ pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
         }
         Situation::HasMajority { .. } => {
             let running: Vec<_> = others.iter().filter(|it| runs(it)).map(name).collect();
-            format!("{} runs, and is a majority with or without this member", running.join(", "))
+            format!("the running members ({}) form a quorum, alone or together with this member", running.join(", "))
         }
-        Situation::Removed => "the others went on without this member".to_owned(),
-        Situation::WentOn(cluster) => format!("the cluster was recovered, as {cluster:x}"),
+        Situation::Removed => "the other members have removed this member".to_owned(),
+        Situation::WentOn(cluster) => format!("the cluster was already recovered as cluster {cluster:x}"),
     };
-    Err(StartError::NotLost(format!("{reason}; take the flag away and start this member again")))
+    Err(StartError::NotLost(format!("{reason}; remove the flag and restart this member")))
 }
 
 fn runs(other: &Other) -> bool {
@@ -70,7 +70,7 @@ pub(crate) fn become_only_member(
     let others = newest.stored.nodes().filter(|(id, _)| **id != own).count();
     tracing::warn!(
         others,
-        "starts as the only member, as --force-new-cluster says; take that away now"
+        "starting as the only member because of --force-new-cluster; remove that flag before the next start"
     );
 
     let voted = state.vote.clone().and_then(|mut vote| Vote::parse(&mut vote).ok());

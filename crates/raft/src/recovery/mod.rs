@@ -55,20 +55,20 @@ pub enum RecoverError {
     #[error("the stored raft state cannot be read: {0}")]
     Stored(#[from] io::Error),
     /// The directory contains no member.
-    #[error("no member has its data in {}; name the directory of one that survived with --data-dir", path.display())]
+    #[error("{} holds no member data; pass the data directory of a surviving member with --data-dir", path.display())]
     Nobody {
         /// The directory.
         path: PathBuf,
     },
     /// The member never received its cluster's membership.
-    #[error("the member of {} has no data of its cluster yet; recover another one", path.display())]
+    #[error("the member in {} has not received its cluster's data yet; recover another member", path.display())]
     Empty {
         /// The directory.
         path: PathBuf,
     },
     /// The member had been removed before.
     #[error(
-        "the member of {} was removed from its cluster, or left it, and the others went on without it; recover one of those", path.display()
+        "the member in {} was removed from its cluster or left it; recover one of the remaining members", path.display()
     )]
     Removed {
         /// The directory.
@@ -76,7 +76,8 @@ pub enum RecoverError {
     },
     /// Another member has already recovered the cluster.
     #[error(
-        "another member has recovered this cluster, which is cluster {cluster:x} now; start this member as before, and it joins that one"
+        "another member has recovered this cluster as cluster {cluster:x}; start this member as \
+         before, and it will join the recovered cluster"
     )]
     HasHeir {
         /// The ID of the recovered cluster.
@@ -84,7 +85,7 @@ pub enum RecoverError {
     },
     /// There is not enough disk space for a copy of the database.
     #[error(
-        "{} has too little room: the old data are kept, and {} MiB more are needed for the new ones", path.display(), missing_bytes.div_ceil(1 << 20)
+        "not enough disk space in {}: recovery keeps the old data and needs {} MiB more for the new copy", path.display(), missing_bytes.div_ceil(1 << 20)
     )]
     NoRoom {
         /// The directory.

@@ -79,7 +79,7 @@ impl Survivor {
 }
 
 async fn ask(dialer: &Dialer, member: &MemberInfo, cluster: u64, own: u64) -> Testimony {
-    let mut silence = "has no address that can be reached".to_owned();
+    let mut silence = "has no usable peer URL".to_owned();
     for address in member.peer_urls.iter().filter_map(|url| PeerAddress::parse(url)) {
         match discover_at(dialer, &address).await {
             Ok(found) => match weigh(&found, member.id.0, cluster, own) {
@@ -103,11 +103,11 @@ fn weigh(found: &Discovered, asked: u64, cluster: u64, own: u64) -> Testimony {
         return Testimony::HasRemovedThis;
     }
     if found.members.is_empty() {
-        return Testimony::Silent("runs without any data".to_owned());
+        return Testimony::Silent("is running without data".to_owned());
     }
     match found.speaker.map(|speaker| speaker.member) {
         Some(other) if other != asked => {
-            Testimony::Silent(format!("is not there: member {other:x} answers in its place"))
+            Testimony::Silent(format!("is not at that address: member {other:x} answers there"))
         }
         _ => Testimony::Runs,
     }
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_is_lost_when_nobody_that_is_there_can_decide_anything() {
+    fn cluster_is_lost_when_the_responding_members_have_no_quorum() {
         let majority = |with_this| Situation::HasMajority { with_this };
         assert_eq!(judged(&[&[1]], ""), Situation::Alone);
         assert_eq!(judged(&[&[1, 2, 3]], "ss"), Situation::Lost);
@@ -181,14 +181,14 @@ mod tests {
         assert_eq!(judged(&[&[1, 2, 3]], "rr"), majority(false));
         assert_eq!(judged(&[&[1, 2, 3, 4, 5]], "rsss"), Situation::Lost);
         assert_eq!(judged(&[&[2, 3]], "rs"), Situation::Lost, "the survivor has no vote");
-        assert_eq!(judged(&[&[1]], "s"), majority(true), "a learner is away");
+        assert_eq!(judged(&[&[1]], "s"), majority(true), "a learner is down");
         assert_eq!(judged(&[&[1, 2, 3], &[1, 4, 5]], "rrss"), Situation::Lost);
         assert_eq!(judged(&[&[1, 2, 3]], "rw"), Situation::WentOn(9));
         assert_eq!(judged(&[&[1, 2, 3]], "sx"), Situation::Removed);
     }
 
     #[test]
-    fn who_answers_in_the_place_of_a_member_or_without_data_does_not_count() {
+    fn response_from_another_member_or_without_data_does_not_count() {
         let member =
             crate::peer::DiscoveredMember { id: 2, peer_urls: Vec::new(), is_pinned: true };
         let found = Discovered {

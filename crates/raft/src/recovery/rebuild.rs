@@ -142,7 +142,7 @@ impl Survivor {
             };
             // The very first entry may have any index.
             if self.database.position.is_some() && first.position.index != next {
-                let gap = format!("entry {next} is in neither log nor database");
+                let gap = format!("entry {next} is in neither the raft log nor the database");
                 return Err(io::Error::other(gap).into());
             }
             next = last.position.index + 1;

@@ -118,7 +118,7 @@ fn not_running(response: &Response, cluster: u64) -> MemberCondition {
         Some(Holding::Starting) => MemberCondition::Starting,
         Some(Holding::RolledBack { last }) => MemberCondition::RolledBack(position(*last)),
         Some(Holding::Corrupt) => MemberCondition::NoData("its data is corrupt"),
-        Some(Holding::Retired) => MemberCondition::NoData("its data is that of a removed member"),
+        Some(Holding::Retired) => MemberCondition::NoData("its data belongs to a removed member"),
         _ if found.members.is_empty() => MemberCondition::NoData("its data directory is empty"),
         // The first release does not identify itself.
         _ if found.speaker.is_none() => MemberCondition::Running(None),

@@ -112,7 +112,7 @@ impl Survivor {
     /// The member's last entry, in its log or only in the database.
     pub(super) fn last(&self) -> LogPosition {
         let last = self.log.state().last.max(self.database.position);
-        last.expect("there is a membership, which came by an entry")
+        last.expect("the membership came from a log entry")
     }
 
     /// Summarizes the survivor's data.

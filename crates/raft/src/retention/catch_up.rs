@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_that_was_given_up_gets_another_chance_with_its_next_snapshot() {
+    fn abandoned_follower_gets_another_chance_with_its_next_snapshot() {
         let (mut all, now) = (CatchUps::default(), Instant::now());
         all.slowest(&[receiving(7, 0)], now);
         all.give_up(MemberId(2));

@@ -29,7 +29,7 @@ impl Hooks for SlowInstallation {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_gives_up_what_all_have_and_keeps_what_one_lacks() {
+async fn leader_purges_replicated_entries_and_keeps_those_a_follower_lacks() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     introduce(&members).await;
     members.iter().for_each(|member| member.node.stand_for_election(false));

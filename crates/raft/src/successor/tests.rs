@@ -27,14 +27,14 @@ fn of(known: &[(u64, Option<u64>, u64)], draws: &[u32]) -> Option<u64> {
 }
 
 #[test]
-fn of_the_living_one_with_the_longest_log_is_chosen_by_chance() {
+fn successor_is_random_among_live_members_with_the_longest_log() {
     assert_eq!(of(&[(1, Some(90), 7), (2, Some(10), 8)], &[]), Some(2));
     assert_eq!(of(&[(1, Some(90), 8), (2, Some(10), 8)], &[5, 4]), Some(1));
     assert_eq!(of(&[(1, Some(90), 8), (2, Some(10), 8)], &[4, 5]), Some(2));
 }
 
 #[test]
-fn the_silent_are_not_chosen_however_long_their_log_is() {
+fn unreachable_member_is_not_chosen_however_long_its_log() {
     assert_eq!(of(&[(1, Some(2_000), 9), (2, Some(10), 1)], &[]), Some(2));
     assert_eq!(of(&[(1, None, 9), (2, Some(10), 1)], &[]), Some(2));
     assert_eq!(of(&[(1, None, 9), (2, Some(2_000), 9)], &[]), None);
@@ -42,7 +42,7 @@ fn the_silent_are_not_chosen_however_long_their_log_is() {
 }
 
 #[test]
-fn who_was_heard_of_before_this_member_led_comes_last() {
+fn member_last_heard_before_this_leadership_comes_last() {
     assert_eq!(of(&[(1, Some(900), 9), (2, Some(400), 1)], &[]), Some(2));
     // A leader that transfers leadership right after its election last heard from the voters when they voted.
     assert_eq!(of(&[(1, Some(900), 9), (2, Some(800), 1)], &[]), Some(1));
@@ -77,7 +77,7 @@ async fn leadership_is_not_given_to_a_member_that_is_gone_or_corrupt() {
             return;
         }
     }
-    panic!("leadership was given to nobody in any of {ATTEMPTS_MAX} attempts");
+    panic!("no leadership transfer happened in {ATTEMPTS_MAX} attempts");
 }
 
 /// Returns false if an unplanned election, as on a busy machine, made the attempt inconclusive.
@@ -99,17 +99,17 @@ async fn is_given_to_the_living() -> bool {
     .await;
 
     alarm(&leading, AlarmAction::Activate, other).await;
-    until("nobody but the sound one", || draws(&leading, &[]) == [Some(one)] || !leads()).await;
+    until("only the healthy member to be chosen", || draws(&leading, &[]) == [Some(one)] || !leads()).await;
     alarm(&leading, AlarmAction::Deactivate, other).await;
 
     members.pop().expect("the other").node.shutdown().await;
-    until("nobody, rather than one that is gone", || draws(&leading, &[one]) == [None] || !leads())
+    until("no successor instead of the dead member", || draws(&leading, &[one]) == [None] || !leads())
         .await;
-    until("nobody but the living one", || draws(&leading, &[]) == [Some(one)] || !leads()).await;
+    until("only the live member to be chosen", || draws(&leading, &[]) == [Some(one)] || !leads()).await;
 
     let is_given = leads() && leading.node.resign(&[]).await.is_ok();
     if is_given {
-        until("the living one to lead", || members[0].node.status().is_leader).await;
+        until("the live member to lead", || members[0].node.status().is_leader).await;
     }
     for member in members.into_iter().chain([leading]) {
         member.node.shutdown().await;

@@ -43,7 +43,7 @@ impl Hooks for Slow {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
-async fn a_member_that_cannot_keep_up_with_what_is_decided_turns_commands_away() {
+async fn member_rejects_commands_while_apply_lags_behind_commit() {
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let directory = tempfile::tempdir().expect("a temporary directory");
     let founders = vec![("m0".to_owned(), vec![url.clone()])];

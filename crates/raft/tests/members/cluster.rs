@@ -73,7 +73,7 @@ async fn a_member_added_late_gets_a_snapshot_and_its_vote() {
     }
     let first = members[0].node.clone();
     publish(&first, "m0").await;
-    until("giving up the log", || first.log().state().0.is_some()).await;
+    until("the log purge", || first.log().state().0.is_some()).await;
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let added = first.member_add(vec![url.clone()], false).await.expect("a new member");
     assert!(!added.is_learner);
@@ -146,19 +146,19 @@ async fn a_wiped_disk_does_not_count_as_the_member_that_had_it() {
     let empty = start(&plan, listen_at(&url).await, url).await;
     // Leadership was transferred to the other member. The empty disk must not count as the second vote of three.
     let request = PutRequest { key: "after".into(), ..PutRequest::default() };
-    assert!(other.node.propose_op(Op::Put(request)).await.is_err(), "no majority is left");
+    assert!(other.node.propose_op(Op::Put(request)).await.is_err(), "no quorum is left");
     assert_eq!(empty.node.status().leader, None);
     other.node.shutdown().await;
     empty.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lone_member_still_writes_after_its_clock_stood_still() {
+async fn single_member_still_writes_after_its_leader_lease_expires() {
     let (_, members) = cluster(1, 100_000, 100_000).await;
     put(&members[0].node, "before", "v").await;
     let written = Instant::now();
     // Wait longer than the lease of a leader that gets no responses.
-    until("the lease's end", || written.elapsed() > Duration::from_secs(4)).await;
+    until("the leader lease to expire", || written.elapsed() > Duration::from_secs(4)).await;
     let request = PutRequest { key: "after".into(), ..PutRequest::default() };
     let quick =
         tokio::time::timeout(Duration::from_secs(2), members[0].node.propose_op(Op::Put(request)));
@@ -168,7 +168,7 @@ async fn a_lone_member_still_writes_after_its_clock_stood_still() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_hears_from_no_majority_names_no_leader() {
+async fn member_without_quorum_contact_reports_no_leader() {
     let (_, mut members) = cluster(3, 100_000, 100_000).await;
     put(&members[0].node, "k", "v").await;
     let survivor = members.remove(0);

@@ -88,7 +88,7 @@ async fn all_members_write_while_the_leaders_port_is_closed() {
 /// Regression test: a proposal in flight to the closed port waited until its client timed out, and was never
 /// retried.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_on_its_way_to_a_closed_port_is_written_once() {
+async fn write_in_flight_to_a_closed_port_is_applied_once() {
     let (members, relays) = relayed().await;
     let leading = leader(&members).await;
     let follower = &members[(leading + 1) % members.len()].node;
@@ -112,7 +112,7 @@ async fn what_is_on_its_way_to_a_closed_port_is_written_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_whose_port_is_closed_has_what_is_written() {
+async fn follower_with_a_closed_port_still_receives_writes() {
     let (members, relays) = relayed().await;
     let leading = leader(&members).await;
     let following = (leading + 1) % members.len();
@@ -125,7 +125,7 @@ async fn a_follower_whose_port_is_closed_has_what_is_written() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_writes_on_when_packets_come_through_again() {
+async fn writes_resume_after_the_partition_heals() {
     let (members, relays) = relayed().await;
     // Partition all members from each other.
     cut_all(&relays, true);
@@ -134,6 +134,6 @@ async fn a_member_writes_on_when_packets_come_through_again() {
     cut_all(&relays, false);
     for member in &members {
         let written = tokio::time::timeout(Duration::from_secs(60), put(&member.node, "k", "w"));
-        written.await.expect("it goes on");
+        written.await.expect("writes resume");
     }
 }

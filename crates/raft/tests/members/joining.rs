@@ -33,7 +33,7 @@ async fn stop_all(members: &[Member]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_that_join_at_once_both_become_voters() {
+async fn two_members_joining_at_once_both_become_voters() {
     let first = found("m0").await;
     put(&first.node, "k", "v").await;
     let seeds = [first.url.clone()];
@@ -50,7 +50,7 @@ async fn two_that_join_at_once_both_become_voters() {
 /// Regression test: after a joining member rejected an append, the appends behind it and the leader's next one got
 /// no response. Each step of the leader's search for a common entry then cost a 5 s timeout.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_joiner_under_load_is_promoted_at_once() {
+async fn joining_member_is_promoted_promptly_under_load() {
     let first = found("m0").await;
     for number in 0..200 {
         put(&first.node, "k", &number.to_string()).await;
@@ -75,10 +75,10 @@ async fn a_joiner_under_load_is_promoted_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_joiner_waits_for_seeds_that_do_not_answer_and_joins_through_a_follower() {
+async fn joining_member_waits_for_seeds_and_joins_through_a_follower() {
     let members = grown(2).await;
     let follower = 1 - leader(&members).await;
-    // Nobody listens at the first seed any more.
+    // Nothing listens at the first seed.
     let (listener, dead) = listeners(1).await.pop().expect("one socket");
     drop(listener);
     let third = join_new("m2", &[dead, members[follower].url.clone()]).await;
@@ -89,19 +89,19 @@ async fn a_joiner_waits_for_seeds_that_do_not_answer_and_joins_through_a_followe
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_claim_that_is_repeated_after_a_crash_gets_the_same_membership() {
+async fn join_request_repeated_after_a_crash_gets_the_same_membership() {
     let first = found("m0").await;
     let seeds = [first.url.clone()];
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let directory = tempfile::tempdir().expect("a temporary directory");
     let config = joining(directory.path(), listener, &url, "m1", &seeds);
     let (progress, seen) = watch::channel(JoinProgress::Inspecting);
-    join(&config, &progress).await.expect("a claim that is granted");
+    join(&config, &progress).await.expect("the join request is accepted");
     let JoinProgress::Granted { member, .. } = seen.borrow().clone() else { panic!("granted") };
     // Simulate a crash between the response and writing the identity: the join request is sent again.
     let identity = directory.path().join("member/identity");
     std::fs::remove_file(identity).expect("it was written");
-    join(&config, &progress).await.expect("the same claim");
+    join(&config, &progress).await.expect("the repeated join request");
     assert_eq!(*seen.borrow(), JoinProgress::Granted { cluster: first.node.cluster_id(), member });
     let second = join_and_start(config, "m1", directory, url).await;
     assert_eq!(second.node.member_id(), member);
@@ -111,20 +111,20 @@ async fn a_claim_that_is_repeated_after_a_crash_gets_the_same_membership() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_that_is_taken_out_before_it_first_ran_finds_out_and_claims_again() {
+async fn member_removed_before_its_first_start_joins_again() {
     let first = found("m0").await;
     let seeds = [first.url.clone()];
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let directory = tempfile::tempdir().expect("a temporary directory");
     let config = joining(directory.path(), listener, &url, "m1", &seeds);
     let (progress, seen) = watch::channel(JoinProgress::Inspecting);
-    join(&config, &progress).await.expect("a claim that is granted");
+    join(&config, &progress).await.expect("the join request is accepted");
     let JoinProgress::Granted { member, .. } = seen.borrow().clone() else { panic!("granted") };
     first.node.remove_member(member, RemovalReason::Operator).await.expect("only a learner");
     settled(&first.node, 1).await;
     let hooks = Arc::<Recorder>::default();
     let node = Node::start(config, hooks.clone()).await.expect("an identity");
-    until("the news", || hooks.fatal().is_some()).await;
+    until("the member to learn of its removal", || hooks.fatal().is_some()).await;
     node.shutdown().await;
     drop(node);
     let config = joining(directory.path(), listen_at(&url).await, &url, "m1", &seeds);
@@ -150,7 +150,7 @@ async fn three_become_one_when_two_leave_at_once() {
         assert!(["m0", "m1", "m2"].contains(&tombstone.name.as_str()), "{tombstone:?}");
     }
     for member in &members {
-        assert_eq!(member.hooks.fatal(), None, "leaving is no accident");
+        assert_eq!(member.hooks.fatal(), None, "leaving is not a fatal error");
         let identity = std::fs::read_to_string(member.directory.path().join("member/identity"));
         assert!(identity.expect("an identity").contains("state left"));
     }
@@ -161,7 +161,7 @@ async fn three_become_one_when_two_leave_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_that_left_joins_again_when_it_is_started_again_and_keeps_what_it_had() {
+async fn member_that_left_rejoins_on_restart_and_archives_its_data() {
     let mut members = grown(2).await;
     let gone = members.pop().expect("the second");
     gone.node.leave().await.expect("one voter is left");
@@ -189,7 +189,7 @@ async fn one_that_left_joins_again_when_it_is_started_again_and_keeps_what_it_ha
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_that_left_stays_away_without_seeds() {
+async fn member_that_left_stays_out_without_seeds() {
     let mut members = grown(2).await;
     let gone = members.pop().expect("the second");
     gone.node.leave().await.expect("one voter is left");
@@ -206,12 +206,12 @@ async fn one_that_left_stays_away_without_seeds() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_that_was_removed_learns_it_puts_its_data_aside_and_comes_back() {
+async fn removed_member_archives_its_data_and_rejoins() {
     let mut members = grown(3).await;
     let gone = members.pop().expect("the third");
     let old = gone.node.member_id();
     members[0].node.remove_member(old, RemovalReason::Operator).await.expect("two stay alive");
-    until("the end of the removed member", || gone.hooks.fatal().is_some()).await;
+    until("the removed member to stop", || gone.hooks.fatal().is_some()).await;
     gone.node.shutdown().await;
     let (directory, url) = (gone.directory, gone.url);
     drop(gone.node);
@@ -256,7 +256,7 @@ async fn a_member_that_lost_its_disk_is_replaced_and_one_that_is_alive_is_not() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_was_added_by_hand_is_adopted_by_its_claim() {
+async fn manually_added_member_is_adopted_by_its_join_request() {
     let first = found("m0").await;
     let (listener, url) = listeners(1).await.pop().expect("one socket");
     let added = first.node.member_add(vec![url.clone()], false).await.expect("a new member");
@@ -271,7 +271,7 @@ async fn a_member_that_was_added_by_hand_is_adopted_by_its_claim() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_living_member_is_not_removed_when_that_would_leave_too_few() {
+async fn live_member_is_not_removed_if_that_would_lose_quorum() {
     let mut members = grown(3).await;
     let down = members.remove((leader(&members).await + 1) % 3);
     let gone = down.node.member_id();

@@ -34,7 +34,7 @@ const REPLACED_MIN: u64 = 2;
 /// Selects the member that is partitioned, in both directions.
 type Cut = watch::Sender<Option<u64>>;
 
-/// The opening of a connection up to the ids of both ends: preface, header and hand-shake, see
+/// The length of a connection's opening bytes, up to the IDs of both ends: preface, header and handshake. See
 /// docs/formats/peer.md.
 const OPENING_BYTES: usize = 65;
 const FROM_AT: usize = 33;
@@ -84,8 +84,7 @@ async fn cluster() -> (Vec<Member>, Cut) {
     (members, cut)
 }
 
-/// Writes until told to stop and returns the number of the last write that was acknowledged: the
-/// writes of one writer go to one key, one after the other.
+/// Writes sequentially to one key until told to stop, and returns the number of the last acknowledged write.
 async fn write(node: Node, writer: usize, stop: Arc<AtomicBool>, done: Arc<AtomicU64>) -> u64 {
     let (mut acknowledged, mut number) = (0, 0);
     while !stop.load(Ordering::Relaxed) {
@@ -108,7 +107,7 @@ fn leader(members: &[Member]) -> Option<usize> {
     members.iter().position(|member| member.node.status().is_leader)
 }
 
-/// The last index that is gone from a member's log.
+/// The last purged index of a member's log.
 fn purged(member: &Member) -> u64 {
     member.node.log().state().0.map_or(0, |purged| purged.index)
 }
@@ -146,7 +145,7 @@ async fn disturb(members: &[Member], cut: &Cut, round: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lagging_followers_and_a_log_that_keeps_nothing_cost_no_member_and_no_write() {
+async fn lagging_followers_and_aggressive_purging_lose_no_member_and_no_write() {
     let (members, cut) = cluster().await;
     put(&members[0].node, "first", "write").await;
     let (stop, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
@@ -162,7 +161,7 @@ async fn lagging_followers_and_a_log_that_keeps_nothing_cost_no_member_and_no_wr
         disturb(&members, &cut, round).await;
         round += 1;
     }
-    // However slow the machine is: every round was under load, and there was enough of it.
+    // However slow the machine is, every round ran under load and enough writes were made.
     until("a sustained load", || done.load(Ordering::Relaxed) > 20 * SNAPSHOT_ENTRIES).await;
     stop.store(true, Ordering::Relaxed);
     let mut acknowledged = Vec::new();

@@ -14,7 +14,7 @@ async fn a_wiped_disk_is_refused_by_a_member_that_never_met_it() {
         put(&member.node, "k", "v").await;
     }
     for member in &members {
-        until("the record of all data directories", || member.node.incarnations_recorded() == 3)
+        until("all incarnations to be recorded", || member.node.incarnations_recorded() == 3)
             .await;
     }
     let leading = members.remove(leader(&members).await);
@@ -23,7 +23,7 @@ async fn a_wiped_disk_is_refused_by_a_member_that_never_met_it() {
         member.node.shutdown().await;
     }
     // Delete the other member's local pins, so that only the membership identifies data directories.
-    std::fs::remove_file(other.directory.path().join("member/pins")).expect("it had met somebody");
+    std::fs::remove_file(other.directory.path().join("member/pins")).expect("the member has pinned a peer");
     let (wiped_url, other_url, directory) = (wiped.url, other.url, other.directory);
     drop((wiped.node, other.node, wiped.directory));
     let listener = listen_at(&other_url).await;
@@ -34,14 +34,14 @@ async fn a_wiped_disk_is_refused_by_a_member_that_never_met_it() {
     let empty = start(&plan, listen_at(&wiped_url).await, wiped_url).await;
     // The empty disk must not count as the second vote of three.
     let request = PutRequest { key: "after".into(), ..PutRequest::default() };
-    assert!(other.propose_op(Op::Put(request)).await.is_err(), "no majority is left");
+    assert!(other.propose_op(Op::Put(request)).await.is_err(), "no quorum is left");
     assert_eq!(empty.node.status().leader, None);
     other.shutdown().await;
     empty.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_directory_that_the_membership_disowns_does_not_run() {
+async fn directory_with_another_incarnation_than_the_membership_does_not_start() {
     let (plan, mut members) = cluster(1, 100_000, 100_000).await;
     let member = members.pop().expect("one member");
     put(&member.node, "k", "v").await;

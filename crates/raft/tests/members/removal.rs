@@ -1,4 +1,4 @@
-//! A member that is removed learns of it, ends, and stays out.
+//! A removed member learns of its removal, stops, and cannot restart.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ async fn three_started() -> (Plan, Vec<Member>) {
 }
 
 async fn ends(member: &Member) {
-    until("the end of the removed member", || {
+    until("the removed member to stop", || {
         member.hooks.fatal().is_some_and(|reason| reason.contains("removed from the cluster"))
     })
     .await;
@@ -35,7 +35,7 @@ async fn others_go_on(members: &[Member], removed: usize) {
 /// exited before that member had asked about the outcome. That member then believed that its cluster had lost
 /// quorum, for as long as its unit lived.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removed_member_knows_it_although_the_last_one_ends_at_once() {
+async fn removed_member_is_notified_even_if_the_last_voter_exits_at_once() {
     let (_, mut members) = cluster(2, 100_000, 100_000).await;
     introduce(&members).await;
     let last = members.remove(leader(&members).await);
@@ -57,7 +57,7 @@ async fn a_removed_member_knows_it_although_the_last_one_ends_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removed_follower_ends_and_does_not_start_again() {
+async fn removed_follower_stops_and_does_not_restart() {
     let (plan, mut members) = three_started().await;
     let leader = leader(&members).await;
     let gone = (leader + 1) % 3;
@@ -75,7 +75,7 @@ async fn a_removed_follower_ends_and_does_not_start_again() {
         Err(StartError::Removed) => {}
         Err(error) => panic!("{error}"),
         Ok(again) => {
-            until("the second end", || hooks.fatal().is_some()).await;
+            until("the restarted member to stop", || hooks.fatal().is_some()).await;
             assert!(!again.status().is_leader);
             again.shutdown().await;
         }
@@ -86,7 +86,7 @@ async fn a_removed_follower_ends_and_does_not_start_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_removes_itself_answers_and_ends() {
+async fn leader_that_removes_itself_responds_and_stops() {
     let (_, members) = three_started().await;
     let deadline = Instant::now() + PATIENCE;
     let gone = loop {
@@ -126,8 +126,8 @@ async fn a_learner_that_was_removed_while_it_was_down_finds_out() {
     let (listener, _) = listeners(1).await.pop().expect("one socket");
     let hooks = Arc::<Recorder>::default();
     let config = config(&plan, learner.directory.path(), listener, &learner.url);
-    let again = Node::start(config, hooks.clone()).await.expect("it has not heard of it");
-    until("its end", || hooks.fatal().is_some()).await;
+    let again = Node::start(config, hooks.clone()).await.expect("the learner does not know of its removal");
+    until("the learner to stop", || hooks.fatal().is_some()).await;
     again.shutdown().await;
     tokio::time::timeout(Duration::from_secs(20), put(&first, "after", "v")).await.expect("alone");
     for member in &members {

@@ -93,7 +93,7 @@ fn write_in_the_background(node: &Node) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_whose_disk_hangs_gives_leadership_away_before_its_disk_comes_back() {
+async fn leader_with_a_hung_disk_transfers_leadership_without_waiting_for_it() {
     let members = cluster(3).await;
     let old = given_away(&members).await;
     let (other, _) = &members[(old + 1) % 3];
@@ -131,11 +131,11 @@ async fn given_away(members: &[(Member, Disk)]) -> usize {
         disk.go_on();
         until("the old leader to follow", || !member.node.status().is_leader).await;
     }
-    panic!("nobody gave leadership away for its disk");
+    panic!("the hung disk caused no leadership transfer");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_whose_disk_hangs_does_not_win_and_does_not_keep_others_from_writing() {
+async fn member_with_a_hung_disk_is_not_elected_and_does_not_block_writes() {
     let members = cluster(3).await;
     let hanging = (leader(&members).await + 1) % 3;
     let target: MemberId = members[hanging].0.node.member_id();
@@ -161,7 +161,7 @@ async fn a_member_whose_disk_hangs_does_not_win_and_does_not_keep_others_from_wr
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_is_slow_and_does_not_hang_stays() {
+async fn leader_with_a_slow_but_working_disk_keeps_leadership() {
     let members = cluster(3).await;
     for _ in 0..ATTEMPTS_MAX {
         let leading = leader(&members).await;
@@ -174,7 +174,7 @@ async fn a_leader_that_is_slow_and_does_not_hang_stays() {
             }
         }
     }
-    panic!("a disk that is slow costs leadership");
+    panic!("a slow disk caused a leadership transfer");
 }
 
 /// Blocks the disk briefly and repeatedly, in total for longer than the stall timeout. Returns the slowest write's

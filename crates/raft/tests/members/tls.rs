@@ -22,7 +22,7 @@ impl Issued {
     fn new(names: &[&str]) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let now = 1_790_000_000.max(now());
-        let authority = Authority::new("test", Validity::days(now, 30)).expect("an authority");
+        let authority = Authority::new("test", Validity::days(now, 30)).expect("a CA");
         let sans = names.iter().map(|name| (*name).to_owned()).collect();
         let (common_name, usage, validity) = ("m".to_owned(), Usage::Both, Validity::days(now, 30));
         let pair = authority
@@ -76,7 +76,7 @@ impl Issued {
 
 fn now() -> i64 {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-    i64::try_from(since.expect("after 1970").as_secs()).expect("before the end of time")
+    i64::try_from(since.expect("after 1970").as_secs()).expect("the time fits")
 }
 
 fn secure_url(url: &str) -> String {
@@ -104,7 +104,7 @@ async fn start_secure(plan: &Plan, issued: &Issued, at: (TcpListener, String)) -
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn members_with_certificates_form_a_cluster_and_take_a_newcomer() {
+async fn tls_cluster_bootstraps_and_admits_a_new_member() {
     let issued = Issued::new(&["127.0.0.1"]);
     let (plan, sockets) = secure_plan(3).await;
     let mut members = Vec::new();
@@ -133,7 +133,7 @@ async fn members_with_certificates_form_a_cluster_and_take_a_newcomer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_of_another_authority_takes_no_part() {
+async fn member_with_another_ca_is_rejected() {
     let (issued, foreign) = (Issued::new(&["127.0.0.1"]), Issued::new(&["127.0.0.1"]));
     let (plan, mut sockets) = secure_plan(3).await;
     let stranger = start_secure(&plan, &foreign, sockets.pop().expect("three")).await;
@@ -150,7 +150,7 @@ async fn a_member_of_another_authority_takes_no_part() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_certificate_for_another_address_opens_nothing() {
+async fn certificate_for_another_address_is_rejected() {
     let (issued, moved) = (Issued::new(&["127.0.0.1"]), Issued::new(&["10.9.8.7"]));
     // Both use the same CA, so only the address is wrong.
     let lone = Issued { directory: tempfile::tempdir().expect("a directory") };
@@ -180,7 +180,7 @@ async fn a_certificate_for_another_address_opens_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_plain_is_turned_away_unless_both_are_taken() {
+async fn plaintext_is_rejected_unless_both_modes_are_accepted() {
     let issued = Issued::new(&["127.0.0.1"]);
     for (takes_plain, answer) in [(false, "HTTP/1.0 400 "), (true, "HTTP/1.1 200 ")] {
         let (plan, mut sockets) = secure_plan(1).await;
@@ -204,7 +204,7 @@ async fn what_is_plain_is_turned_away_unless_both_are_taken() {
 
 /// Migrates from plaintext to TLS one member at a time by changing only the URLs. Every member accepts both.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_plain_cluster_moves_to_tls_by_its_addresses() {
+async fn plaintext_cluster_migrates_to_tls_by_changing_urls() {
     let issued = Issued::new(&["127.0.0.1"]);
     let sockets = listeners(3).await;
     let founders = sockets.iter().enumerate();

@@ -73,7 +73,7 @@ fn namesake(life: Life) -> Candidate {
 }
 
 #[test]
-fn a_stranger_joins_until_there_are_seven_voters() {
+fn new_member_is_admitted_up_to_seven_voters() {
     let six: Vec<_> = (10..16).map(|id| member(id, Life::Alive)).collect();
     assert_eq!(decided(&six), Decision::Join);
     let seven: Vec<_> = (10..17).map(|id| member(id, Life::Alive)).collect();
@@ -85,7 +85,7 @@ fn a_stranger_joins_until_there_are_seven_voters() {
 }
 
 #[test]
-fn a_claim_that_was_granted_is_granted_again_whatever_else_is_under_way() {
+fn repeated_join_request_is_granted_again_during_other_operations() {
     let own = Candidate { incarnation: Some([7; 16]), votes: false, ..member(3, Life::Unknown) };
     let other = operation(OperationKind::Move);
     let members =
@@ -95,7 +95,7 @@ fn a_claim_that_was_granted_is_granted_again_whatever_else_is_under_way() {
 }
 
 #[test]
-fn a_member_that_is_alive_is_never_replaced_and_a_silent_one_is() {
+fn only_an_unreachable_member_is_replaced() {
     assert!(matches!(decided(&[namesake(Life::Alive)]), Decision::Refuse(_)));
     assert_eq!(decided(&[namesake(Life::Silent)]), Decision::Replace(3));
     assert!(matches!(decided(&[namesake(Life::Unknown)]), Decision::Wait(_)));
@@ -125,7 +125,7 @@ fn a_member_that_never_started_is_adopted() {
 }
 
 #[test]
-fn one_newcomer_at_a_time() {
+fn one_member_joins_at_a_time() {
     let learner = Candidate { votes: false, ..member(2, Life::Alive) };
     let waits = decided(&[member(1, Life::Alive), learner.clone()]);
     assert!(matches!(waits, Decision::Wait(_)));
@@ -143,7 +143,7 @@ fn one_newcomer_at_a_time() {
 }
 
 #[test]
-fn a_leader_that_is_not_certain_is_changing_the_members_or_is_paused_lets_claimants_wait() {
+fn join_waits_while_the_leader_is_new_busy_or_paused() {
     for now in [
         Circumstances { leads_for_certain: false, ..cluster("a", None) },
         Circumstances { is_changing: true, ..cluster("a", None) },
@@ -154,7 +154,7 @@ fn a_leader_that_is_not_certain_is_changing_the_members_or_is_paused_lets_claima
 }
 
 #[test]
-fn a_stranger_takes_a_free_place_then_that_of_the_dead_and_else_stands_by() {
+fn new_member_fills_a_vacancy_or_replaces_a_dead_member_or_stands_by() {
     assert_eq!(decided_in(&cluster("aaad", Some(5))), Decision::Join, "no second vacancy");
     assert_eq!(decided_in(&cluster("aad", Some(3))), Decision::Replace(3));
     for states in ["aaa", "aas", "aam"] {
@@ -163,7 +163,7 @@ fn a_stranger_takes_a_free_place_then_that_of_the_dead_and_else_stands_by() {
 }
 
 #[test]
-fn a_member_is_not_dead_before_a_majority_has_tried_it_in_vain() {
+fn member_is_dead_only_after_a_quorum_fails_to_reach_it() {
     let now = cluster("aad", Some(3));
     assert_eq!(decide(&claim(), &now, &Probed::new()), Err(Unprobed(3)));
     for found in [Reach::Reached, Reach::Unconfirmed] {
@@ -172,7 +172,7 @@ fn a_member_is_not_dead_before_a_majority_has_tried_it_in_vain() {
 }
 
 #[test]
-fn the_platform_can_vouch_for_a_member_and_can_shorten_the_wait() {
+fn platform_can_keep_a_member_or_shorten_the_wait() {
     let mut now = cluster("aad", Some(3));
     now.platform.ready_names = names(&[3]);
     assert!(matches!(decided_in(&now), Decision::Standby(_)));
@@ -182,14 +182,14 @@ fn the_platform_can_vouch_for_a_member_and_can_shorten_the_wait() {
 }
 
 #[test]
-fn a_name_that_is_not_desired_gets_no_place() {
+fn undesired_name_is_not_admitted() {
     let mut now = cluster("aa", Some(3));
     now.platform.desired_names = names(&[1, 2, 3]);
     assert!(matches!(decided_in(&now), Decision::Standby(_)));
 }
 
 #[test]
-fn a_namesake_is_alive_when_anybody_reaches_it_after_the_claim() {
+fn member_with_the_same_name_is_alive_if_any_voter_reaches_it() {
     let with = |life| Circumstances { members: vec![namesake(life)], ..cluster("", None) };
     assert!(matches!(third_found(&with(Life::Silent), Reach::Reached), Decision::Refuse(_)));
     assert!(matches!(third_found(&with(Life::Alive), Reach::Unreached), Decision::Wait(_)));
@@ -197,7 +197,7 @@ fn a_namesake_is_alive_when_anybody_reaches_it_after_the_claim() {
 }
 
 #[test]
-fn a_new_claim_takes_the_place_of_its_predecessor_that_died_while_it_joined() {
+fn join_request_replaces_a_predecessor_that_died_while_joining() {
     let joining = |states, name: &str| {
         let open =
             OpenOperation { member: 3, name: name.to_owned(), ..operation(OperationKind::Join) };
@@ -210,7 +210,7 @@ fn a_new_claim_takes_the_place_of_its_predecessor_that_died_while_it_joined() {
 }
 
 #[test]
-fn the_size_of_a_token_limits_admission_and_removes_nobody() {
+fn discovery_token_size_limits_admission_but_removes_no_member() {
     for (states, has_room) in [("aa", true), ("aaa", false), ("aaaa", true), ("aaaaa", false)] {
         let mut now = cluster(states, None);
         now.platform.founding_size = Some(3);

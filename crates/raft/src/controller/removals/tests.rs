@@ -25,13 +25,13 @@ fn confirmed(now: &Circumstances, reach: Reach, third: fn(Report) -> Option<Repo
 }
 
 #[test]
-fn nobody_is_removed_merely_for_being_dead() {
+fn no_member_is_removed_just_for_being_dead() {
     assert_eq!(first(&cluster("aad", None)), None);
     assert_eq!(first(&existing("aad", 3, &[1, 2, 3])), None);
 }
 
 #[test]
-fn nothing_is_due_while_paused_busy_unsteady_or_scaled_to_nothing() {
+fn no_removal_is_due_while_paused_busy_unstable_or_scaled_to_zero() {
     let now = || existing("aacda", 3, &[1, 2, 3, 5]);
     let causes: Vec<_> = due(&now(), HOUR).iter().map(|removal| removal.cause).collect();
     assert_eq!(causes, [Cause::Corrupt, Cause::Gone, Cause::Surplus]);
@@ -48,7 +48,7 @@ fn nothing_is_due_while_paused_busy_unsteady_or_scaled_to_nothing() {
 }
 
 #[test]
-fn a_corrupt_member_is_rebuilt_from_a_sound_majority_if_it_will_come_back() {
+fn corrupt_member_is_rebuilt_from_a_healthy_quorum_if_it_will_rejoin() {
     let now = cluster("aac", None);
     assert_eq!(first(&now), Some((3, Cause::Corrupt)));
     assert!(confirmed(&now, Reach::Reached, Some));
@@ -60,7 +60,7 @@ fn a_corrupt_member_is_rebuilt_from_a_sound_majority_if_it_will_come_back() {
 }
 
 #[test]
-fn a_member_is_gone_when_platform_leader_and_majority_miss_it() {
+fn member_is_gone_when_platform_leader_and_quorum_all_miss_it() {
     let now = existing("aam", 3, &[1, 2]);
     assert_eq!(first(&now), Some((3, Cause::Gone)));
     assert!(confirmed(&now, Reach::Unreached, |_| None));
@@ -81,7 +81,7 @@ fn a_desired_member_has_longer_to_come_back_with_its_disk() {
 }
 
 #[test]
-fn scale_in_takes_the_dead_then_the_highest_ordinal_and_waits_for_the_silent() {
+fn scale_in_removes_dead_members_then_the_highest_ordinal_and_waits_for_silent_ones() {
     assert_eq!(first(&cluster("adaaa", Some(3))), Some((2, Cause::Surplus)));
     assert_eq!(first(&cluster("asaaa", Some(3))), None);
     let mut now = cluster("aaaaa", Some(3));
@@ -92,7 +92,7 @@ fn scale_in_takes_the_dead_then_the_highest_ordinal_and_waits_for_the_silent() {
 }
 
 #[test]
-fn scale_in_by_names_takes_no_desired_member_and_the_leader_last() {
+fn scale_in_by_name_keeps_desired_members_and_removes_the_leader_last() {
     let mut now = cluster("aaaad", Some(3));
     now.platform.desired_names = names(&[1, 2, 5]);
     now.leader = 4;
@@ -112,7 +112,7 @@ fn scale_in_needs_the_same_size_on_every_living_voter_and_none_paused() {
 
 /// Five members in every state, every size, and every list of the platform.
 #[test]
-fn no_run_of_removals_costs_the_quorum_or_leaves_two_vacancies() {
+fn no_sequence_of_removals_loses_quorum_or_leaves_two_vacancies() {
     let mut removed = 0;
     for (states, size, listed) in
         (0..256 * 5 * 16).map(|n: usize| (n % 256, n / 256 % 5 + 1, n / 1280))

@@ -33,14 +33,15 @@ pub(super) fn decide(now: &Situation<'_>) -> Action {
     }
     if now.past.is_some() {
         return Action::Wait(format!(
-            "{}; this directory had or claimed a membership before and founds no cluster: to found \
-             one, choose an empty data directory",
+            "{}; this data directory has joined or tried to join a cluster before, so it cannot bootstrap \
+             one: to bootstrap, use an empty data directory",
             nobody(now)
         ));
     }
     if let Some(answer) = now.answers.iter().find(|answer| is_of_a_cluster(now, answer)) {
         return Action::Wait(format!(
-            "{} belongs to cluster {:x} and cannot tell its members yet, so no cluster is founded; start that cluster, or empty that member's data directory",
+            "not bootstrapping: {} belongs to cluster {:x} and has no member list yet; start that cluster, \
+             or empty that member's data directory",
             answer.address, answer.found.cluster
         ));
     }
@@ -66,8 +67,8 @@ fn formed(now: &Situation<'_>, boot: &Surroundings, marker: &Marker) -> Action {
     let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
     if !(is_forced || boot.recovers) || !now.may_found {
         let reason = format!(
-            "{used}; start its members, restore a backup (quoratectl backup restore), take a new \
-             token or witness, or give its data up with --bootstrap-policy force (which works once)"
+            "{used}; start its members, restore a backup (quoratectl backup restore), use a new token or \
+             witness, or discard its data with --bootstrap-policy force (which works once)"
         );
         let was_member = marker.members.iter().any(|member| boot.agent.stands_for(member));
         return if was_member { Action::Wait(reason) } else { Action::UsedToken(reason) };
@@ -78,12 +79,12 @@ fn formed(now: &Situation<'_>, boot: &Surroundings, marker: &Marker) -> Action {
     let absent = |awaited| absentee(awaited, &present, &boot.platform);
     if let Some(absent) = absent(&marker.members).or_else(|| absent(founders)) {
         return Action::Wait(format!(
-            "{used}; {absent} does not answer and may have them; start it, or restore a backup"
+            "{used}; {absent} does not answer and may have the data; start it, or restore a backup"
         ));
     }
     let empty = now.answers.iter().filter(|it| it.is_empty()).filter_map(Answer::agent);
     match empty.map(|it| &it.name).min().filter(|first| **first <= boot.agent.name) {
-        Some(first) => Action::Wait(format!("{used}; {first} is to begin it anew")),
+        Some(first) => Action::Wait(format!("{used}; waiting for {first} to recreate the cluster")),
         None => now.veto().map_or(Action::Reseed, Action::Wait),
     }
 }
@@ -95,7 +96,7 @@ fn first_day(now: &Situation<'_>, boot: &Surroundings) -> Action {
             Action::Wait(format!("{reason}; check --witness and --restore-from"))
         }
         (_, Some(fault)) => {
-            Action::Wait(format!("no cluster answers, and it founds none: {fault}"))
+            Action::Wait(format!("no cluster answers, and this member cannot bootstrap one: {fault}"))
         }
         (Memory::Absent { is_durable }, None) if by_witness => propose(now, boot, *is_durable),
         _ => Action::Found,
@@ -119,7 +120,7 @@ fn propose(now: &Situation<'_>, boot: &Surroundings, is_durable: bool) -> Action
     // Copies of one empty directory share an incarnation and would all take the same member ID.
     let distinct: BTreeSet<_> = ready.iter().map(|(_, offer)| offer).collect();
     if distinct.len() < ready.len() {
-        return Action::Wait("founders have copies of one data directory; empty them".to_owned());
+        return Action::Wait("several initial members have copies of the same data directory; empty those directories".to_owned());
     }
     let all = boot.founders.len();
     if ready.len() > all / 2 && (is_durable || ready.len() == all) {
@@ -128,15 +129,15 @@ fn propose(now: &Situation<'_>, boot: &Surroundings, is_durable: bool) -> Action
     let missing = boot.founders.iter().filter(|it| offer_of(it).is_none());
     let missing: Vec<&str> = missing.map(|it| it.name.as_str()).collect();
     Action::Wait(format!(
-        "waits for founders: {}; start them, or correct --initial-cluster",
+        "waiting for initial members: {}; start them, or correct --initial-cluster",
         missing.join(", ")
     ))
 }
 
 fn nobody(now: &Situation<'_>) -> String {
     if now.has_seeds {
-        "no member of the cluster answers at the seeds yet; check that one runs and that \
-         --join-seeds has its peer URL"
+        "no member of the cluster answers at the seeds yet; check that one is running and that --join-seeds \
+         has its peer URL"
             .to_owned()
     } else {
         "there are no seeds yet; name peer URLs of members with --join-seeds".to_owned()

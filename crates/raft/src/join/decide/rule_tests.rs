@@ -121,7 +121,7 @@ fn rule_2_a_disk_of_another_member_token_or_cluster_is_foreign() {
 }
 
 #[test]
-fn rule_3_one_that_left_comes_back_only_when_it_is_named() {
+fn rule_3_member_that_left_rejoins_only_when_named() {
     assert_eq!(plainly(Left, &[quorate()]), Action::StayAway);
     assert_eq!(
         decided(Left, &[quorate()], |it| it.platform.desired_names = names("ab")),
@@ -130,7 +130,7 @@ fn rule_3_one_that_left_comes_back_only_when_it_is_named() {
 }
 
 #[test]
-fn rule_4_superseded_data_stay_until_the_recovered_cluster_grants_a_membership() {
+fn rule_4_superseded_data_is_kept_until_the_recovered_cluster_admits_the_member() {
     let mut heir = quorate();
     (heir.found.cluster, heir.found.lineage) =
         (9, Lineage::default().after(CLUSTER, std::iter::empty()));
@@ -144,7 +144,7 @@ fn rule_4_superseded_data_stay_until_the_recovered_cluster_grants_a_membership()
 }
 
 #[test]
-fn rule_4_auto_goes_on_from_superseded_data_only_when_they_are_the_last() {
+fn rule_4_auto_recovers_from_superseded_data_only_if_it_is_the_last_copy() {
     let recovers = |answers: &[Answer], has_backup| {
         let action = decided(DirectoryState::Superseded { heir: 9 }, answers, |it| {
             it.memory = Memory::Formed(Marker { cluster: Id(9), ..marker() });
@@ -159,7 +159,7 @@ fn rule_4_auto_goes_on_from_superseded_data_only_when_they_are_the_last() {
 }
 
 #[test]
-fn rule_9_archives_make_way_only_for_data_that_two_others_have() {
+fn rule_9_archives_are_deleted_only_if_two_other_members_have_the_data() {
     let sized = Running { database_bytes: 120, in_use_bytes: 100, ..quorum() };
     let needed = |own: &Agent, voters: &[&str]| {
         let voters = voters.iter().copied().map(agent).collect();
@@ -180,7 +180,7 @@ fn rule_9_archives_make_way_only_for_data_that_two_others_have() {
 }
 
 #[test]
-fn rule_5_one_that_was_scaled_in_stays_away() {
+fn rule_5_scaled_in_member_does_not_rejoin() {
     let mut told = [running(&[2, 3], Running { scaled_in: vec![1], ..quorum() })];
     told[0].found.removed.push(1);
     assert_eq!(plainly(Valid, &told), Action::Retire);
@@ -192,7 +192,7 @@ fn rule_5_one_that_was_scaled_in_stays_away() {
 }
 
 #[test]
-fn rule_6_one_that_was_removed_comes_back_when_it_is_wanted() {
+fn rule_6_removed_member_rejoins_when_desired() {
     let told = [running(&[2, 3], Running { dismissed: vec![1], ..quorum() })];
     assert_eq!(plainly(Removed, &told), Action::Archive);
     assert_eq!(decided(Removed, &told, |it| it.founders.truncate(1)), Action::StayAway);
@@ -201,7 +201,7 @@ fn rule_6_one_that_was_removed_comes_back_when_it_is_wanted() {
 }
 
 #[test]
-fn rule_7_a_disk_that_was_rolled_back_is_kept_until_a_claim_is_granted() {
+fn rule_7_rolled_back_disk_is_kept_until_the_join_is_accepted() {
     let state = DirectoryState::RolledBack { last: (1, 1) };
     waits(&plainly(state, &[leaderless()]), "keeps its data");
     assert_eq!(plainly(state, &[quorate()]), CLAIM);
@@ -216,18 +216,18 @@ fn rule_8_a_valid_disk_resumes_without_witness_or_peers() {
 }
 
 #[test]
-fn rule_9_corrupt_data_claim_before_they_are_archived() {
+fn rule_9_corrupt_member_requests_to_join_before_archiving() {
     assert_eq!(plainly(Corrupt, &[quorate()]), CLAIM);
 }
 
 #[test]
-fn rule_10_corrupt_data_are_kept_without_a_quorum() {
-    waits(&plainly(Corrupt, &[leaderless()]), "keeps them");
-    waits(&decided(Corrupt, &[], |it| (it.recovers, it.has_backup) = (true, true)), "keeps them");
+fn rule_10_corrupt_data_is_kept_without_a_quorum() {
+    waits(&plainly(Corrupt, &[leaderless()]), "keeping it");
+    waits(&decided(Corrupt, &[], |it| (it.recovers, it.has_backup) = (true, true)), "keeping it");
 }
 
 #[test]
-fn rule_11_the_only_member_needs_a_backup_and_leave_to_use_it() {
+fn rule_11_only_member_needs_a_backup_and_permission_to_restore() {
     let alone = |recovers, has_backup| {
         decided(Corrupt, &[], |it| {
             (it.founders, it.recovers, it.has_backup) = (vec![agent("a")], recovers, has_backup)
@@ -248,7 +248,7 @@ fn rule_12_a_listed_member_starts_as_itself_only_on_the_disk_that_was_agreed() {
 }
 
 #[test]
-fn rule_13_a_newcomer_claims_whatever_the_witness_says() {
+fn rule_13_new_member_requests_to_join_regardless_of_the_witness() {
     for memory in [ABSENT, Memory::Unknown(String::new())] {
         assert_eq!(witnessed(memory, &[running(&[2], quorum()), empty("c")]), CLAIM);
     }
@@ -262,13 +262,13 @@ fn rule_13_of_two_clusters_only_one_may_have_a_quorum() {
 }
 
 #[test]
-fn rule_14_whether_a_full_cluster_has_a_place_is_for_its_leader_to_say() {
+fn rule_14_leader_decides_whether_a_full_cluster_has_a_vacancy() {
     let full = [running(&[2, 3, 4], quorum())];
     assert_eq!(decided(New, &full, |it| it.platform.desired_size = Some(3)), CLAIM);
 }
 
 #[test]
-fn rule_15_nothing_is_founded_beside_anybody_with_data() {
+fn rule_15_no_bootstrap_while_any_peer_has_data() {
     waits(&plainly(New, &[leaderless(), empty("c")]), "1 of 3 members");
     let old = holder("b", Holding::RolledBack { last: (1, 1) });
     for peer in [leaderless(), old, holder("b", Holding::Corrupt), holder("b", Holding::Starting)] {
@@ -282,14 +282,14 @@ fn rule_15_nothing_is_founded_beside_anybody_with_data() {
 }
 
 #[test]
-fn rule_16_a_cluster_that_was_formed_is_waited_for() {
+fn rule_16_existing_cluster_is_awaited() {
     waits(&witnessed(Memory::Formed(marker()), &[empty("b"), empty("c")]), "used by cluster c");
     let of_others = Memory::Formed(Marker { members: vec![agent("x")], ..marker() });
     assert!(matches!(witnessed(of_others, &[]), Action::UsedToken(_)));
 }
 
 #[test]
-fn rule_16_auto_and_force_begin_anew_when_all_are_empty_and_only_the_first_does() {
+fn rule_16_auto_and_force_recreate_on_the_first_member_when_all_are_empty() {
     let all = [empty("b"), empty("c")];
     let auto = |name, answers: &[Answer]| {
         decided(New, answers, |it| {
@@ -298,7 +298,7 @@ fn rule_16_auto_and_force_begin_anew_when_all_are_empty_and_only_the_first_does(
     };
     assert_eq!(auto("a", &all), Action::Reseed);
     waits(&auto("a", &all[..1]), "c at http://c:1 does not answer");
-    waits(&auto("b", &[empty("a"), empty("c")]), "a is to begin");
+    waits(&auto("b", &[empty("a"), empty("c")]), "waiting for a to recreate");
     let forced = |is_forced| {
         let memory = Memory::Formed(Marker { is_forced, ..marker() });
         decided(New, &all, |it| (it.policy, it.memory) = (BootstrapPolicy::Force, memory))
@@ -321,7 +321,7 @@ fn rule_16_force_waits_for_all_members_of_the_marker() {
 }
 
 #[test]
-fn rules_11_and_16_a_backup_alone_is_restored_only_with_a_size_and_when_nobody_calls() {
+fn rules_11_and_16_backup_is_restored_only_with_a_size_and_no_cluster_contact() {
     for (state, step) in [(New, Action::Reseed), (Corrupt, Action::Archive)] {
         let alone = |size, callers| {
             decided(state, &[], |it| {
@@ -332,13 +332,13 @@ fn rules_11_and_16_a_backup_alone_is_restored_only_with_a_size_and_when_nobody_c
             })
         };
         waits(&alone(None, vec![]), "--cluster-size");
-        waits(&alone(Some(1), vec![CLUSTER]), "calls for a member");
+        waits(&alone(Some(1), vec![CLUSTER]), "expects a member");
         assert_eq!(alone(Some(1), vec![]), step);
     }
 }
 
 #[test]
-fn rule_17_one_that_was_told_not_to_founds_nothing() {
+fn rule_17_no_bootstrap_when_the_policy_forbids_it() {
     let action = decided(New, &[empty("b"), empty("c")], |it| {
         (it.policy, it.memory) = (BootstrapPolicy::Never, ABSENT)
     });
@@ -346,21 +346,21 @@ fn rule_17_one_that_was_told_not_to_founds_nothing() {
 }
 
 #[test]
-fn rule_18_a_cluster_is_founded_by_a_witness_and_a_majority_or_by_all() {
+fn rule_18_bootstrap_needs_a_witness_and_a_majority_or_all_members() {
     let ready = vec![(agent("a"), [1; 16]), (agent("b"), [b'b'; 16])];
     assert_eq!(witnessed(ABSENT, &[empty("b")]), Action::Propose(ready));
     assert_eq!(plainly(New, &[empty("b"), empty("c")]), Action::Found);
 }
 
 #[test]
-fn rule_19_what_is_not_known_permits_nothing() {
+fn rule_19_unknown_state_permits_no_bootstrap() {
     waits(&witnessed(Memory::Unknown("away".into()), &[empty("b"), empty("c")]), "away");
-    waits(&witnessed(ABSENT, &[empty("x")]), "founders: b, c");
-    waits(&witnessed(Memory::Absent { is_durable: false }, &[empty("b")]), "founders: c");
+    waits(&witnessed(ABSENT, &[empty("x")]), "initial members: b, c");
+    waits(&witnessed(Memory::Absent { is_durable: false }, &[empty("b")]), "initial members: c");
 }
 
 #[test]
-fn rule_20_one_that_is_not_listed_founds_nothing() {
+fn rule_20_unlisted_member_does_not_bootstrap() {
     waits(
         &decided(New, &[empty("b"), empty("c")], |it| it.fault = Some("unlisted".into())),
         "unlisted",
@@ -368,7 +368,7 @@ fn rule_20_one_that_is_not_listed_founds_nothing() {
 }
 
 #[test]
-fn a_majority_is_lost_only_when_everybody_says_so_and_the_longest_log_goes_on() {
+fn quorum_loss_needs_every_response_and_the_longest_log_recovers() {
     let recovers = |voters: u64, answers: &[Answer], platform: &Platform| {
         let voters = vec![(1..=voters).collect()];
         let own = Leaderless {

@@ -1,4 +1,4 @@
-//! Members that have seeds and nothing else.
+//! Tests for members that have only seeds: no witness, backups or platform.
 
 use super::*;
 use crate::machine::Lineage;
@@ -38,7 +38,7 @@ fn decided(state: DirectoryState, may_found: bool, answers: &[Answer]) -> Action
 }
 
 #[test]
-fn a_valid_directory_resumes_whatever_anybody_says() {
+fn valid_directory_resumes_regardless_of_responses() {
     for answers in [vec![], vec![answer(9, &[(2, true)])]] {
         assert_eq!(decided(DirectoryState::Valid, true, &answers), Action::Resume);
         assert_eq!(decided(DirectoryState::Valid, false, &answers), Action::Resume);
@@ -46,7 +46,7 @@ fn a_valid_directory_resumes_whatever_anybody_says() {
 }
 
 #[test]
-fn without_an_answer_only_a_founder_begins() {
+fn without_responses_only_an_initial_member_bootstraps() {
     for answers in [vec![], vec![answer(FOUNDER.0, &[])]] {
         assert_eq!(decided(DirectoryState::New, true, &answers), Action::Found);
         assert!(matches!(decided(DirectoryState::New, false, &answers), Action::Wait(_)));
@@ -54,7 +54,7 @@ fn without_an_answer_only_a_founder_begins() {
 }
 
 #[test]
-fn a_cluster_that_answers_is_joined_even_by_one_that_may_found() {
+fn running_cluster_is_joined_even_if_bootstrap_is_allowed() {
     let answers = [answer(9, &[(2, true)]), answer(9, &[(2, true)])];
     for may_found in [false, true] {
         let claim = Action::Claim { cluster: 9 };
@@ -63,7 +63,7 @@ fn a_cluster_that_answers_is_joined_even_by_one_that_may_found() {
 }
 
 #[test]
-fn a_founder_starts_late_as_itself_but_on_a_lost_disk_as_a_claimant() {
+fn late_initial_member_keeps_its_id_but_rejoins_after_disk_loss() {
     let late = [answer(FOUNDER.0, &[(1, false), (2, true)])];
     assert_eq!(decided(DirectoryState::New, true, &late), Action::Found);
     let lost = [answer(FOUNDER.0, &[(1, true), (2, true)])];
@@ -72,7 +72,7 @@ fn a_founder_starts_late_as_itself_but_on_a_lost_disk_as_a_claimant() {
 }
 
 #[test]
-fn a_founder_that_somebody_has_met_or_removed_is_not_awaited_whatever_others_say() {
+fn initial_member_that_any_peer_has_seen_or_removed_is_not_awaited() {
     let behind = answer(FOUNDER.0, &[(1, false), (2, true)]);
     for better in [&[(1, true), (2, true)][..], &[(2, true), (3, true)]] {
         let answers = [behind.clone(), answer(FOUNDER.0, better)];
@@ -82,7 +82,7 @@ fn a_founder_that_somebody_has_met_or_removed_is_not_awaited_whatever_others_say
 }
 
 #[test]
-fn a_member_that_knows_no_members_yet_is_a_sign_of_a_cluster_all_the_same() {
+fn peer_without_a_member_list_still_indicates_a_cluster() {
     let founding = |is_lone, cluster| {
         decide(&Situation {
             state: DirectoryState::New,
@@ -96,14 +96,14 @@ fn a_member_that_knows_no_members_yet_is_a_sign_of_a_cluster_all_the_same() {
             answers: &[answer(cluster, &[])],
         })
     };
-    assert_eq!(founding(false, FOUNDER.0), Action::Found, "its fellow founder");
+    assert_eq!(founding(false, FOUNDER.0), Action::Found, "another initial member");
     // Only this member could have admitted that peer, before it lost its disk.
     assert!(matches!(founding(true, FOUNDER.0), Action::Wait(_)));
     assert!(matches!(founding(false, 9), Action::Wait(_)));
 }
 
 #[test]
-fn a_directory_with_a_past_founds_nothing_although_it_was_told_to() {
+fn previously_used_directory_never_bootstraps() {
     for cluster in [None, Some(FOUNDER.0)] {
         let now = |answers| {
             decide(&Situation {
@@ -131,7 +131,7 @@ fn seeds_of_different_clusters_decide_nothing() {
 }
 
 #[test]
-fn one_that_was_archived_joins_its_own_cluster_or_none() {
+fn archived_member_joins_only_its_own_cluster() {
     let again = |answers: &[Answer]| {
         decide(&Situation {
             state: DirectoryState::New,
@@ -153,7 +153,7 @@ fn one_that_was_archived_joins_its_own_cluster_or_none() {
 }
 
 #[test]
-fn one_of_a_cluster_that_was_recovered_joins_that_whoever_still_runs_the_old_one() {
+fn member_joins_the_recovered_cluster_even_if_the_old_one_runs() {
     let mut recovered = answer(9, &[(1, true)]);
     recovered.found.lineage = Lineage::default().after(8, std::iter::empty());
     let answers = [answer(8, &[(2, true)]), recovered];
@@ -172,7 +172,7 @@ fn one_of_a_cluster_that_was_recovered_joins_that_whoever_still_runs_the_old_one
 }
 
 #[test]
-fn what_is_no_more_is_put_aside_and_one_that_left_stays_away_without_seeds() {
+fn former_member_is_archived_and_one_that_left_stays_out_without_seeds() {
     let removed = DirectoryState::Removed;
     assert_eq!(decided(removed, false, &[]), Action::Archive);
     let left = DirectoryState::Left;

@@ -23,8 +23,8 @@ pub(super) fn of_member(now: &Situation<'_>) -> Action {
             Action::Claim { cluster }
         }
         DirectoryState::RolledBack { .. } => Action::Wait(format!(
-            "its disk was rolled back; keeps its data until cluster {cluster:x} has a quorum; if most disks \
-             were, stop the member with the newest and run quorate recover"
+            "this member's disk was rolled back; it keeps its data until cluster {cluster:x} has a quorum. \
+             If most disks were rolled back, stop the member with the newest data and run quorate recover"
         )),
         _ if now.answers.iter().any(has_removed) => Action::Retire,
         _ => Action::Resume,
@@ -45,7 +45,8 @@ pub(super) fn of_former_member(now: &Situation<'_>) -> Action {
     }
     let Some(peer) = now.quorate(cluster) else {
         return Action::Wait(format!(
-            "is no member of cluster {cluster:x} any more, and waits for one with a quorum to answer; start its members, or correct --join-seeds"
+            "this member no longer belongs to cluster {cluster:x} and is waiting for a cluster with a quorum \
+             to answer; start that cluster's members, or correct --join-seeds"
         ));
     };
     let told = || now.answers.iter().filter_map(Answer::running);
@@ -143,7 +144,7 @@ fn misplaced(now: &Situation<'_>, cluster: u64) -> Option<Action> {
     };
     let other = now.answers.iter().filter(lives).find(expects_this)?;
     Some(Action::Foreign(format!(
-        "belongs to cluster {cluster:x}, and the member at {} to cluster {:x}",
+        "belongs to cluster {cluster:x}, but the member at {} belongs to cluster {:x}",
         other.address, other.found.cluster
     )))
 }
@@ -159,7 +160,7 @@ fn other_owner(boot: &Surroundings) -> Option<String> {
     };
     let (name, owner) = (&boot.agent.name, &boot.owner.name);
     let is_other = name != owner && is_expected(name) && is_expected(owner);
-    is_other.then(|| format!("belongs to member {owner}, and this is {name}"))
+    is_other.then(|| format!("belongs to member {owner}, but this member is {name}"))
 }
 
 fn is_founder(boot: &Surroundings, name: &str) -> bool {
@@ -177,7 +178,8 @@ fn corrupt(now: &Situation<'_>, cluster: u64) -> Action {
     });
     if now.has_seeds || !now.is_lone || may_have_others {
         return Action::Wait(format!(
-            "its data are corrupt; keeps them until cluster {cluster:x} has a quorum to rebuild them from; start its other members, or restore a backup"
+            "this member's data is corrupt; keeping it until cluster {cluster:x} has a quorum to rebuild \
+             from; start the other members, or restore a backup"
         ));
     }
     match now.may_found && now.boot.is_some_and(|boot| boot.recovers && boot.has_backup) {

@@ -106,7 +106,7 @@ async fn the_minority_of_a_fork_is_fenced_and_keeps_its_data() {
     let minority = a.start(&plan).await;
     let (id, revision) = (minority.node.member_id(), minority.node.store().current_revision());
     until("the fence", || minority.node.forks().borrow().fenced_at.is_some()).await;
-    until("the majority knows", || {
+    until("the majority to detect the fork", || {
         majority.iter().all(|it| it.node.forks().borrow().peers.contains_key(&id))
     })
     .await;

@@ -330,5 +330,5 @@ pub async fn remove(node: &Node, id: MemberId) {
         Err(Error::MemberNotFound) if node.was_removed(id) => Ok(()),
         answer => answer,
     });
-    removed.await.expect("a majority of started members is left");
+    removed.await.expect("a quorum of started members is left");
 }
