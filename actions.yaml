@@ -1,98 +1,99 @@
 health:
   description: |
-    Ask every member and the cluster as a whole how they are: healthy, degraded or down, with who is
-    meant and what to do. Fails while clients are refused something.
+    Report the health of every member and of the cluster (healthy, degraded or down), with the
+    affected units and the remedy. Fails while the cluster rejects client requests.
   additionalProperties: false
 cluster-string:
   description: |
-    Show the members as name=peer-url,name=peer-url, the text the endpoint proxy publishes, and the
-    same for the client addresses.
+    Show the members as name=peer-url,name=peer-url, as endpoint proxy publishes them, and the same
+    list with client URLs.
   additionalProperties: false
 member-list:
   description: |
-    List the members with id, name, peer and client addresses, and which one leads or still learns.
+    List the members with their ID, name, peer URLs, client URLs and role, such as leader or
+    learner.
   additionalProperties: false
 compact:
   description: |
-    Forget the history of all keys before a revision; the newest value of each key stays. The space
-    becomes free for new data.
+    Discard the history of all keys before a revision. The newest value of each key is kept, and the
+    freed space is reused for new data.
   params:
     revision:
       type: integer
       minimum: 1
       description: |
-        The revision to compact at. Without it: the current one.
+        The revision to compact at. Defaults to the current revision.
     physical:
       type: boolean
       default: false
       description: |
-        Answer only when the data is gone from the database file as well.
+        Wait until the compacted data is also removed from the database file.
   additionalProperties: false
 defrag:
   description: |
-    Give the space that compact has freed in the database of this unit's member back to the machine,
-    and tell the size before and after. Nobody waits for it, and it is never needed: the store uses
-    that space again, and gives back by itself what is more than a quarter of the database.
+    Return the space freed by compaction in this unit's database to the file system, and report the
+    size before and after. It does not block clients and is never required: Quorate reuses free
+    space, and returns it automatically when it exceeds a quarter of the database.
   additionalProperties: false
 alarm-list:
   description: |
-    List the raised alarms: NOSPACE (the quota is used up) and CORRUPT (members differ), with the
-    member that raised each.
+    List the active alarms and the member that raised each: NOSPACE (the quota is exceeded) and
+    CORRUPT (the members' data differs).
   additionalProperties: false
 alarm-disarm:
   description: |
-    Take back all raised alarms. Free space first (delete keys, compact) when one of them is NOSPACE;
-    else it comes back.
+    Clear all alarms. For NOSPACE, free space first (delete keys and compact), or the alarm is
+    raised again.
   additionalProperties: false
 package-client-credentials:
   description: |
-    Put a client's certificate, its key and the authorities to trust into an archive on this unit, to
-    be fetched with juju scp; the results have its path. Needs TLS.
+    Write a client certificate, its key and the CA certificates to an archive on this unit. The
+    results give the path to fetch with juju scp. Requires TLS.
   additionalProperties: false
 renew-certificates:
   description: |
-    Ask for new certificates for this unit now, with new keys. They are used as soon as they are
-    there; nothing is restarted.
+    Request new certificates with new keys for this unit now. They are used as soon as they are
+    issued, without a restart.
   params:
     authority:
       type: boolean
       default: false
       description: |
-        On the Juju leader, replace the application's own authority as well: all units get new
-        certificates, and the old authority is trusted until nobody uses it and tls-grace is over.
+        Also replace the application's built-in CA; run this on the Juju leader. All units get new
+        certificates. The old CA stays trusted until no unit uses it and tls-grace has passed.
   additionalProperties: false
 rollback-release:
   description: |
-    Run the release this unit ran before the current one, and wait until the member is ready with
-    it. The options bin-source and source-sum stay as they are, and the release left behind is not
-    taken again until they change.
+    Roll this unit back to its previous release and wait until the member is ready. The options
+    bin-source and source-sum are not changed, and the rolled-back release is not used again until
+    they change.
   additionalProperties: false
 create-backup:
   description: |
-    Make a backup now, in the bucket of relation s3-credentials or in backup-directory. Clients are
-    served meanwhile.
+    Create a backup now, in the bucket of relation s3-credentials or in backup-directory. The
+    cluster keeps serving clients.
   params:
     incremental:
       type: boolean
       default: false
       description: |
-        Save only what has changed since the last backup.
+        Save only the changes since the last backup.
   additionalProperties: false
 list-backups:
   description: |
-    List the full backups and the last incremental one after each, oldest first, with id, revision
-    and time. Works while the cluster is down.
+    List the full backups and the last incremental backup after each, oldest first, with ID,
+    revision and time. Works while the cluster is down.
   additionalProperties: false
 restore:
   description: |
-    Take the whole application back to a backup; give backup-id, revision or time. Run it on one
-    unit, also when the majority is lost: the others follow by themselves. Every unit keeps its
-    earlier data in a folder beside the new ones.
+    Restore the whole application from a backup; specify one of backup-id, revision and time. Run it
+    on one unit, and the others follow automatically. Also works after quorum loss. Every unit
+    archives its previous data in a directory next to the new data.
   params:
     backup-id:
       type: string
       description: |
-        The id of a backup, as create-backup and list-backups tell it.
+        The ID of a backup, as shown by create-backup and list-backups.
     revision:
       type: integer
       minimum: 1
@@ -101,11 +102,11 @@ restore:
     time:
       type: string
       description: |
-        Take the last backup up to this time, in RFC 3339: 2026-03-01T14:30:00Z.
+        Restore the last backup up to this time, in RFC 3339 format: 2026-03-01T14:30:00Z.
     line:
       type: integer
       minimum: 1
       description: |
-        Look for revision or time in this line of list-backups instead of the newest. Every new
-        application and every restore begins a line.
+        The timeline to search for revision or time instead of the newest; list-backups shows its
+        number as "line". Every new application and every restore starts a new timeline.
   additionalProperties: false

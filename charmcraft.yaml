@@ -1,6 +1,6 @@
-# For tools that want this file; Juju never reads it. The charm is packed by `cargo xtask charm`.
+# For tools that require this file; Juju never reads it. The charm is packed by `cargo xtask charm`.
 # With charmcraft instead: `cargo xtask charm --unpacked target/charm/tree`, then `charmcraft pack`.
-# Name, relations, options and actions stand in metadata.yaml, config.yaml and actions.yaml.
+# Name, relations, options and actions are defined in metadata.yaml, config.yaml and actions.yaml.
 type: charm
 
 links:

@@ -1,4 +1,4 @@
-# What `cargo xtask charm` packs names only the architecture the archive was built for.
+# The charm that `cargo xtask charm` packs lists only the architecture it was built for.
 bases:
   - name: ubuntu
     channel: "22.04"

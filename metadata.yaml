@@ -2,13 +2,13 @@ name: quorate
 display-name: Quorate
 summary: Highly available key-value store that speaks etcd's API.
 description: |
-  Quorate keeps small, important data - configuration, service discovery, locks, elections - on an
-  odd number of machines and goes on while a majority of them is there. Unmodified etcd clients
-  work with it.
+  Quorate stores small, critical data (configuration, service discovery, locks, elections) on an odd
+  number of machines and stays available while a quorum of them is up. Unmodified etcd clients work
+  with it.
 
-  One unit is a cluster of one. Further units join it by themselves, leave it in order when they
-  are removed, and are replaced when they are lost. The charm carries the store, so that it
-  deploys without network access; no option has to be set.
+  One unit forms a single-member cluster. Additional units join automatically, leave cleanly when
+  they are removed, and are replaced when they are lost. The charm bundles the server, so it deploys
+  without network access, and no option is required.
 maintainers:
   - Quorate <https://github.com/quorate/quorate/issues>
 website: https://github.com/quorate/quorate
@@ -54,8 +54,8 @@ storage:
   data:
     type: filesystem
     description: |
-      Where the store keeps its data, in a directory of its own. Without it the data is on the
-      machine's root disk. Every write waits for this disk: choose a fast one.
+      Storage for the member's data directory. Without it, the data is on the machine's root disk.
+      Every write waits for an fsync on this disk, so choose a fast one.
     minimum-size: 1G
     multiple:
       range: 0-1
@@ -65,6 +65,6 @@ resources:
     type: file
     filename: quorate.tar.gz
     description: |
-      A release archive to run instead of the one the charm carries, for models without network
-      access. Used while the option bin-source is empty and the option source-sum has its sum;
-      without a sum it is never run. Attach an empty file to take it back.
+      A release archive to run instead of the release bundled with the charm, for models without
+      network access. Used only while option bin-source is empty and option source-sum is set to its
+      checksum. Attach an empty file to remove it.

@@ -1,5 +1,5 @@
-//! Makes alerts and dashboard of docs/ into what the relation `cos-agent` carries. The charm's program runs for
-//! milliseconds in every hook: so it has neither a reader of YAML nor a compressor, but two texts.
+//! Converts the alerts and the dashboard in docs/ to the format of relation `cos-agent`. Doing this at build time keeps
+//! a YAML parser and a compressor out of the charm's program, which runs in every hook.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use lzma_rust2::{XzOptions, XzWriter};
 use serde_json::{Value, json};
 
-/// How hard to compress; more gains nothing with a text of this size.
+/// xz compression level. Higher levels gain nothing at this size.
 const PRESET: u32 = 6;
 
 fn main() {
@@ -23,7 +23,7 @@ fn main() {
 }
 
 fn variable(name: &str) -> String {
-    env::var(name).expect("cargo sets it")
+    env::var(name).expect("cargo sets this variable for build scripts")
 }
 
 fn read(path: &Path) -> String {
@@ -35,16 +35,16 @@ fn write(path: &Path, text: &str) {
     fs::write(path, text).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
 }
 
-/// With the tag by which Grafana's charm tells whose dashboard it is.
+/// Adds the tag by which the Grafana charm identifies the dashboard's charm.
 fn tagged(mut dashboard: Value) -> Value {
     dashboard["tags"].as_array_mut().expect("a list of tags").push(json!("charm: quorate"));
     dashboard
 }
 
-/// As the interface has it: xz, then base64.
+/// Encodes the dashboard as the interface requires: xz, then base64.
 fn packed(dashboard: &Value) -> String {
     let writer = XzWriter::new(Vec::new(), XzOptions::with_preset(PRESET));
     let mut writer = writer.expect("a preset is valid");
-    writer.write_all(dashboard.to_string().as_bytes()).expect("memory takes it");
-    STANDARD.encode(writer.finish().expect("memory takes it"))
+    writer.write_all(dashboard.to_string().as_bytes()).expect("writing to memory cannot fail");
+    STANDARD.encode(writer.finish().expect("writing to memory cannot fail"))
 }

@@ -7,28 +7,28 @@ use juju::Parameters;
 use crate::outcome::{Failure, Outcome, refused, results, status};
 use crate::refresh::refresh;
 
-/// The alarms that are raised, and by which member.
+/// Lists the active alarms and the member that raised each.
 ///
 /// # Errors
 ///
-/// When the member does not answer.
+/// When the member does not respond.
 pub fn alarm_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let alarms = status(unit)?.alarms;
     let output = if alarms.is_empty() { "no alarms".to_owned() } else { text(&alarms) };
     Ok(results([("output", output), ("alarms", alarms.len().to_string())]))
 }
 
-/// Takes all alarms back.
+/// Clears all alarms.
 ///
 /// # Errors
 ///
-/// When the member does not answer, and without a majority.
+/// When the member does not respond, or there is no quorum.
 pub fn alarm_disarm(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let answer =
         Agent::new(&unit.paths).disarm().map_err(|error| refused(unit, "disarm", error))?;
     let disarmed = answer.get("disarmed").cloned().unwrap_or_default();
     let alarms: Vec<Alarm> = serde_json::from_value(disarmed)
-        .map_err(|error| Failure::new(format!("the agent's answer is not understood: {error}")))?;
+        .map_err(|error| Failure::new(format!("cannot parse the agent's response: {error}")))?;
     if !alarms.is_empty() {
         refresh(unit);
     }
@@ -39,7 +39,7 @@ pub fn alarm_disarm(unit: &Unit, _parameters: &Parameters) -> Outcome {
     Ok(results([("output", output), ("disarmed", alarms.len().to_string())]))
 }
 
-/// As `etcdctl alarm list` has it.
+/// Formats alarms like `etcdctl alarm list`.
 fn text(alarms: &[Alarm]) -> String {
     let line = |alarm: &Alarm| format!("memberID:{} alarm:{}", alarm.member, alarm.alarm);
     alarms.iter().map(line).collect::<Vec<_>>().join("\n")
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn alarms_are_one_line_each() {
+    fn alarms_are_printed_one_per_line() {
         let alarm = |kind: &str| Alarm { member: "1".to_owned(), alarm: kind.to_owned() };
         let text = text(&[alarm("NOSPACE"), alarm("CORRUPT")]);
         assert_eq!(text, "memberID:1 alarm:NOSPACE\nmemberID:1 alarm:CORRUPT");

@@ -8,21 +8,21 @@ use serde_json::json;
 use crate::outcome::{Failure, Outcome, results, status};
 use crate::refresh::refresh;
 
-/// Most backups in a list: Juju takes results of a limited size.
+/// Maximum number of backups listed, because Juju limits the size of action results.
 const LISTED_MAX: usize = 200;
 
-/// Makes a backup from this unit's member; with `incremental` of what changed since the last one.
+/// Creates a backup from this unit's member. With `incremental`, saves only the changes since the last backup.
 ///
 /// # Errors
 ///
-/// Without a place for backups, and when member or store refuse.
+/// When no backup location is configured, or the member or the backup store rejects the request.
 pub fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
     let config = unit.tools.config_get()?;
     let mut quoratectl = Quoratectl::new(unit, &config)?;
     let status = status(unit)?;
     let own = status.members.iter().find(|member| Some(&member.id) == status.member_id.as_ref());
     let url = own.and_then(|member| member.client_urls.first()).ok_or_else(|| {
-        Failure::new("this unit is no member yet: run the action on another unit")
+        Failure::new("this unit is not a cluster member yet: run the action on another unit")
     })?;
     quoratectl.log_in(unit, &config, url)?;
     let is_incremental = parameters.bool("incremental")?.unwrap_or(false);
@@ -39,11 +39,11 @@ pub fn create_backup(unit: &Unit, parameters: &Parameters) -> Outcome {
     ]))
 }
 
-/// Lists the backups in the store; needs no member.
+/// Lists the backups in the backup store. Does not need a running member.
 ///
 /// # Errors
 ///
-/// Without a place for backups, and when the store refuses.
+/// When no backup location is configured, or the backup store rejects the request.
 pub fn list_backups(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let quoratectl = Quoratectl::new(unit, &unit.tools.config_get()?)?;
     let backups = quoratectl.list().map_err(Failure::new)?;
@@ -61,8 +61,7 @@ pub fn list_backups(unit: &Unit, _parameters: &Parameters) -> Outcome {
     ]))
 }
 
-/// Full backups, and of the incremental ones after each the last: what is between is reached by
-/// revision or time.
+/// Selects the full backups and the last incremental backup after each. The others can be restored by revision or time.
 fn listed(backups: &[Backup]) -> Vec<&Backup> {
     let mut listed = Vec::new();
     for chain in backups.chunk_by(|one, next| next.kind != "full" && one.line == next.line) {
@@ -72,15 +71,14 @@ fn listed(backups: &[Backup]) -> Vec<&Backup> {
     listed.split_off(listed.len().saturating_sub(LISTED_MAX))
 }
 
-/// Takes the whole application back to `backup-id`, `revision` or `time`.
+/// Restores the whole application to `backup-id`, `revision` or `time`.
 ///
 /// # Errors
 ///
-/// Unless exactly one of them is given, and when that state cannot be restored: the application keeps
-/// its data then.
+/// Unless exactly one of the three is given, or when the restore fails. The application keeps its data in both cases.
 pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
     let point = point(parameters)?;
-    // Asked first: it may be the member of an interrupted restore, which is undone now.
+    // Read the revision first: the member may belong to an interrupted restore, which is about to be undone.
     let revision_seen = status(unit).map_or(0, |status| status.revision);
     refresh(unit);
     let quoratectl = Quoratectl::new(unit, &unit.tools.config_get()?)?;
@@ -90,9 +88,8 @@ pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
         attempt.map_err(|error| Failure::new(format!("nothing was restored: {error}")))?;
     let (restore, archive) = (attempt.restore, attempt.archive.display().to_string());
     let output = format!(
-        "restored revision {revision} from backup {id} of {time} as cluster {}, which goes on at \
-         revision {}; the other units join it by themselves; the earlier data of this unit \
-         are in {archive}",
+        "restored revision {revision} from backup {id} of {time} as cluster {}, which continues at revision \
+         {}; the other units rejoin automatically; this unit's previous data is archived in {archive}",
         restore.cluster_id, restore.revision
     );
     Ok(results([
@@ -112,7 +109,8 @@ fn point(parameters: &Parameters) -> Result<Point, Failure> {
         (None, Some(revision @ 1..), None) => Ok(Point::Revision(revision.unsigned_abs(), line)),
         (None, None, Some(time)) if !time.is_empty() => Ok(Point::Time(time, line)),
         _ => Err(Failure::new(
-            "give one of backup-id, revision and time: action list-backups shows them",
+            "specify exactly one of backup-id, revision and time; action list-backups shows the available \
+             values",
         )),
     }
 }

@@ -6,12 +6,11 @@ use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, results};
 
-/// Asks for new certificates for this unit; with `authority`, replaces the application's own
-/// authority.
+/// Requests new certificates for this unit. With `authority`, also replaces the application's built-in CA.
 ///
 /// # Errors
 ///
-/// Without TLS, and for an authority that is not this unit's to replace.
+/// When TLS is off, or this unit cannot replace the CA.
 pub fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcome {
     let bad = |error: juju::Error| Failure::new(error.to_string());
     let has_new_authority = parameters.bool("authority").map_err(bad)?.unwrap_or(false);
@@ -19,7 +18,7 @@ pub fn renew_certificates(unit: &Unit, parameters: &Parameters) -> Outcome {
         Renewed::Refused(line) => return Err(Failure::new(line)),
         Renewed::Done => ("renewed", "this unit uses its new certificates"),
         Renewed::Asked => {
-            ("requested", "new certificates are asked for; the unit uses them when it has them")
+            ("requested", "new certificates requested; the unit will use them as soon as they are issued")
         }
     };
     Ok(results([("output", output.to_owned()), ("state", state.to_owned())]))

@@ -1,4 +1,4 @@
-//! `package-client-credentials`: what a person needs to use the store from elsewhere, in an archive.
+//! `package-client-credentials`: an archive with the TLS files that an operator needs to connect from another machine.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -15,24 +15,24 @@ use tar::{Builder, Header};
 
 use crate::outcome::{Failure, Outcome, results, status};
 
-/// The folder in it.
+/// Name of the directory inside the archive.
 const FOLDER: &str = "etcd_credentials";
 
-/// Mode of the archive and of what is in it: there is a private key.
+/// Mode of the archive and its files, which include a private key.
 const MODE: u32 = 0o600;
 
-/// Leaves an archive with `ca.crt`, `client.crt`, `client.key` and a `README.txt` on this unit.
+/// Writes an archive with `ca.crt`, `client.crt`, `client.key` and a `README.txt` on this unit.
 ///
 /// # Errors
 ///
-/// Without TLS, and when the archive cannot be written.
+/// When TLS is off, or the archive cannot be written.
 pub fn package_client_credentials(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let store =
         CredentialStore::read(&unit.paths.credential_store()).map_err(hooks::Error::from)?;
     let Some(active) = store.active(OPERATOR) else {
         return Err(Failure::new(
-            "this unit has no certificate for clients: set option tls or relate endpoint \
-             certificates, and wait until the unit is active",
+            "this unit has no client certificate: set option tls or relate endpoint certificates, and wait \
+             until the unit is active",
         ));
     };
     let endpoints = hooks::databag::connection_string(&status(unit)?.members);
@@ -49,7 +49,8 @@ pub fn package_client_credentials(unit: &Unit, _parameters: &Parameters) -> Outc
     ]))
 }
 
-/// The home of the login that `juju scp` uses; where there is none, a folder of root's.
+/// The archive goes into the home directory of the user that `juju scp` logs in as, or else into a directory owned by
+/// root.
 fn archive_path(unit: &Unit) -> PathBuf {
     match unit.paths.operator_home().is_dir() {
         true => unit.paths.client_archive(),
@@ -86,7 +87,8 @@ fn read_me(endpoints: &str) -> String {
     )
 }
 
-/// Written beside and renamed, with the folder's owner: never readable by another, never half there.
+/// Writes a temporary file owned by the directory's owner and renames it, so the archive is never incomplete or
+/// readable by other users.
 fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("/"));
     let beside = folder.join(format!(".{CLIENT_ARCHIVE}.new"));
@@ -126,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_archive_has_what_a_client_needs_and_only_its_owner_reads_it() {
+    fn archive_has_client_files_and_is_readable_only_by_its_owner() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join(CLIENT_ARCHIVE);
         let store = CredentialStore {
@@ -151,6 +153,6 @@ mod tests {
         assert_eq!(entries["etcd_credentials/client.crt"], "certificate\nbetween\n");
         assert_eq!(entries["etcd_credentials/client.key"], "key\n");
         assert!(entries["etcd_credentials/README.txt"].contains("--endpoints=https://h:2379"));
-        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1, "nothing is left beside it");
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1, "no temporary file remains");
     }
 }

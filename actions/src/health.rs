@@ -1,4 +1,4 @@
-//! `health`: every member and the cluster.
+//! `health`: the health of every member and of the cluster.
 
 use hooks::Unit;
 use hooks::agent::{AgentStatus, Member, State};
@@ -9,13 +9,13 @@ use juju::Parameters;
 use crate::outcome::{Failure, Outcome, Results, results, status};
 use crate::probe::do_members_answer;
 
-/// Says how the cluster is, as seen from this unit: `healthy`, `degraded` or `down`, with who is meant
-/// and what to do, and of each member whether it answers.
+/// Reports the cluster's health as this unit sees it (`healthy`, `degraded` or `down`), the affected units, the remedy,
+/// and whether each member is reachable.
 ///
 /// # Errors
 ///
-/// When clients are refused something, or the member does not answer; the results are there as far as
-/// they are known.
+/// When the cluster rejects client requests or the member does not respond. The failure carries the results known so
+/// far.
 pub fn health(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let mut status = status(unit)?;
     probe_others(unit, &mut status);
@@ -23,7 +23,7 @@ pub fn health(unit: &Unit, _parameters: &Parameters) -> Outcome {
     outcome_of(&status, goal.as_ref())
 }
 
-/// A member of an earlier release hears of the leader only; what it cannot tell is asked directly.
+/// In earlier releases a follower knows only the leader's liveness, so members of unknown liveness are probed directly.
 fn probe_others(unit: &Unit, status: &mut AgentStatus) {
     let own = status.member_id.clone();
     let is_unknown =
@@ -88,14 +88,14 @@ fn line(status: &AgentStatus, member: &Member) -> String {
     };
     let verdict = match is_alive(status, member) {
         Some(true) => "is healthy",
-        Some(false) => "does not answer",
-        None => "is not known to this unit; the unit of the leader can tell",
+        Some(false) => "is unreachable",
+        None => "has unknown health; run the action on the raft leader's unit",
     };
     let urls = member.client_urls.join(",");
     format!("member {} ({name}{role}) {verdict}: {urls}", member.id)
 }
 
-/// The member that answers is alive, whatever it knows about others.
+/// The member that returned the status is alive, whatever it knows about the others.
 fn is_alive(status: &AgentStatus, member: &Member) -> Option<bool> {
     match Some(&member.id) == status.member_id.as_ref() {
         true => Some(true),
@@ -126,13 +126,11 @@ mod tests {
     }
 
     #[test]
-    fn a_healthy_cluster_is_told_member_by_member() {
+    fn healthy_cluster_is_reported_member_by_member() {
         let results = outcome_of(&cluster(), None).unwrap();
-        let text = "member 1 (etcd-1) is healthy: http://10.0.0.1:2379\n\
-                    member 2 (etcd-2, leader) is healthy: http://10.0.0.2:2379\n\
-                    member 3 (etcd-3) is not known to this unit; the unit of the leader can tell: \
-                    http://10.0.0.3:2379\n\
-                    cluster is healthy";
+        let text = "member 1 (etcd-1) is healthy: http://10.0.0.1:2379\nmember 2 (etcd-2, leader) is healthy: \
+         http://10.0.0.2:2379\nmember 3 (etcd-3) has unknown health; run the action on the raft leader's \
+         unit: http://10.0.0.3:2379\ncluster is healthy";
         assert_eq!(results["output"], text);
         assert_eq!(results["result-map.message"], text);
         assert_eq!(
@@ -142,38 +140,38 @@ mod tests {
     }
 
     #[test]
-    fn an_unhealthy_one_fails_with_what_is_known() {
+    fn unhealthy_cluster_fails_the_action_with_partial_results() {
         let mut status = cluster();
         status.is_ready = false;
         status.members[1].is_alive = Some(false);
         let failure = outcome_of(&status, None).unwrap_err();
-        assert!(failure.message.contains("down: no majority"), "{}", failure.message);
+        assert!(failure.message.contains("down: no quorum"), "{}", failure.message);
         assert_eq!(failure.results["cluster"], "down");
-        assert!(failure.results["output"].contains("etcd-2, leader) does not answer"));
+        assert!(failure.results["output"].contains("etcd-2, leader) is unreachable"));
     }
 
     #[test]
-    fn a_cluster_that_misses_a_member_serves_and_is_not_healthy() {
+    fn cluster_with_an_unreachable_member_is_degraded() {
         let mut status = cluster();
         status.members[2].is_alive = Some(false);
         let results = outcome_of(&status, None).unwrap();
         assert_eq!(results["cluster"], "degraded");
-        assert!(results["advice"].starts_with("etcd/3 does not answer: bring it back"));
+        assert!(results["advice"].starts_with("etcd/3 is unreachable: start it"));
         assert!(results["output"].ends_with("\ncluster is degraded"), "{}", results["output"]);
     }
 
     #[test]
-    fn a_member_whose_unit_was_removed_is_being_taken_out() {
+    fn member_of_a_removed_unit_is_reported_as_being_removed() {
         let mut status = cluster();
         status.name = "etcd-1".to_owned();
         status.members[2].is_alive = Some(false);
         let goal = ["etcd/1", "etcd/2"].map(|unit| (unit.parse().unwrap(), false)).into();
         let results = outcome_of(&status, Some(&goal)).unwrap();
-        assert_eq!(results["advice"], "etcd/3 was removed, its member is being taken out");
+        assert_eq!(results["advice"], "etcd/3 was removed, its member is being removed");
     }
 
     #[test]
-    fn a_unit_that_joins_says_so() {
+    fn joining_unit_reports_that_it_is_joining() {
         let status = AgentStatus { state: State::Joining, ..AgentStatus::default() };
         assert!(outcome_of(&status, None).unwrap_err().message.contains("it is joining"));
     }

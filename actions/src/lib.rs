@@ -1,11 +1,10 @@
-//! The charm's actions: what a person asks of one unit with `juju run`.
+//! The charm's actions, which an operator runs on one unit with `juju run`.
 //!
-//! Each action is a small program over [`run`]: it asks the unit's agent, says what it did, and
-//! when it cannot, why and what to do. The work itself is the agent's, or [`hooks`]'s where the
-//! machine is concerned. An action must never wait for a hook of its own unit: Juju runs one at a
-//! time.
+//! Each action is a thin wrapper around [`run`]: it sends a request to the unit's agent and reports the result, or the
+//! cause and remedy of a failure. The agent does the work, or [`hooks`] does where the machine is changed. An action
+//! must never wait for a hook of its own unit, because Juju runs only one of them at a time.
 //!
-//! Results have a text for people in `output` and flat keys for programs.
+//! Results have human-readable text in `output` and flat keys for scripts.
 
 mod alarms;
 mod backups;

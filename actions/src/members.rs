@@ -1,4 +1,4 @@
-//! `member-list` and `cluster-string`: who the members are.
+//! `member-list` and `cluster-string`.
 
 use hooks::Unit;
 use hooks::agent::Member;
@@ -7,12 +7,11 @@ use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, results, status};
 
-/// The members with their peer addresses, the text that the endpoint `proxy` publishes, and the same
-/// for the addresses of clients.
+/// Lists the members with their peer URLs, as endpoint `proxy` publishes them, and with their client URLs.
 ///
 /// # Errors
 ///
-/// When the member does not answer or knows no members.
+/// When the member does not respond or has no member list.
 pub fn cluster_string(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let members = members(unit)?;
     Ok(results([
@@ -23,11 +22,11 @@ pub fn cluster_string(unit: &Unit, _parameters: &Parameters) -> Outcome {
     ]))
 }
 
-/// Each member with id, name and addresses.
+/// Lists each member's ID, name and URLs.
 ///
 /// # Errors
 ///
-/// When the member does not answer or knows no members.
+/// When the member does not respond or has no member list.
 pub fn member_list(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let members = members(unit)?;
     let lines: Vec<String> = members.iter().map(line).collect();
@@ -39,13 +38,13 @@ fn members(unit: &Unit) -> Result<Vec<Member>, Failure> {
     match status.members.is_empty() {
         false => Ok(status.members),
         true => Err(Failure::new(format!(
-            "this unit is {} and knows no members yet: run the action on another unit",
+            "this unit is {} and has no member list yet: run the action on another unit",
             status.state.as_str()
         ))),
     }
 }
 
-/// As `etcdctl member list` has it, and the role.
+/// Formats a member like `etcdctl member list`, plus its role.
 fn line(member: &Member) -> String {
     let started = if member.name.is_empty() { "unstarted" } else { "started" };
     let role = match (member.is_learner, member.is_leader) {

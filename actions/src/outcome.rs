@@ -1,22 +1,22 @@
-//! What an action answers.
+//! Results and failures of actions.
 
 use std::collections::BTreeMap;
 
 use hooks::agent::{AgentError, AgentStatus};
 use hooks::{Error, Unit};
 
-/// Results by key, as Juju takes them: words of `a-z`, `0-9` and hyphens.
+/// Action results by key. Juju allows only `a-z`, `0-9` and hyphens in keys.
 pub type Results = BTreeMap<String, String>;
 
-/// What an action comes to.
+/// The results of an action, or its failure.
 pub type Outcome = Result<Results, Failure>;
 
 /// Why an action failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// One line: why, and what to do.
+    /// One line with the cause and the remedy.
     pub message: String,
-    /// What is worth knowing all the same.
+    /// Partial results that are reported despite the failure.
     pub results: Results,
 }
 
@@ -39,12 +39,11 @@ impl From<juju::Error> for Failure {
     }
 }
 
-/// Results from pairs.
 pub(crate) fn results<const N: usize>(pairs: [(&str, String); N]) -> Results {
     pairs.into_iter().map(|(key, text)| (key.to_owned(), text)).collect()
 }
 
-/// What the agent of the unit says; a failure when it does not answer.
+/// Returns the status of the unit's agent, or a failure if the agent does not respond.
 pub(crate) fn status(unit: &Unit) -> Result<AgentStatus, Failure> {
     let agent = hooks::agent::Agent::new(&unit.paths);
     match agent.status() {
@@ -54,12 +53,12 @@ pub(crate) fn status(unit: &Unit) -> Result<AgentStatus, Failure> {
     }
 }
 
-/// A request that the agent did not carry out.
+/// Converts an agent error into a failure with a remedy.
 pub(crate) fn refused(unit: &Unit, what: &str, error: AgentError) -> Failure {
     match error {
         AgentError::NotAnswering(_) => not_answering(unit),
         error if error.code() == "no-quorum" => Failure::new(format!(
-            "cannot {what}: {error}; bring back the units that are down, juju status shows them"
+            "cannot {what}: {error}; start the units that are down (see juju status)"
         )),
         error => Failure::new(format!("cannot {what}: {error}")),
     }
@@ -68,7 +67,6 @@ pub(crate) fn refused(unit: &Unit, what: &str, error: AgentError) -> Failure {
 fn not_answering(unit: &Unit) -> Failure {
     let service = unit.paths.service();
     Failure::new(format!(
-        "the member of this unit does not answer: run the action on another unit, or see \
-         journalctl -u {service}"
+        "this unit's member is not responding: run the action on another unit, or see journalctl -u {service}"
     ))
 }

@@ -1,5 +1,5 @@
-//! Asking a member directly how it is: what a unit whose member does not lead has no other way to
-//! know of the others.
+//! Direct health probes. A unit whose member is not the raft leader may have no other way to learn whether the other
+//! members are alive.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -10,30 +10,29 @@ use hooks::Unit;
 use hooks::certificates::credentials::{CredentialStore, MEMBER};
 use hooks::certificates::member_probe::{MemberProbe, probe};
 
-/// How long a member may take to answer.
+/// Timeout for one member's response.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
-/// Longest answer that is read, in bytes.
+/// Maximum number of response bytes that are read.
 const ANSWER_BYTES_MAX: u64 = 16 * 1024;
 
-/// Whether the members that clients reach at `urls` answer, whatever they say of themselves: with an
-/// alarm each says that it is not healthy. All are asked at once. `None` for one that cannot be asked from
-/// here.
+/// Probes the members at the client URLs `urls` concurrently. Any response counts as alive, because during an alarm
+/// every member reports itself unhealthy. `None` for a member that cannot be probed from this unit.
 pub(crate) fn do_members_answer(unit: &Unit, urls: &[String]) -> Vec<Option<bool>> {
     let (plain, secure) = std::thread::scope(|scope| {
         let secure = scope.spawn(|| over_tls(unit, urls));
         let asked: Vec<_> = urls.iter().map(|url| scope.spawn(|| in_the_clear(url))).collect();
         let answers: Vec<_> = asked
             .into_iter()
-            .map(|asked| asked.join().expect("a question does not panic"))
+            .map(|asked| asked.join().expect("a probe thread does not panic"))
             .collect();
-        (answers, secure.join().expect("a question does not panic"))
+        (answers, secure.join().expect("a probe thread does not panic"))
     });
     let of = |(url, plain): (&String, Option<bool>)| plain.or_else(|| secure.get(url).copied());
     urls.iter().zip(plain).map(of).collect()
 }
 
-/// With the certificate of this unit's own member.
+/// Probes with the certificate of this unit's member.
 fn over_tls(unit: &Unit, urls: &[String]) -> BTreeMap<String, bool> {
     let urls: Vec<String> =
         urls.iter().filter(|url| url.starts_with("https://")).cloned().collect();
@@ -74,7 +73,7 @@ fn ask(address: &str) -> std::io::Result<String> {
     stream.set_write_timeout(Some(left))?;
     write!(stream, "GET /health HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n")?;
     let mut answer = Vec::new();
-    // What came before a slow end is enough to tell.
+    // A partial response received before the timeout is enough.
     let ended = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer);
     match answer.is_empty() {
         true => ended.and_then(|_| Err(late())),
@@ -89,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_that_says_anything_is_there() {
+    fn member_with_any_health_response_is_reachable() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let alarm = "{\"health\":\"false\",\"reason\":\"ALARM NOSPACE\"}";
@@ -97,7 +96,7 @@ mod tests {
             std::thread::scope(|scope| {
                 scope.spawn(|| {
                     let (mut stream, _) = listener.accept().unwrap();
-                    // All of it: what is left unread would turn the end into a reset.
+                    // Read the whole request: closing a socket with unread data sends a TCP reset.
                     let mut asked = Vec::new();
                     while !asked.ends_with(b"\r\n\r\n") {
                         let mut byte = [0];

@@ -1,22 +1,21 @@
-//! The unit's status after an action that changed what it is about: nobody tells a unit of that, and what
-//! changes in the peer relation with it brings the others a hook.
+//! Refreshes the unit's status after an action. Juju runs no hook on the unit for that, and the resulting change in the
+//! peer relation triggers hooks on the other units.
 
 use hooks::Unit;
 use hooks::agent::Agent;
 use hooks::clock::wait_for;
 use juju::{Hook, Level};
 
-/// Does what the next `update-status` would do. An action has done its own part by then: what goes wrong
-/// here is the log's.
+/// Does what the next `update-status` would do. The action has already succeeded, so errors are only logged.
 pub(crate) fn refresh(unit: &Unit) {
     let mut unit = unit.clone();
     unit.environment.hook = Hook::UpdateStatus;
     if let Err(error) = hooks::reconcile(&unit) {
-        drop(unit.tools.juju_log(Level::Warning, &format!("after the action: {error}")));
+        drop(unit.tools.juju_log(Level::Warning, &format!("cannot refresh the status after the action: {error}")));
     }
 }
 
-/// The same for a store that had an alarm: it takes that back by itself, a moment after there is space.
+/// Like [`refresh`], for a member that had an alarm. The member clears the alarm itself shortly after space is freed.
 pub(crate) fn refresh_after_alarm(unit: &Unit) {
     let agent = Agent::new(&unit.paths);
     let has_alarm = || matches!(agent.status(), Ok(Some(status)) if !status.alarms.is_empty());

@@ -7,11 +7,11 @@ use juju::Parameters;
 use crate::outcome::{Failure, Outcome, results};
 use crate::refresh::refresh;
 
-/// Runs the release that ran before, on this unit.
+/// Rolls this unit back to the previous release.
 ///
 /// # Errors
 ///
-/// When there is none, when it does not become ready (the current one runs again then), and when
+/// When there is no previous release, when it does not become ready (the current release is started again), or when
 /// another member is restarting.
 pub fn rollback_release(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let outcome = roll_back_release(unit)?;
@@ -22,8 +22,8 @@ pub fn rollback_release(unit: &Unit, _parameters: &Parameters) -> Outcome {
             (
                 "output",
                 format!(
-                    "runs release {to} instead of {from}, which is not taken again until \
-                     bin-source, source-sum or the resource change"
+                    "rolled back to release {to}; release {from} is not used again until bin-source, \
+                     source-sum or the resource changes"
                 ),
             ),
             ("from", from),

@@ -1,4 +1,4 @@
-//! What the program of an action does.
+//! Entry point shared by all actions.
 
 use std::process::ExitCode;
 
@@ -7,12 +7,12 @@ use juju::{Parameters, Tools};
 
 use crate::outcome::{Failure, Outcome};
 
-/// An action: the unit and its parameters in, results or a failure out.
+/// An action: takes the unit and the parameters, returns results or a failure.
 pub type Action = fn(&Unit, &Parameters) -> Outcome;
 
-/// Runs an action and hands its outcome to Juju; for the programs in `src/bin`.
+/// Runs an action and reports its outcome to Juju.
 ///
-/// A failure is Juju's to show: the program itself fails only when Juju's tools do.
+/// A failed action is reported through Juju. The process itself fails only when a hook tool fails.
 pub fn run(action: Action) -> ExitCode {
     let unit = match Unit::from_process() {
         Ok(unit) => unit,

@@ -1,4 +1,4 @@
-//! `compact` and `defrag`: space.
+//! `compact` and `defrag`: reclaiming disk space.
 
 use hooks::Unit;
 use hooks::agent::{Agent, AgentError};
@@ -8,12 +8,12 @@ use serde_json::{Value, json};
 use crate::outcome::{Failure, Outcome, refused, results, status};
 use crate::refresh::refresh_after_alarm;
 
-/// Forgets history up to parameter `revision`, or the current one; with `physical` waits until it
-/// is gone from the database.
+/// Compacts the history up to parameter `revision`, or the current revision. With `physical`, waits until the data is
+/// removed from the database.
 ///
 /// # Errors
 ///
-/// When the revision does not exist yet, and without a majority.
+/// When the revision does not exist yet, or there is no quorum.
 pub fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
     let revision = match parameters.int("revision")? {
         None => None,
@@ -21,7 +21,7 @@ pub fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
             u64::try_from(revision)
                 .ok()
                 .filter(|revision| *revision > 0)
-                .ok_or_else(|| Failure::new(format!("revision is {revision}: give 1 or more")))?,
+                .ok_or_else(|| Failure::new(format!("revision is {revision}: specify 1 or higher")))?,
         ),
     };
     let is_physical = parameters.bool("physical")?.unwrap_or(false);
@@ -34,19 +34,19 @@ pub fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
     };
     let revision = number(&answer, "revision");
     let output = match answer["was_compacted"] == true {
-        true => format!("nothing to compact: revision {revision} is compacted already"),
+        true => format!("nothing to compact: revision {revision} is already compacted"),
         false => format!("compacted revision {revision}"),
     };
     refresh_after_alarm(unit);
     Ok(results([("output", output), ("revision", revision), ("physical", is_physical.to_string())]))
 }
 
-/// True when the store says that it has been done before: in etcd's words, which do not change.
+/// True if the revision was already compacted. Matches etcd's error text, which is stable.
 fn is_compacted(error: &AgentError) -> bool {
     error.code() == "out-of-range" && error.to_string().ends_with("has been compacted")
 }
 
-/// A revision that the store does not have yet is answered with the newest one it has.
+/// For a future revision, adds the newest existing revision to the message.
 fn not_compacted(unit: &Unit, error: AgentError) -> Failure {
     let newest = match error.code() {
         "out-of-range" => status(unit).ok().map(|status| status.revision),
@@ -54,16 +54,16 @@ fn not_compacted(unit: &Unit, error: AgentError) -> Failure {
     };
     let mut failure = refused(unit, "compact", error);
     if let Some(newest) = newest {
-        failure.message += &format!("; give a revision up to {newest}, or none for the current");
+        failure.message += &format!("; specify a revision up to {newest}, or omit it to use the current revision");
     }
     failure
 }
 
-/// Has this unit's member give freed space back, and tells the size of its database.
+/// Defragments this unit's member and reports the database size.
 ///
 /// # Errors
 ///
-/// When the member does not answer or its disk fails.
+/// When the member does not respond or has a disk error.
 pub fn defrag(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let answer =
         Agent::new(&unit.paths).defragment().map_err(|error| refused(unit, "defragment", error))?;

@@ -1,4 +1,4 @@
-//! The agent of this unit, asked over its admin socket.
+//! Client for this unit's agent (the `quorate` process), over its admin socket.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -10,89 +10,87 @@ use serde_json::Value;
 use crate::command::{self, CommandError};
 use crate::paths::Paths;
 
-/// Exit code of `quorate admin` when nobody listens.
+/// Exit code of `quorate admin` when nothing listens on the socket.
 const NOT_ANSWERING: i32 = 3;
 
-/// How long a question may take.
+/// Timeout of an ordinary request.
 const ASK_MAX: Duration = Duration::from_secs(15);
 
-/// How long leaving may take: the agent takes up to 60 s.
+/// Timeout of a leave request. The agent takes up to 60 s.
 const LEAVE_MAX: Duration = Duration::from_secs(75);
 
-/// How long work on the whole database may take.
+/// Timeout of operations on the whole database.
 const WORK_MAX: Duration = Duration::from_secs(300);
 
-/// What the program adds to its own limit before we stop it.
+/// Time that `quorate admin` gets beyond its own timeout before it is killed.
 const SLACK: Duration = Duration::from_secs(5);
 
-/// Who makes the requests to the agent.
+/// Sends requests to the agent by running `quorate admin`.
 #[derive(Debug, Clone)]
 pub struct Agent {
     program: PathBuf,
     socket: PathBuf,
 }
 
-/// What an agent says about itself and its cluster.
+/// The agent's report on itself and its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct AgentStatus {
     /// Name of the member.
     pub name: String,
-    /// Its own version.
+    /// The agent's Quorate version.
     pub version: String,
-    /// The etcd version it is compatible with; an agent that does not tell leaves it empty.
+    /// The etcd version that the agent is compatible with; empty if not reported.
     pub etcd_version: String,
-    /// When its process began, seconds since 1970; 0 of an agent that does not tell.
+    /// Start time of the process in Unix seconds; 0 if not reported.
     pub began_s: u64,
-    /// Where it stands.
+    /// Lifecycle state of the member.
     pub state: State,
-    /// One line that says why the state lasts; may be empty.
+    /// One line that explains why the member is still in `state`; may be empty.
     pub reason: String,
-    /// The cluster, as 16 hex digits; `None` before it has one.
+    /// Cluster ID as 16 hex digits; `None` before the member has joined a cluster.
     pub cluster_id: Option<String>,
-    /// What the cluster was before it was recovered from a lost majority; empty of an agent that does not
-    /// tell.
+    /// The cluster's IDs before recovery from quorum loss; empty if not reported.
     pub recovered_from: Vec<String>,
-    /// The member, as 16 hex digits; `None` before it is one.
+    /// Member ID as 16 hex digits; `None` before the member has joined.
     pub member_id: Option<String>,
-    /// The raft leader, if it knows one.
+    /// The raft leader, if known.
     pub leader: Option<String>,
     /// True for the raft leader.
     pub is_leader: bool,
-    /// True while it has no vote.
+    /// True for a learner, which does not vote.
     pub is_learner: bool,
-    /// True when it answers requests that need a majority.
+    /// True when the member serves requests that need a quorum.
     pub is_ready: bool,
     /// Revision of the store.
     pub revision: u64,
-    /// The members it knows.
+    /// The member list as this member knows it.
     pub members: Vec<Member>,
-    /// Alarms that are raised.
+    /// Active alarms.
     pub alarms: Vec<Alarm>,
     /// Bytes that count towards the quota.
     pub in_use_bytes: u64,
-    /// Bytes in use beyond which writes are refused; 0 for no quota, and of an agent that does not
-    /// tell.
+    /// Quota in bytes, above which writes are rejected; 0 if disabled or not reported.
     pub quota_bytes: u64,
-    /// What was in the files for TLS then is in use or among the problems, milliseconds since 1970;
-    /// `None` of an agent that does not tell.
+    /// When the agent last read its TLS files, in Unix milliseconds; `None` if not reported. Their contents at that
+    /// time are either in use or listed in `certificate_problems`.
     pub certificates_read_ms: Option<u64>,
-    /// What is wrong with files for TLS that were replaced: it goes on with what it had.
+    /// Errors in replaced TLS files. The agent keeps using the previous contents.
     pub certificate_problems: Vec<String>,
 }
 
 impl AgentStatus {
-    /// The cluster now, when it was recovered from `known`.
+    /// Returns the current cluster ID if the cluster was recovered from cluster `known`.
     pub fn heir_of(&self, known: &str) -> Option<&String> {
         self.cluster_id.as_ref().filter(|_| self.recovered_from.iter().any(|id| id == known))
     }
 
-    /// The version that clients go by.
+    /// The version published to clients.
     pub fn workload_version(&self) -> &str {
         if self.etcd_version.is_empty() { &self.version } else { &self.etcd_version }
     }
 
-    /// The release, and the level of etcd that it speaks: `0.1.0 etcd 3.7`. Juju shows 15 characters.
+    /// The release and its etcd compatibility level: `0.1.0 etcd 3.7`. Juju shows 15 characters.
     pub fn shown_version(&self) -> String {
         let mut level = self.etcd_version.split('.');
         match (level.next().filter(|major| !major.is_empty()), level.next()) {
@@ -102,30 +100,30 @@ impl AgentStatus {
     }
 }
 
-/// Where an agent stands.
+/// Lifecycle state of an agent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
-    /// Asks for membership.
+    /// Sending join requests.
     Joining,
-    /// Has a place and does not serve yet.
+    /// Has a member ID but does not serve yet.
     Starting,
-    /// Serves.
+    /// Serving as a member.
     Member,
     /// About to leave.
     Leaving,
-    /// Has left by itself.
+    /// Has left the cluster at its own request.
     Left,
     /// Cannot start.
     Refused,
-    /// A word of a newer agent.
+    /// A state that only a newer agent knows.
     #[default]
     #[serde(other)]
     Unknown,
 }
 
 impl State {
-    /// As the databag spells it.
+    /// The state's name in the databag.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Joining => "joining",
@@ -143,58 +141,58 @@ impl State {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct Member {
-    /// 16 hex digits.
+    /// Member ID as 16 hex digits.
     pub id: String,
-    /// Empty until it has started.
+    /// Empty until the member has started.
     pub name: String,
-    /// Where other members reach it.
+    /// URLs at which other members reach this member.
     pub peer_urls: Vec<String>,
-    /// Where clients reach it.
+    /// URLs at which clients reach this member.
     pub client_urls: Vec<String>,
-    /// True while it has no vote.
+    /// True for a learner, which does not vote.
     pub is_learner: bool,
     /// True for the raft leader.
     pub is_leader: bool,
-    /// `None` when the one that was asked cannot tell.
+    /// `None` when the reporting member does not know.
     pub is_alive: Option<bool>,
 }
 
-/// An alarm.
+/// An active alarm.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct Alarm {
-    /// The member it is about.
+    /// ID of the member that raised the alarm.
     pub member: String,
     /// `NOSPACE` or `CORRUPT`.
     pub alarm: String,
 }
 
-/// A request to the agent was not done.
+/// A request to the agent failed.
 #[derive(Debug, thiserror::Error)]
 pub enum AgentError {
-    /// Nobody listens: the service is down or not there yet.
-    #[error("the agent does not answer: {0}")]
+    /// Nothing listens on the admin socket: the service is down or has not started yet.
+    #[error("the agent is not responding: {0}")]
     NotAnswering(String),
-    /// The agent said no.
+    /// The agent rejected the request.
     #[error("{error}")]
     Refused {
-        /// Kebab-case code.
+        /// Error code in kebab-case.
         code: String,
-        /// One line.
+        /// One-line error message.
         error: String,
-        /// The whole answer.
+        /// The complete JSON response.
         answer: Value,
     },
-    /// The answer makes no sense.
-    #[error("the agent answered something this charm does not understand: {0}")]
+    /// The response cannot be parsed.
+    #[error("cannot parse the agent's response: {0}")]
     NotUnderstood(String),
-    /// The program that asks could not be run.
+    /// `quorate admin` could not be run.
     #[error(transparent)]
     Command(#[from] CommandError),
 }
 
 impl AgentError {
-    /// The code of a refusal; empty for everything else.
+    /// The error code of a rejected request; empty for other errors.
     pub fn code(&self) -> &str {
         match self {
             Self::Refused { code, .. } => code,
@@ -214,16 +212,16 @@ impl AgentError {
 }
 
 impl Agent {
-    /// The agent of the unit that has these paths.
+    /// Creates a client for the agent of the unit with these paths.
     pub fn new(paths: &Paths) -> Self {
         Self { program: paths.carried_agent(), socket: paths.admin_socket() }
     }
 
-    /// What it says; `None` when it does not answer, which is a fact and no error.
+    /// Returns the agent's status, or `None` if the agent does not respond.
     ///
     /// # Errors
     ///
-    /// When the program that asks is missing.
+    /// When the `quorate` program is missing.
     pub fn status(&self) -> Result<Option<AgentStatus>, AgentError> {
         match self.ask(&["status"], ASK_MAX) {
             Ok(answer) => serde_json::from_value(answer)
@@ -236,11 +234,11 @@ impl Agent {
         }
     }
 
-    /// Gives up this member's place in the cluster.
+    /// Removes this member from the cluster.
     ///
     /// # Errors
     ///
-    /// Code `last-voter` for the only one, `no-quorum` without a majority.
+    /// Code `last-voter` for the only voter, `no-quorum` without a quorum.
     pub fn leave(&self) -> Result<(), AgentError> {
         self.ask(&["leave"], LEAVE_MAX).map(drop)
     }
@@ -254,12 +252,12 @@ impl Agent {
         self.ask(&["remove", name, "--reason", "scale-in"], ASK_MAX).map(drop)
     }
 
-    /// Takes the lock called `name` for `ttl`; taking one's own again renews it. `quorate admin` calls it
-    /// a turn.
+    /// Acquires the lock `name` for `ttl`, or renews it if this member holds it. `quorate admin` calls such a lock a
+    /// turn.
     ///
     /// # Errors
     ///
-    /// Code `taken` when another member has it.
+    /// Code `taken` when another member holds the lock.
     pub fn take_lock(&self, name: &str, ttl: Duration) -> Result<(), AgentError> {
         let ttl_s = ttl.as_secs().to_string();
         self.ask(&["turn", "take", name, "--ttl-s", &ttl_s], ASK_MAX).map(drop)
@@ -269,16 +267,16 @@ impl Agent {
     ///
     /// # Errors
     ///
-    /// When the agent does not do it; the lock then expires.
+    /// When the request fails. The lock then expires after its TTL.
     pub fn release_lock(&self, name: &str) -> Result<(), AgentError> {
         self.ask(&["turn", "release", name], ASK_MAX).map(drop)
     }
 
-    /// Forgets history up to `revision`, or the current one.
+    /// Compacts the history up to `revision`, or the current revision.
     ///
     /// # Errors
     ///
-    /// As the agent says.
+    /// When the request fails.
     pub fn compact(&self, revision: Option<u64>, is_physical: bool) -> Result<Value, AgentError> {
         let revision = revision.map(|revision| revision.to_string());
         let mut words = vec!["compact"];
@@ -289,20 +287,20 @@ impl Agent {
         self.ask(&words, WORK_MAX)
     }
 
-    /// Gives unused space of the database back to the file system.
+    /// Returns unused database space to the file system.
     ///
     /// # Errors
     ///
-    /// As the agent says.
+    /// When the request fails.
     pub fn defragment(&self) -> Result<Value, AgentError> {
         self.ask(&["defragment"], WORK_MAX)
     }
 
-    /// Clears the alarms.
+    /// Clears all alarms.
     ///
     /// # Errors
     ///
-    /// As the agent says.
+    /// When the request fails.
     pub fn disarm(&self) -> Result<Value, AgentError> {
         self.ask(&["disarm"], ASK_MAX)
     }
@@ -345,28 +343,28 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_that_does_not_answer_is_a_fact() {
+    fn unresponsive_agent_is_not_an_error() {
         let (_dir, agent) = agent("echo 'quorate: nobody listens' >&2; exit 3");
         assert_eq!(agent.status().unwrap(), None);
         assert!(matches!(agent.leave(), Err(AgentError::NotAnswering(_))));
     }
 
     #[test]
-    fn a_missing_program_is_a_surprise() {
+    fn missing_program_is_an_error() {
         let (dir, agent) = agent("");
         std::fs::remove_file(dir.path().join("quorate")).unwrap();
         assert!(agent.status().is_err());
     }
 
     #[test]
-    fn a_refusal_has_its_code() {
+    fn rejected_request_carries_its_error_code() {
         let (_dir, agent) = agent(r#"echo '{"error":"only voter","code":"last-voter"}'; exit 1"#);
         let error = agent.leave().unwrap_err();
         assert_eq!((error.code(), error.to_string().as_str()), ("last-voter", "only voter"));
     }
 
     #[test]
-    fn words_of_a_newer_agent_do_not_hurt() {
+    fn unknown_values_from_a_newer_agent_are_tolerated() {
         let json = r#"{"name":"a","state":"dreaming","news":1,"cluster_id":null,"members":[{"id":"1","is_alive":null}]}"#;
         let status: AgentStatus = serde_json::from_str(json).unwrap();
         assert_eq!(status.state, State::Unknown);
@@ -374,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recovered_cluster_is_known_by_what_it_was() {
+    fn recovered_cluster_is_recognized_by_its_previous_id() {
         let json = r#"{"cluster_id":"0b","recovered_from":["09","0a"]}"#;
         let status: AgentStatus = serde_json::from_str(json).unwrap();
         assert_eq!(status.heir_of("0a").map(String::as_str), Some("0b"));

@@ -1,5 +1,4 @@
-//! Carries a plan out. Each step looks before it acts, so that a hook can be killed anywhere and run
-//! again.
+//! Executes a plan. Every step is idempotent, so a hook can be killed at any point and run again.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -33,46 +32,46 @@ use crate::software::{self, Choice};
 use crate::stored_state::{Generation, Leaving, RefusedGeneration, StateFile, StoredState};
 use crate::trial;
 
-/// How long `quorate check` may take.
+/// Timeout of `quorate check`.
 const CHECK_MAX: Duration = Duration::from_secs(20);
 
-/// What the last member says while others are on their way to become members.
-const HANDING_OVER: &str = "leaving the cluster: waiting for another unit to have the data";
+/// Status of the last member while it waits for joining units to become members.
+const HANDING_OVER: &str = "leaving the cluster: waiting for another unit to replicate the data";
 
-/// Mode of what the agent's account reads.
+/// Mode of files that the agent's account reads.
 const SETTINGS_MODE: u32 = 0o640;
 
-/// Mode of what everybody may read.
+/// Mode of world-readable files.
 const PUBLIC_MODE: u32 = 0o644;
 
-/// One hook at work.
+/// State of one hook while it applies its plan.
 pub struct Charm<'a> {
-    /// Juju's tools.
+    /// Juju's hook tools.
     pub tools: &'a Tools,
-    /// What Juju told.
+    /// The hook's environment variables.
     pub environment: &'a Environment,
-    /// What was found.
+    /// The facts gathered at the start of the hook.
     pub facts: &'a Facts,
-    /// What is remembered; written whenever something relies on it.
+    /// The stored state. Written before any step that relies on it.
     pub stored: StoredState,
-    /// Where it is written.
+    /// The file that holds `stored`.
     pub state_file: StateFile,
     /// The agent of this unit.
     pub agent: Agent,
-    /// Its service.
+    /// The member's systemd service.
     pub service: Service,
-    /// How long to wait for what.
+    /// Timeouts of the hook's waits.
     pub limits: Limits,
 }
 
 impl Charm<'_> {
-    /// Does what the plan says about this unit's member.
+    /// Applies the plan to this unit's member.
     ///
     /// # Errors
     ///
-    /// Surprises only.
+    /// Only on unexpected failures. Problems that an operator can fix go into the outcome.
     pub fn apply(&mut self, plan: &Plan) -> Result<Outcome, Error> {
-        // First: a restart is safe as long as everybody who votes can answer.
+        // Remove the orphaned member first: a restart is safe only while every voter is reachable.
         if let Some(orphan) = &plan.orphans.remove {
             self.remove_orphan(orphan);
         }
@@ -88,7 +87,7 @@ impl Charm<'_> {
         Ok(outcome)
     }
 
-    /// The phase of TLS that this unit's member is ready in; `None` while that is not known.
+    /// The TLS phase in which this unit's member is ready; `None` while unknown.
     pub fn phase(&self, outcome: &Outcome) -> Option<Phase> {
         let settings = outcome.settings.as_ref()?;
         let running = self.stored.running.as_ref()?;
@@ -96,7 +95,7 @@ impl Charm<'_> {
         (is_running && restart::is_ready(outcome.agent.as_ref())).then_some(settings.phase)
     }
 
-    /// Nothing about the member may change; the release for it is brought here all the same.
+    /// Leaves the member unchanged, but still installs its release.
     fn stay(&mut self) -> Result<Outcome, Error> {
         self.stored.leaving = None;
         let mut outcome = self.as_found();
@@ -104,8 +103,8 @@ impl Charm<'_> {
         if let Choice::Problem(line) = choice {
             outcome.problem = Some(line);
         }
-        // What a bad option keeps from changing still has to run. Before the peer relation there is
-        // nothing of this unit's that could.
+        // A member that already ran must keep running despite an invalid option. No member can have run before the peer
+        // relation exists.
         let has_run = self.stored.running.is_some() && self.facts.peer.is_some();
         if self.facts.service != facts::Service::Up
             && has_run
@@ -156,8 +155,8 @@ impl Charm<'_> {
         Ok(Outcome { problem: outcome.problem.or(problem), hint, archive, ..outcome })
     }
 
-    /// The last good options, the last good release, and everything else as it is now: seeds, role
-    /// and addresses are not a person's to get wrong.
+    /// Runs with the last good options and release. Seeds, role and addresses use current values, because an operator
+    /// cannot misconfigure them.
     fn run_with_last_good(&mut self, run: &Run) -> Result<Outcome, Error> {
         let (Some(last), Some(settings)) = (self.stored.running.clone(), self.last_good(run))
         else {
@@ -175,15 +174,15 @@ impl Charm<'_> {
         self.bring_up(run, wanted, is_bootstrap_new, outcome)
     }
 
-    /// Makes the data directory this application's own: what another one left there is put aside
-    /// before anything relies on the directory.
+    /// Claims the data directory for this application. Data left by another application is archived before anything
+    /// uses the directory.
     fn claim_data_dir(&mut self, claim: &Claim) -> Result<(), Error> {
         if claim.is_foreign {
             if self.facts.service == facts::Service::Up {
                 self.service.stop()?;
             }
             let archive = claim.data.archive(self.facts.now_s);
-            // Said first: a hook that is killed afterwards does not find it again.
+            // Log first: if the hook is killed after the rename, the next run no longer sees the foreign data.
             self.log(Level::Warning, &claim.put_aside_message(&archive));
             claim.data.put_aside(&archive)?;
         }
@@ -214,7 +213,7 @@ impl Charm<'_> {
         }
     }
 
-    /// Asks the agent that is to run whether it could run with these settings; its line if not.
+    /// Runs `quorate check` of the target release on these settings. Returns its error message if it rejects them.
     pub(crate) fn check(
         &self,
         settings: &Settings,
@@ -225,7 +224,7 @@ impl Charm<'_> {
         let mut command = Command::new(release.executable());
         command.arg("check").args(&settings.options.extra_args).env_clear();
         command.envs(&settings.member).envs(&settings.bootstrap);
-        // Whose ports they are at this moment is for the start to find.
+        // Port conflicts are detected when the member starts.
         command.env("QUORATE_CHECK_SOCKETS", "false");
         match command::run(command, CHECK_MAX) {
             Ok(finished) if finished.is_success() => Ok(None),
@@ -241,19 +240,19 @@ impl Charm<'_> {
                     false => options::refusal(reason, &settings.options),
                 }))
             }
-            // A release that cannot even say so is not the machine's fault.
+            // If the check cannot even run, blame the release and not the machine.
             Err(error) => Ok(Some(format!("release {} does not work: {error}", release.id))),
         }
     }
 
-    /// True when the options are those that another release gets on with.
+    /// True if these options already work with another release.
     fn is_only_the_release_new(&self, settings: &Settings, release: &ReleaseId) -> bool {
         let last = self.stored.running.as_ref();
         last.is_some_and(|last| last.release != release.as_str())
             && self.stored.options.as_ref() == Some(&settings.options)
     }
 
-    /// What a member without data reads. Tells whether that changed.
+    /// Writes the files that only a member without data reads. Returns whether they changed.
     fn write_bootstrap(&self, settings: &Settings) -> Result<bool, FileError> {
         let paths = &self.facts.paths;
         let is_new =
@@ -262,7 +261,7 @@ impl Charm<'_> {
         Ok(is_new)
     }
 
-    /// Brings the files and the link to a generation. Tells whether anything changed.
+    /// Writes a generation's files and release link. Returns whether anything changed.
     fn write_generation(&self, generation: &Generation) -> Result<bool, Error> {
         let paths = &self.facts.paths;
         let releases = Releases::new(paths.software());
@@ -275,8 +274,8 @@ impl Charm<'_> {
         Ok(is_unit_new || is_env_new || switched.is_change())
     }
 
-    /// The account and the folders. Cheap, and after a crash nobody knows how far it got: done
-    /// before every start.
+    /// Creates the account and the directories. Runs before every start, because it is cheap and a crash may have
+    /// interrupted it.
     fn prepare_machine(&self, settings: &Settings) -> Result<(), Error> {
         let paths = &self.facts.paths;
         files::write(&paths.sysusers(), folders::account(), PUBLIC_MODE)?;
@@ -314,12 +313,12 @@ impl Charm<'_> {
         match lock {
             RestartLock::Held | RestartLock::NotNeeded => {}
             RestartLock::Taken => {
-                outcome.pending = Some("waiting for its turn to restart".to_owned());
+                outcome.pending = Some("waiting for the restart lock".to_owned());
                 return Ok(outcome);
             }
             RestartLock::Alarm => {
-                let line = "cannot restart with the new configuration while an alarm is on: \
-                            delete keys and run action compact, or see action alarm-list";
+                let line = "cannot restart with the new configuration while an alarm is active: delete keys and run \
+                 action compact, or see action alarm-list";
                 outcome.problem = Some(line.to_owned());
                 return Ok(outcome);
             }
@@ -335,20 +334,20 @@ impl Charm<'_> {
         result
     }
 
-    /// A release that fails beside a member that is down would cost the quorum. Other changes go
-    /// ahead: they may be what brings that member back.
+    /// A release that fails while another member is down would cause quorum loss. Other changes proceed, because they
+    /// may be what repairs that member.
     fn obstacle_to_release(&self, wanted: &Generation) -> Option<String> {
         self.stored.running.as_ref().filter(|running| running.release != wanted.release)?;
         let silent = restart::silent_voters(&self.agent, &self.limits)?;
-        Some(format!("the new release waits, {silent}"))
+        Some(format!("upgrade postponed, {silent}"))
     }
 
-    /// The settings that the last good options make.
+    /// The settings derived from the last good options.
     pub(crate) fn last_good(&self, run: &Run) -> Option<Settings> {
         run.settings.with_options(self.facts, self.stored.options.as_ref()?)
     }
 
-    /// Stops the member and starts it again as `wanted`; takes it back when that does not get ready.
+    /// Restarts the member with generation `wanted`, and rolls back if it does not become ready.
     pub(crate) fn change_over(
         &mut self,
         run: &Run,
@@ -371,7 +370,7 @@ impl Charm<'_> {
         outcome.service = Some(facts::Service::Up);
         outcome.agent = self.wait_ready(self.ready_time_max(run))?;
         if has_left(outcome.agent.as_ref()) && !run.is_to_rejoin {
-            // Storage that came back: its member left, this unit is here to stay.
+            // The storage was reattached: its member had left the cluster, but this unit is staying.
             self.service.stop()?;
             put_aside(&run.settings.data_dir, self.facts.now_s, outcome.agent.as_ref())?;
             self.service.start()?;
@@ -390,15 +389,15 @@ impl Charm<'_> {
         self.roll_back(run, wanted, outcome)
     }
 
-    /// How long to look at a member that was started. One that has nobody to join yet is not worth
-    /// a hook's time.
+    /// How long to wait for a started member to become ready. The hook does not wait for a member that has no cluster
+    /// to join yet.
     fn ready_time_max(&self, run: &Run) -> Duration {
         let is_founder = run.settings.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
         let had_cluster = self.facts.agent.as_ref().is_some_and(|agent| agent.cluster_id.is_some());
         let is_member = |bag: &BTreeMap<String, String>| {
             bag.get("state").is_some_and(|state| state == State::Member.as_str())
         };
-        // Addresses that somebody left behind are worth asking and not worth waiting for.
+        // Addresses left by departed units are tried but not waited for.
         let is_anybody_there =
             self.facts.peer.as_ref().is_some_and(|peer| peer.units.values().any(is_member));
         match () {
@@ -419,11 +418,11 @@ impl Charm<'_> {
         let taken = self.taken_ports(&run.settings);
         let message = match last.release == wanted.release {
             _ if !taken.is_empty() => {
-                format!("{}; the last configuration is back", ports::complaint(&taken))
+                format!("{}; rolled back to the previous configuration", ports::complaint(&taken))
             }
             true => {
-                "the member did not become ready with this configuration, the last one is back: \
-                     change the options that were changed"
+                "the member did not become ready with this configuration and was rolled back: correct the \
+                 changed options"
                     .to_owned()
             }
             false => format!(
@@ -458,8 +457,8 @@ impl Charm<'_> {
     fn leave(&mut self, why: Leaving) -> Result<Outcome, Error> {
         self.tools.status_set(Scope::Unit, Status::Maintenance, "leaving the cluster")?;
         self.remove_dead_members(self.facts.agent.as_ref());
-        // The only one with the data goes last: others that are still joining get them first. They
-        // do that while hooks of this unit come and go, so only its last hook waits for them.
+        // The only member with the data leaves last, after joining members have replicated it. They catch up while this
+        // unit's hooks run, so only its last hook waits for them.
         let others_stay = self.facts.others_stay();
         if others_stay && !self.is_last_chance() && self.is_last_voter() {
             self.log(Level::Info, HANDING_OVER);
@@ -470,19 +469,19 @@ impl Charm<'_> {
         let gone = wait_for(self.limits.leave_max, self.limits.poll, || match self.agent.leave() {
             Ok(()) => Some("left the cluster".to_owned()),
             Err(AgentError::NotAnswering(line)) => {
-                Some(format!("the agent does not answer, the member stays behind: {line}"))
+                Some(format!("the agent is not responding, so its member remains in the member list: {line}"))
             }
             Err(error) if error.code() == "last-voter" && !others_stay => {
                 Some("the last member keeps its data".to_owned())
             }
-            // Should it get one after all, the others take a newcomer out that they do not hear of.
+            // If the join completes after all, the cluster removes the joining member when it stays unreachable.
             Err(error)
                 if error.code() == "no-member" && began.elapsed() >= self.limits.no_member_max =>
             {
-                Some("there is no place in the cluster to leave".to_owned())
+                Some("this unit is not a cluster member, so there is no member to remove".to_owned())
             }
             Err(AgentError::Command(CommandError::NotRun { program, source })) => {
-                Some(format!("cannot run {program}, the member stays behind: {source}"))
+                Some(format!("cannot run {program}, so the member remains in the member list: {source}"))
             }
             Err(error) => {
                 self.log(Level::Warning, &format!("leaving: {error}"));
@@ -497,7 +496,7 @@ impl Charm<'_> {
             self.tools.status_set(Scope::Unit, Status::Blocked, &line)?;
             return Err(Error::CannotLeave(line));
         }
-        let line = gone.unwrap_or_else(|| "gave up leaving, the member stays behind".to_owned());
+        let line = gone.unwrap_or_else(|| "gave up leaving the cluster; the member remains in the member list".to_owned());
         self.log(Level::Info, &line);
         self.stay_away(why)
     }
@@ -510,12 +509,12 @@ impl Charm<'_> {
         }
     }
 
-    /// True when a hook that comes later could not make up for what is not done in this one.
+    /// True if no later hook can retry what this hook leaves undone.
     fn is_last_chance(&self) -> bool {
         matches!(self.facts.hook, Hook::Stop | Hook::Storage { .. })
     }
 
-    /// Tries to leave, and tells whether that fails because nobody else has a vote.
+    /// Tries to leave, and returns whether that failed because this member is the only voter.
     fn is_last_voter(&self) -> bool {
         matches!(self.agent.leave(), Err(error) if error.code() == "last-voter")
     }
@@ -529,7 +528,7 @@ impl Charm<'_> {
         Ok(Outcome { service: Some(facts::Service::Down), ..Outcome::default() })
     }
 
-    /// One that cannot be removed now is looked at again in the next hook.
+    /// A failed removal is retried in the next hook.
     fn remove_orphan(&self, name: &str) {
         match self.agent.remove(name) {
             Ok(()) => self.log(Level::Info, &format!("removed member {name}: its unit is gone")),
@@ -539,7 +538,7 @@ impl Charm<'_> {
         }
     }
 
-    /// Juju's log; one that cannot be written must not stop the work.
+    /// Writes to Juju's log. Errors are ignored so that logging cannot fail the hook.
     fn log(&self, level: Level, line: &str) {
         drop(self.tools.juju_log(level, line));
     }
@@ -549,7 +548,7 @@ fn has_left(agent: Option<&AgentStatus>) -> bool {
     agent.is_some_and(|agent| agent.state == State::Left)
 }
 
-/// Puts aside what a member that left has in its directory. Nothing is deleted.
+/// Archives the data of a member that has left the cluster. Nothing is deleted.
 fn put_aside(data_dir: &Path, now_s: u64, agent: Option<&AgentStatus>) -> Result<(), FileError> {
     let member = data_dir.join("member");
     if !member.exists() {
@@ -557,5 +556,5 @@ fn put_aside(data_dir: &Path, now_s: u64, agent: Option<&AgentStatus>) -> Result
     }
     let id = agent.and_then(|agent| agent.member_id.as_deref()).unwrap_or("0000000000000000");
     let archive = data_dir.join(format!("member.old-{now_s}-{id}"));
-    fs::rename(&member, &archive).map_err(FileError::of("put aside", &member))
+    fs::rename(&member, &archive).map_err(FileError::of("archive", &member))
 }

@@ -1,4 +1,4 @@
-//! Getting hold of a release that comes as an archive.
+//! Fetches a release that comes as an archive.
 
 use std::process::Command;
 use std::time::Duration;
@@ -13,37 +13,35 @@ use crate::facts::Facts;
 use crate::source::{OF_ETCD, is_of_etcd};
 use crate::stored_state::{FailedSource, Fetched, StoredState};
 
-/// How long a release may take to be fetched.
+/// Timeout for fetching a release.
 const FETCH_MAX: Duration = Duration::from_secs(20 * 60);
 
-/// What the fetcher adds to its own limit before it is stopped.
+/// Time that the fetcher gets beyond its own timeout before it is killed.
 const FETCH_SLACK: Duration = Duration::from_secs(30);
 
-/// Exit code of the fetcher for a source that cannot be reached: it is tried again later.
+/// Exit code of the fetcher for an unreachable source, which is retried later.
 const CANNOT_FETCH: i32 = 3;
 
-/// Exit code of the fetcher for a disk that does not take the release.
+/// Exit code of the fetcher when the release cannot be written to disk.
 const DISK: i32 = 6;
 
-/// Exit code of the fetcher for a release of etcd.
+/// Exit code of the fetcher when the archive is a release of etcd.
 const ETCD: i32 = 7;
 
-/// How long a source that could not be reached is left alone, in seconds: trying takes a hook half a
-/// minute, and many hooks come in a row.
+/// Seconds before an unreachable source is retried. An attempt takes half a minute, and hooks often run back to back.
 const UNREACHABLE_S: u64 = 60;
 
-/// How long a source whose release was not taken is left alone, in seconds: there may be another file
-/// in its place by then.
+/// Seconds before a source with a rejected release is retried. The file may have been replaced by then.
 const REFUSED_S: u64 = 3600;
 
-/// An archive with a release.
+/// A release archive.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Archive {
-    /// Address or path.
+    /// URL or path.
     pub location: String,
-    /// Its sum.
+    /// Expected checksum.
     pub sum: String,
-    /// How it is remembered.
+    /// Identifies the archive in the stored state.
     pub key: String,
     /// True for the resource, false for `bin-source`.
     pub is_resource: bool,
@@ -54,11 +52,11 @@ struct FetchAnswer {
     id: String,
 }
 
-/// The id of the archive's release, unpacked; `Err` is a line for the person who named it.
+/// Fetches and unpacks the archive and returns the release ID. The inner `Err` is a message for the operator.
 ///
 /// # Errors
 ///
-/// Surprises: a disk that is full, a program that is missing.
+/// On unexpected failures, such as a full disk or a missing program.
 pub fn provide(
     archive: &Archive,
     facts: &Facts,
@@ -82,7 +80,7 @@ pub fn provide(
     match finished.code {
         Some(0) => {
             let answer: FetchAnswer = serde_json::from_str(&finished.stdout)
-                .map_err(|error| surprise(format!("its answer is not understood: {error}")))?;
+                .map_err(|error| surprise(format!("cannot parse its output: {error}")))?;
             stored.fetched = Some(Fetched { source: archive.key.clone(), id: answer.id.clone() });
             Ok(Ok(answer.id))
         }
@@ -100,7 +98,7 @@ pub fn provide(
     }
 }
 
-/// What was wrong with this archive a short time ago.
+/// The error from a recent attempt to fetch this archive, if any.
 fn failed_lately(archive: &Archive, now_s: u64, stored: &StoredState) -> Option<String> {
     let within = |pause_s| {
         move |failed: &&FailedSource| {
@@ -129,17 +127,17 @@ fn fetch(archive: &Archive, facts: &Facts, proxies: &Proxies) -> Result<Finished
     command::run(command, FETCH_MAX + FETCH_SLACK)
 }
 
-/// The line for a release that was not taken. An archive that is called like etcd's is one also when it
-/// cannot be looked into.
+/// The status message for a rejected release. An archive named like an etcd release is treated as one even if it cannot
+/// be inspected.
 fn refusal(archive: &Archive, code: Option<i32>, reason: &str) -> String {
     let is_of_etcd = code == Some(ETCD) || is_of_etcd(&archive.location);
     match archive.is_resource {
         false if is_of_etcd => OF_ETCD.to_owned(),
         true if is_of_etcd => {
-            "resource release is a release of etcd, and this charm runs Quorate, \
-                               which serves etcd's clients: reset source-sum"
+            "resource release is a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
+             reset source-sum"
                 .to_owned()
         }
-        _ => format!("release not taken: {reason}"),
+        _ => format!("cannot install release: {reason}"),
     }
 }

@@ -1,4 +1,4 @@
-//! The release that the charm carries.
+//! The release bundled with the charm.
 
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
@@ -11,11 +11,11 @@ use crate::files::FileError;
 use crate::paths::Paths;
 use crate::stored_state::{Carried, StoredState};
 
-/// Puts it among the releases, if it is not there yet, and tells its id.
+/// Installs the bundled release if needed, and returns its ID.
 ///
 /// # Errors
 ///
-/// When it cannot be read or put in place.
+/// When the release cannot be read or installed.
 pub fn install(
     releases: &Releases,
     paths: &Paths,
@@ -26,8 +26,8 @@ pub fn install(
     Ok(id)
 }
 
-/// `charm-` and 12 hex digits of the content: an upgrade of the charm that carries the same agent
-/// restarts nobody. The file is read only when it looks different from last time.
+/// The ID is `charm-` and 12 hex digits of the content's hash, so a charm upgrade with the same agent restarts no
+/// member. The file is hashed only when its metadata has changed.
 fn id(paths: &Paths, stored: &mut StoredState) -> Result<String, FileError> {
     let path = paths.carried_agent();
     let metadata = fs::metadata(&path).map_err(FileError::of("read", &path))?;
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_carried_release_is_named_by_its_content() {
+    fn bundled_release_id_is_derived_from_its_content() {
         let dir = tempfile::tempdir().unwrap();
         let paths = Paths::new(dir.path(), dir.path(), "etcd-0");
         let file = paths.carried_agent();

@@ -1,10 +1,9 @@
-//! Waiting for a condition, with a bound.
+//! Polling with a timeout.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Asks `condition` every `poll` until it gives something, for at most `time_max`. Asks at least
-/// once.
+/// Calls `condition` every `poll` until it returns `Some`, for at most `time_max`. Calls it at least once.
 pub fn wait_for<T>(
     time_max: Duration,
     poll: Duration,

@@ -1,4 +1,4 @@
-//! Running a program of the machine, with a time limit.
+//! Runs external programs with a timeout.
 
 use std::io::Read;
 use std::process::{Child, Command, Stdio};
@@ -6,47 +6,46 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// How much of each output is kept, in bytes; what is beyond is read and dropped. The longest is the
-/// list of backups.
+/// Bytes kept of each output stream; the rest is read and discarded. The longest output is the list of backups.
 const OUTPUT_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
-/// How often to ask whether the program has ended.
+/// How often to check whether the program has exited.
 const POLL: Duration = Duration::from_millis(5);
 
-/// How long to wait for output after the program has ended: a child of its own may hold it open.
+/// How long to wait for output after the program has exited. One of its children may hold the pipe open.
 const LAST_OUTPUT: Duration = Duration::from_secs(1);
 
-/// What a program that ended left.
+/// Exit code and output of a finished program.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finished {
-    /// Exit code; `None` when a signal ended it.
+    /// Exit code; `None` if killed by a signal.
     pub code: Option<i32>,
-    /// Its standard output.
+    /// Captured standard output.
     pub stdout: String,
-    /// Its standard error.
+    /// Captured standard error.
     pub stderr: String,
 }
 
-/// A program could not do its work.
+/// An external program failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
-    /// It could not be started or waited for.
+    /// The program could not be started or waited for.
     #[error("cannot run {program}: {source}")]
     NotRun {
         /// The program.
         program: String,
-        /// What the operating system said.
+        /// The operating system's error.
         source: std::io::Error,
     },
-    /// It took too long and was killed.
-    #[error("{program} did not end within {} s and was stopped", time_max.as_secs())]
+    /// The program timed out and was killed.
+    #[error("{program} did not exit within {} s and was killed", time_max.as_secs())]
     TimedOut {
         /// The program.
         program: String,
-        /// The limit.
+        /// The timeout that was exceeded.
         time_max: Duration,
     },
-    /// It ended with a failure.
+    /// The program exited with a failure.
     #[error("{program} failed: {reason}")]
     Failed {
         /// The program and its arguments.
@@ -62,7 +61,7 @@ impl Finished {
         self.code == Some(0)
     }
 
-    /// The last line of standard error that says something: the reason of a failure.
+    /// The reason for a failure: the last non-empty line of standard error.
     pub fn reason(&self) -> String {
         let mut lines = self.stderr.lines().map(str::trim).filter(|line| !line.is_empty());
         let code = || match self.code {
@@ -73,11 +72,11 @@ impl Finished {
     }
 }
 
-/// Runs `command` to its end, for at most `time_max`; then it is killed.
+/// Runs `command` to completion, and kills it after `time_max`.
 ///
 /// # Errors
 ///
-/// When it cannot be started or does not end in time; an exit code is no error here.
+/// When the command cannot be started or times out. A non-zero exit code is not an error.
 pub fn run(mut command: Command, time_max: Duration) -> Result<Finished, CommandError> {
     let program = command.get_program().to_string_lossy().into_owned();
     let not_run = |source| CommandError::NotRun { program: program.clone(), source };
@@ -103,7 +102,7 @@ pub fn run(mut command: Command, time_max: Duration) -> Result<Finished, Command
     Ok(Finished { code: status.code(), stdout: text(stdout), stderr: text(stderr) })
 }
 
-/// Runs `command` and takes any failure as an error.
+/// Runs `command` and treats any failure as an error.
 ///
 /// # Errors
 ///
@@ -124,12 +123,12 @@ fn described(command: &Command) -> String {
 }
 
 fn end(mut child: Child) {
-    // It may have ended in between; then there is nothing to kill and something to reap.
+    // The child may have just exited. Then the kill fails, but the child must still be reaped.
     drop(child.kill());
     drop(child.wait());
 }
 
-/// Reads a pipe on a thread of its own, so that a full pipe blocks nobody.
+/// Reads a pipe on its own thread, so that a full pipe cannot block the child.
 fn reader(pipe: Option<impl Read + Send + 'static>) -> Receiver<Vec<u8>> {
     let (sender, output) = channel();
     thread::spawn(move || {
@@ -164,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_does_not_end_is_killed() {
+    fn program_that_does_not_exit_is_killed() {
         let error = run(shell("exec sleep 60"), Duration::from_millis(50)).unwrap_err();
         assert!(matches!(error, CommandError::TimedOut { .. }), "{error}");
     }

@@ -1,9 +1,8 @@
-//! A data directory: what is in it, and whose that is.
+//! Inspects a data directory and determines which application owns it.
 //!
-//! Machines and disks outlive applications, and the next application may have the same name in the
-//! same model. So a mark lies beside each data directory, on the same disk, that names the
-//! application by something that dies with it. Beside, not inside: a member founds no cluster in a
-//! directory with something it does not know.
+//! Machines and disks outlive applications, and a later application may have the same name in the same model. So an
+//! owner marker next to each data directory, on the same disk, identifies the application by its cluster token. The
+//! marker is outside the directory because a member refuses to bootstrap in a directory with unknown files.
 
 use std::fs;
 use std::io;
@@ -14,61 +13,60 @@ use serde::{Deserialize, Serialize};
 
 use crate::files::{self, FileError};
 
-/// Mode of the mark: root's own.
+/// Mode of the owner marker: root only.
 const MODE: u32 = 0o600;
 
-/// Folder of the member in its data directory (docs/formats/identity.md).
+/// The member's subdirectory of the data directory (docs/formats/identity.md).
 const MEMBER: &str = "member";
 
-/// The mark of a directory that was put aside, in it.
+/// Name of the owner marker inside an archived directory.
 const ARCHIVED_MARK: &str = "owner";
 
-/// What the name of a folder with data that were put aside has between that of the folder they were in, and
-/// the time.
+/// Separates the original name from the timestamp in the name of an archived directory.
 const ASIDE: &str = ".old-";
 
-/// What a fresh file system has.
+/// The only entry of a newly created file system.
 const FRESH: &str = "lost+found";
 
-/// Files that are counted for the disk usage; beyond that it is "more than".
+/// Maximum number of files counted for disk usage. Beyond it the result reads "more than".
 const COUNTED_MAX: usize = 10_000;
 
-/// An application, from its deployment to its removal.
+/// Identifies one deployment of an application.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Owner {
-    /// UUID of its model.
+    /// UUID of the application's model.
     pub model: String,
-    /// Name of the model, for people.
+    /// Name of the model, for messages.
     pub model_name: String,
-    /// Its name.
+    /// Name of the application.
     pub application: String,
-    /// Its cluster token: another application of this name gets another one.
+    /// The cluster token, which differs between two applications of the same name.
     pub token: String,
 }
 
-/// What was found where a data directory is or would be.
+/// The observed state of a data directory, which may not exist.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DataDir {
-    /// Where it is, or would be.
+    /// Path of the directory.
     pub path: PathBuf,
-    /// True when there is a mark, readable or not.
+    /// True if an owner marker exists, even an unreadable one.
     pub has_mark: bool,
-    /// Whose it is, as the mark says.
+    /// The owner according to the marker.
     pub owner: Option<Owner>,
-    /// True when anything is in it.
+    /// True if the directory is not empty.
     pub has_contents: bool,
-    /// True when a member has been started in it.
+    /// True if a member has been started in the directory.
     pub has_member: bool,
-    /// The member's cluster, as 16 hex digits.
+    /// The member's cluster ID, as 16 hex digits.
     pub cluster_id: Option<String>,
 }
 
 impl DataDir {
-    /// Looks at a directory, which need not be there.
+    /// Inspects a directory, which need not exist.
     ///
     /// # Errors
     ///
-    /// When something is there and cannot be read.
+    /// When the directory or its marker exists and cannot be read.
     pub fn read(path: PathBuf) -> Result<Self, FileError> {
         let mark = match files::read(&mark(&path))? {
             None => files::read(&path.join(ARCHIVED_MARK))?,
@@ -87,7 +85,7 @@ impl DataDir {
         })
     }
 
-    /// Whose it is, for people.
+    /// Describes the owner for messages.
     pub fn owner_text(&self) -> String {
         match (&self.owner, &self.cluster_id) {
             (Some(owner), _) => {
@@ -98,50 +96,50 @@ impl DataDir {
         }
     }
 
-    /// Where everything in it goes when it is put aside at `now_s`, seconds since 1970.
+    /// The path that the directory gets when archived at Unix time `now_s`.
     pub fn archive(&self, now_s: u64) -> PathBuf {
         beside(&self.path, &format!("{ASIDE}{now_s}"))
     }
 
-    /// Puts it aside with its mark, by renaming: nothing is copied or deleted.
+    /// Archives the directory with its marker by renaming. Nothing is copied or deleted.
     ///
     /// # Errors
     ///
-    /// When it cannot be renamed, as a mount point cannot.
+    /// When the rename fails, for example on a mount point.
     pub fn put_aside(&self, archive: &Path) -> Result<(), FileError> {
         let mark = mark(&self.path);
-        // The mark goes first: whenever this ends, the directory and its mark are together.
+        // Move the marker into the directory first, so that a crash at any point leaves them together.
         match fs::rename(&mark, self.path.join(ARCHIVED_MARK)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(FileError::of("put aside", &mark)(error))
+                Err(FileError::of("archive", &mark)(error))
             }
-            _ => fs::rename(&self.path, archive).map_err(FileError::of("put aside", &self.path)),
+            _ => fs::rename(&self.path, archive).map_err(FileError::of("archive", &self.path)),
         }
     }
 
-    /// Marks it as `owner`'s. The disk has the mark before anything relies on it.
+    /// Writes the owner marker durably.
     ///
     /// # Errors
     ///
-    /// When the mark cannot be written.
+    /// When the marker cannot be written.
     pub fn mark(&self, owner: &Owner) -> Result<(), FileError> {
-        let text = serde_json::to_string_pretty(owner).expect("an owner is always JSON");
+        let text = serde_json::to_string_pretty(owner).expect("an owner always serializes to JSON");
         files::write(&mark(&self.path), &text, MODE).map(drop)
     }
 }
 
-/// The mark of a data directory.
+/// Path of a data directory's owner marker.
 pub fn mark(path: &Path) -> PathBuf {
     beside(path, ".owner")
 }
 
-/// The newest folder with data that were put aside: beside the data directory, or beside the member in it.
+/// The newest archived directory, either next to the data directory or next to the member directory inside it.
 pub fn newest_archive(data_dir: &Path) -> Option<PathBuf> {
     let newest = newest_beside(data_dir).max(newest_beside(&data_dir.join(MEMBER)));
     newest.map(|(_, archive)| archive)
 }
 
-/// The newest folder that was put aside from `path`, after its time in seconds since 1970.
+/// The newest archive of `path`, with its Unix timestamp.
 fn newest_beside(path: &Path) -> Option<(u64, PathBuf)> {
     let prefix = format!("{}{ASIDE}", path.file_name()?.to_str()?);
     let archive = |entry: fs::DirEntry| {
@@ -152,7 +150,7 @@ fn newest_beside(path: &Path) -> Option<(u64, PathBuf)> {
     fs::read_dir(path.parent()?).ok()?.flatten().filter_map(archive).max()
 }
 
-/// A path in the same folder, whose name has `ending` added.
+/// The sibling path whose name has `ending` appended.
 pub(crate) fn beside(path: &Path, ending: &str) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(ending);
@@ -167,7 +165,7 @@ fn has_contents(path: &Path) -> io::Result<bool> {
     }
 }
 
-/// The disk usage of a folder, for people; what cannot be read is not counted.
+/// Formats a directory's disk usage for messages. Unreadable entries are not counted.
 pub fn disk_usage(folder: &Path) -> String {
     let mut folders = vec![folder.to_owned()];
     let (mut counted, mut blocks) = (0, 0);
@@ -187,7 +185,7 @@ pub fn disk_usage(folder: &Path) -> String {
     mebibytes(blocks)
 }
 
-/// Blocks of 512 bytes, as the operating system counts them.
+/// Formats a number of 512-byte blocks.
 fn mebibytes(blocks: u64) -> String {
     format!("{} MiB", blocks.div_ceil(2048))
 }
@@ -206,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_says_whose_it_is_and_takes_that_along() {
+    fn owner_marker_is_archived_with_its_directory() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("etcd-0");
         let empty = DataDir::read(path.clone()).unwrap();
@@ -232,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hook_that_is_killed_between_the_mark_and_the_directory_has_lost_neither() {
+    fn hook_killed_between_marker_and_directory_rename_loses_neither() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("etcd-0");
         fs::create_dir_all(path.join("member")).unwrap();
@@ -246,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fresh_file_system_is_empty_and_a_mark_of_another_release_is_one() {
+    fn fresh_file_system_is_empty_and_unreadable_marker_still_counts() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("quorate");
         fs::create_dir_all(path.join(FRESH)).unwrap();
@@ -256,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn the_room_is_that_of_everything_below() {
+    fn disk_usage_includes_subdirectories() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(disk_usage(dir.path()), "0 MiB");
         fs::create_dir_all(dir.path().join("a/b")).unwrap();

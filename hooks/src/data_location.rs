@@ -1,5 +1,5 @@
-//! Where the member's data are to be, whether its storage is there, and whose data are in it: pure
-//! functions over a snapshot of the facts.
+//! Pure functions that decide where the member's data goes, whether its storage is present, and who owns the data found
+//! there.
 
 use std::path::Path;
 
@@ -7,43 +7,43 @@ use crate::data_dir::{DataDir, Owner, disk_usage};
 use crate::facts::Facts;
 use crate::storage::{Disk, Storage};
 
-/// Where the data are to be.
+/// Where the member's data goes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DataLocation {
-    /// Here.
+    /// In this directory.
     Ready(Box<Claim>),
-    /// On storage that is not on the machine yet: the line says which.
+    /// On storage that is not on the machine yet. The message names the storage.
     Waiting(String),
-    /// On storage that nobody attaches: the line says what to do.
+    /// On storage that is not attached. The message gives the remedy.
     Missing(String),
 }
 
-/// A data directory to be used.
+/// A data directory that this application is about to use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
-    /// What was found there.
+    /// The directory's observed state.
     pub data: DataDir,
-    /// Whose it is from now on.
+    /// The directory's owner from now on.
     pub owner: Owner,
-    /// True when another application left what is in it: that is put aside first.
+    /// True if another application left the contents, which must be archived first.
     pub is_foreign: bool,
 }
 
 impl Claim {
-    /// What the log says when what is there is put aside.
+    /// The log message for archiving foreign data.
     pub fn put_aside_message(&self, archive: &Path) -> String {
         let (from, to) = (self.data.path.display(), archive.display());
         format!(
-            "{from} holds data of {} ({}), which this application does not use: they are put aside \
-             in {to}; delete that folder to have the room back",
+            "{from} holds data of {} ({}), which this application does not use: archived in {to}; delete \
+             that directory to free disk space",
             self.data.owner_text(),
             disk_usage(&self.data.path)
         )
     }
 }
 
-/// Where the data are. Once there are some, they stay where they are: an empty directory in their
-/// place would make the member forget who it is. `token` is the cluster token of the application.
+/// Chooses the data location. Existing data is never moved or replaced, because an empty directory would lose the
+/// member's identity. `token` is the application's cluster token.
 pub fn data_location(facts: &Facts, token: &str) -> DataLocation {
     let local = &facts.local;
     let noted = facts.stored.data_dir.as_ref();
@@ -73,13 +73,12 @@ pub fn data_location(facts: &Facts, token: &str) -> DataLocation {
     }
 }
 
-/// True when the member's data are on storage that is not on the machine: the member must not be
-/// started then.
+/// True if the member's data is on storage that is not on the machine. The member must not be started then.
 pub fn is_storage_missing(facts: &Facts) -> bool {
     !matches!(data_location(facts, ""), DataLocation::Ready(_))
 }
 
-/// The storage that is attached and not on the machine yet, as after a boot.
+/// Storage that Juju has attached but that is not mounted yet, as after a reboot.
 pub fn awaited_storage(facts: &Facts) -> Option<&Disk> {
     match &facts.storage {
         Storage::Attached(disk) if is_storage_missing(facts) => Some(disk),
@@ -87,13 +86,12 @@ pub fn awaited_storage(facts: &Facts) -> Option<&Disk> {
     }
 }
 
-/// True unless the place is only where a storage will be mounted. Nothing mounted is no proof: in a
-/// container that cannot mount, the folder itself is the storage. Then the mark tells, which the
-/// storage has and the folder below it has not.
+/// False if the location is only an empty mount point. A missing mount does not prove that: in a container that cannot
+/// mount, the directory itself is the storage. The owner marker decides then, because it exists only on the storage.
 pub fn is_storage_present(facts: &Facts, disk: &Disk) -> bool {
     let stored = &facts.stored;
     let is_known = stored.data_dir.as_ref() == Some(&disk.data.path);
-    // Before there were marks, a member that had run was one.
+    // For units from before owner markers, the member directory serves as the marker.
     let is_marked = match stored.is_marked {
         true => disk.data.has_mark,
         false => disk.data.has_member || stored.running.is_none(),
@@ -112,17 +110,17 @@ fn claim(facts: &Facts, data: &DataDir, token: &str) -> DataLocation {
     DataLocation::Ready(Box::new(Claim { data: data.clone(), owner, is_foreign }))
 }
 
-/// True when this application's own data are in a directory. What this unit has stored as its own is,
-/// unless another application had the storage in between.
+/// True if the directory holds this application's data. The directory in this unit's stored state counts, unless
+/// another application has used the storage since.
 fn is_own(facts: &Facts, data: &DataDir, own: &Owner) -> bool {
     let is_noted = facts.stored.data_dir.as_ref() == Some(&data.path);
     match &data.owner {
-        // While this unit lives, no other application of its model has the same name.
+        // While this unit exists, no other application in its model has the same name.
         Some(found) => {
             found.token == own.token
                 || is_noted && found.model == own.model && found.application == own.application
         }
-        // Storage that was last used before there were marks.
+        // Storage that was last used before owner markers existed.
         None => {
             let cluster_id = facts.peer.as_ref().and_then(|peer| peer.cluster_id());
             is_noted || data.cluster_id.as_deref().is_some_and(|id| Some(id) == cluster_id)

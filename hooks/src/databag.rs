@@ -1,4 +1,4 @@
-//! What is published in relations.
+//! The values published in relation databags.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +11,11 @@ use crate::settings::{Settings, url};
 /// Key in a unit's peer databag: its address in the space of endpoint `db`, if `client` has another.
 pub const DB_ADDRESS: &str = "db-address";
 
-/// A databag's contents, or the part of it that is ours.
+/// A databag's contents, or the keys that this charm manages.
 pub type Entries = BTreeMap<&'static str, String>;
 
-/// What an etcd proxy takes as its initial cluster: where it asks for the members, by name. Those are
-/// peer addresses, as of old; under TLS these take members only, and the client addresses answer.
+/// The initial cluster for an etcd proxy: the named URLs from which it fetches the member list. These are traditionally
+/// peer URLs. Under TLS the peer ports accept only members, so client URLs are used.
 pub fn proxy_string(members: &[Member]) -> String {
     let mut urls = members.iter().flat_map(|member| &member.client_urls);
     match urls.any(|url| url.starts_with("https://")) {
@@ -48,8 +48,8 @@ pub fn connection_string(members: &[Member]) -> String {
     urls.collect::<Vec<_>>().join(",")
 }
 
-/// The members, all reached by one scheme. While TLS is being turned on or off, some publish the one
-/// and some the other, every one accepts both, and clients cannot mix them.
+/// Rewrites all members' URLs to one scheme. While TLS is being turned on or off, members advertise different schemes
+/// and accept both, but clients cannot mix schemes.
 fn with_scheme(scheme: &str, members: &[Member]) -> Vec<Member> {
     let told = |url: &String| match url.split_once("://") {
         Some(("http" | "https", rest)) => format!("{scheme}://{rest}"),
@@ -83,14 +83,14 @@ pub fn in_db_space(facts: &Facts, agent: &AgentStatus, own: Option<&String>) -> 
     agent
 }
 
-/// By unit: etcd-2 before etcd-10. The order must not depend on who answered.
+/// Sorts by unit number (etcd-2 before etcd-10), so that the order does not depend on the reporting member.
 fn in_order(members: &[Member]) -> Vec<&Member> {
     let mut members: Vec<_> = members.iter().collect();
     members.sort_by_key(|member| (UnitName::from_member_name(&member.name), &member.name));
     members
 }
 
-/// This unit's bag of the peer relation.
+/// Entries for this unit's peer databag.
 pub fn peer_unit(facts: &Facts, settings: &Settings, agent: Option<&AgentStatus>) -> Entries {
     let mut entries = Entries::from([
         ("name", facts.paths.unit().to_owned()),
@@ -106,7 +106,7 @@ pub fn peer_unit(facts: &Facts, settings: &Settings, agent: Option<&AgentStatus>
     entries
 }
 
-/// The application's bag of the peer relation, beside token and founder, as far as it is known.
+/// The known entries of the peer relation's application databag, other than `token` and `founder`.
 pub fn peer_app(facts: &Facts, cluster_id: Option<String>, agent: Option<&AgentStatus>) -> Entries {
     let mut entries = Entries::new();
     if let Some(cluster_id) = cluster_id {
@@ -129,19 +129,19 @@ pub fn peer_app(facts: &Facts, cluster_id: Option<String>, agent: Option<&AgentS
 /// Endpoints that clients and proxies relate to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Endpoint {
-    /// `client`: where this unit is.
+    /// `client`: publishes this unit's address.
     Client,
-    /// `db`: where the cluster is.
+    /// `db`: publishes the cluster's client URLs.
     Db,
-    /// `proxy`: where an etcd proxy finds the members.
+    /// `proxy`: publishes the member list for an etcd proxy.
     Proxy,
 }
 
 impl Endpoint {
-    /// All of them.
+    /// All client endpoints.
     pub const ALL: [Self; 3] = [Self::Client, Self::Db, Self::Proxy];
 
-    /// Its name in the metadata.
+    /// The endpoint's name in metadata.yaml.
     pub fn name(self) -> &'static str {
         match self {
             Self::Client => "client",
@@ -150,8 +150,8 @@ impl Endpoint {
         }
     }
 
-    /// What this unit publishes there; nothing while it is no member, so that what was published
-    /// stays.
+    /// The entries that this unit publishes on the endpoint. Empty while the unit is not a member, so that earlier
+    /// values stay.
     pub fn entries(
         self,
         agent: &AgentStatus,
@@ -180,7 +180,7 @@ impl Endpoint {
     }
 }
 
-/// What has to be written so that `bag` has `texts`; an empty text means that the key is absent.
+/// The writes needed to bring `bag` to `entries`. An empty value removes the key.
 pub fn changes(bag: &BTreeMap<String, String>, entries: &Entries) -> Changes {
     let differs = |key: &str, text: &String| bag.get(key).map_or("", String::as_str) != text;
     let value = |text: &String| (!text.is_empty()).then(|| text.clone());
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn all_members_are_told_by_one_scheme() {
+    fn all_members_are_published_with_one_scheme() {
         let mut mixed = [member("etcd-0", "a"), member("etcd-1", "b")];
         mixed[1].client_urls = vec!["https://b:2379".to_owned()];
         let told = |scheme| connection_string(&with_scheme(scheme, &mixed));
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ancestors_keys_are_published() {
+    fn keys_of_the_earlier_etcd_charm_are_published() {
         let agent = AgentStatus {
             version: "3.7.1".into(),
             members: vec![member("etcd-0", "10.0.0.1")],
@@ -256,9 +256,9 @@ mod tests {
         assert_eq!(entries(Endpoint::Proxy)["cluster"], "etcd-0=http://10.0.0.1:2380");
     }
 
-    /// Under TLS the members' own ports take members only.
+    /// Under TLS the peer ports accept only members.
     #[test]
-    fn a_proxy_is_told_addresses_that_let_it_in() {
+    fn proxy_gets_urls_that_accept_it() {
         let agent = AgentStatus {
             members: vec![member("etcd-0", "a"), member("etcd-1", "b")],
             ..AgentStatus::default()

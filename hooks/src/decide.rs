@@ -1,4 +1,4 @@
-//! What a hook decides: pure functions over a snapshot of the facts.
+//! A hook's decisions: pure functions over a snapshot of the facts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,69 +11,69 @@ use crate::facts::{Facts, PeerRelation, Service};
 use crate::settings::{Reach, Role, Settings};
 use crate::stored_state::{Generation, Leaving};
 
-/// How long a member without a unit is left alone when nobody can tell whether it is alive: its
-/// unit may be in the middle of leaving by itself.
+/// Seconds before a member without a unit is removed, if its liveness is unknown. Its unit may still be leaving by
+/// itself.
 pub const GONE_GRACE_S: u64 = 30;
 
-/// What to do.
+/// The actions that a hook has decided on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plan {
-    /// What the Juju leader writes so that the cluster can be founded, in a later hook.
+    /// What the Juju leader publishes so that a later hook can bootstrap the cluster.
     pub genesis: Option<Genesis>,
-    /// What becomes of this unit's member.
+    /// What to do with this unit's member.
     pub member_plan: MemberPlan,
     /// Members whose unit is gone.
     pub orphans: OrphanedMembers,
 }
 
-/// Who founds the cluster, and the text that keeps it apart from others.
+/// The unit that bootstraps the cluster, and the cluster token.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Genesis {
     /// The cluster token.
     pub token: String,
-    /// The unit.
+    /// The bootstrap unit.
     pub founder: UnitName,
 }
 
-/// What becomes of this unit's member.
+/// What to do with this unit's member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MemberPlan {
-    /// It gives up its place, and the service stops.
+    /// Leave the cluster and stop the service.
     Leave(Leaving),
-    /// It has left: the service stays down.
+    /// The member has left: keep the service stopped.
     StayAway(Leaving),
-    /// Not yet: the line says what for.
+    /// Wait for what the message names.
     Wait(String),
-    /// Not before a person has acted; what runs goes on running.
+    /// Wait for the operator. A running member keeps running.
     Blocked(String),
-    /// It runs with these settings.
+    /// Run with these settings.
     Run(Box<Run>),
 }
 
-/// A member that is to run.
+/// How to run the member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Run {
-    /// Its settings.
+    /// The member's settings.
     pub settings: Settings,
-    /// Its data directory.
+    /// The member's data directory.
     pub claim: Claim,
-    /// What is wrong with the options; the settings then come from the last good ones.
+    /// The error in the options, if any. The settings then come from the last good options.
     pub problem: Option<String>,
-    /// True when its directory is marked as left although the unit is here to stay: what is in it
-    /// is put aside and the member joins again.
+    /// True if the data belongs to a member that left although the unit is staying. The data is archived and the member
+    /// rejoins.
     pub is_to_rejoin: bool,
 }
 
 /// Members without a unit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OrphanedMembers {
-    /// The one to remove in this hook, by name.
+    /// Name of the member to remove in this hook.
     pub remove: Option<String>,
-    /// Since when each has been one, for the next hook.
+    /// When each member was first seen without a unit, in Unix seconds. Stored for the next hook.
     pub since_s: BTreeMap<String, u64>,
 }
 
-/// Decides. Must not be asked in the `remove` hook, when there is nothing left to decide.
+/// Computes the plan for this hook. Must not be called in the `remove` hook.
 pub fn decide(facts: &Facts) -> Plan {
     let member_plan = member_plan(facts);
     let is_staying =
@@ -97,7 +97,7 @@ fn member_plan(facts: &Facts) -> MemberPlan {
     };
     let (Some(token), Some(founder)) = (peer.app("token"), peer.founder()) else {
         return MemberPlan::Wait(
-            "waiting for the Juju leader to name the founding unit".to_owned(),
+            "waiting for the Juju leader to choose the bootstrap unit".to_owned(),
         );
     };
     let claim = match data_location(facts, token) {
@@ -129,8 +129,8 @@ fn member_plan(facts: &Facts) -> MemberPlan {
     }
 }
 
-/// Why this unit leaves or has left, if it does. Storage that comes back makes it a unit again; one
-/// that is removed never is.
+/// Why this unit is leaving or has left, if so. A unit that left with its storage rejoins when the storage returns; a
+/// removed unit never does.
 fn leaving(facts: &Facts) -> Option<Leaving> {
     if facts.hook == Hook::Stop || facts.is_dying() {
         return Some(Leaving::Removed);
@@ -146,7 +146,7 @@ fn leaving(facts: &Facts) -> Option<Leaving> {
     }
 }
 
-/// True when the member's data are on the storage, or would be.
+/// True if the member's data is, or would be, on the attached storage.
 fn is_on_storage(facts: &Facts) -> bool {
     facts.stored.data_dir.as_ref().is_none_or(|data_dir| *data_dir != facts.paths.data())
 }
@@ -155,8 +155,8 @@ fn has_left(facts: &Facts) -> bool {
     facts.agent.as_ref().is_some_and(|agent| agent.state == State::Left)
 }
 
-/// Peer URLs of the others: from their databags, and from the application's. A unit without
-/// a place in the cluster keeps those it has seen: whoever told it may be gone before it has asked.
+/// Peer URLs of the other units, from their databags and the application databag. A unit that has not joined yet keeps
+/// the URLs it has seen, because the unit that published them may be gone before the join.
 fn seeds(facts: &Facts, peer: &PeerRelation) -> BTreeSet<String> {
     let has_cluster = facts.agent.as_ref().is_some_and(|agent| agent.cluster_id.is_some());
     let departed = peer.departed.values().filter(|_| !has_cluster);
@@ -173,8 +173,8 @@ fn seeds(facts: &Facts, peer: &PeerRelation) -> BTreeSet<String> {
     seeds
 }
 
-/// The Juju leader names the founder once. It names another one only when the first is gone and
-/// nobody says that there is a cluster; with another token, so that the two can never be one.
+/// The Juju leader chooses the bootstrap unit once. It chooses another only if the first is gone and no unit reports a
+/// cluster, and then uses a new token so that the two clusters can never merge.
 fn genesis(facts: &Facts, peer: &PeerRelation) -> Option<Genesis> {
     let fresh = || Genesis { token: facts.fresh_token.clone(), founder: facts.unit.clone() };
     if !facts.is_juju_leader || peer.cluster_id().is_some() {
@@ -187,7 +187,7 @@ fn genesis(facts: &Facts, peer: &PeerRelation) -> Option<Genesis> {
     (is_gone && !has_anybody_a_cluster(facts, peer)).then(fresh)
 }
 
-/// True when some unit has a place in a cluster, or one that went was a member when it last said so.
+/// True if any unit belongs to a cluster, or a departed unit last reported being a member.
 fn has_anybody_a_cluster(facts: &Facts, peer: &PeerRelation) -> bool {
     let own = facts.agent.as_ref().and_then(|agent| agent.cluster_id.as_ref());
     let others = peer.units.values().filter_map(|bag| bag.get("cluster-id"));
@@ -195,15 +195,15 @@ fn has_anybody_a_cluster(facts: &Facts, peer: &PeerRelation) -> bool {
     own.into_iter().chain(others).chain(departed).any(|id| !id.is_empty())
 }
 
-/// The cluster of a unit whose bag says that it is a member.
+/// The cluster ID of a unit whose databag says that it is a member.
 fn cluster_of_member(bag: &BTreeMap<String, String>) -> Option<&String> {
     let is_member = bag.get("state").is_some_and(|state| state == State::Member.as_str());
     bag.get("cluster-id").filter(|id| is_member && !id.is_empty())
 }
 
-/// The cluster, as the founder reports it once it is a member; as any member does when the founder
-/// is gone. Only the founder's databag counts while it is there: another unit may have come with the
-/// disk of another cluster.
+/// The cluster ID, as reported by the bootstrap unit once it is a member, or by any member if that unit is gone. While
+/// the bootstrap unit exists only its databag counts, because another unit may have come with a disk from another
+/// cluster.
 pub fn formed(facts: &Facts, peer: &PeerRelation, agent: Option<&AgentStatus>) -> Option<String> {
     let founder = peer.founder()?;
     let own = || {
@@ -217,13 +217,13 @@ pub fn formed(facts: &Facts, peer: &PeerRelation, agent: Option<&AgentStatus>) -
     let mut others = peer.units.values().chain(peer.departed.values());
     match is_there {
         true => peer.units.get(&founder).and_then(cluster_of_member).cloned(),
-        // The founder's last databag may be there for one hook only; then the cluster has to tell.
+        // The bootstrap unit's last databag may be readable for only one hook. After that, use the members' reports.
         false => own().or_else(|| others.find_map(cluster_of_member).cloned()),
     }
 }
 
-/// Members of this application whose unit is gone. Only the Juju leader has any, only when its agent
-/// has a majority and Juju has told of all units: no answer is not absence.
+/// Members of this application whose unit is gone. Reported only on the Juju leader, and only when its member has a
+/// quorum and Juju has listed all units: a missing response does not prove that a unit is gone.
 fn orphans(facts: &Facts) -> OrphanedMembers {
     let ready = facts.agent.as_ref().filter(|agent| agent.is_ready && facts.is_juju_leader);
     let (Some(agent), Some(expected)) = (ready, facts.expected_units()) else {
@@ -276,21 +276,21 @@ pub fn obstacle_to_stop(facts: &Facts, agent: &AgentStatus) -> Option<String> {
     })
 }
 
-/// What the service needs.
+/// The action that the service needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
-    /// It runs with what is wanted.
+    /// The service already runs the wanted generation.
     Nothing,
-    /// It does not run.
+    /// The service is not running.
     Start,
-    /// It runs with something else; nobody depends on it.
+    /// The service runs another generation, and no other member depends on it.
     Restart,
-    /// It runs with something else and others count on it: one after another.
+    /// The service runs another generation and counts toward the quorum: restart one member at a time.
     RestartInTurn,
 }
 
-/// What the service needs to run `wanted`. `is_bootstrap_new` tells that what a member without data
-/// reads has changed; only such a member cares.
+/// The action needed to run `wanted`. `is_bootstrap_new` means that the bootstrap settings changed, which affects only
+/// a member without data.
 pub fn step(facts: &Facts, wanted: &Generation, is_bootstrap_new: bool) -> Step {
     if facts.service != Service::Up {
         return Step::Start;
@@ -308,9 +308,9 @@ pub fn step(facts: &Facts, wanted: &Generation, is_bootstrap_new: bool) -> Step 
     }
 }
 
-/// True when a generation that does not become ready is taken back: the last one was ready, nothing
-/// but the change can be the reason, and the change is not where the unit is, which cannot be taken
-/// back. A member that was up and had no majority proves nothing about the change.
+/// True if a generation that does not become ready should be rolled back: the previous one was ready, only the change
+/// can be the cause, and the change is not a new address, which cannot be undone. A member that already had no quorum
+/// proves nothing about the change.
 pub fn can_roll_back(facts: &Facts, wanted: &Generation) -> bool {
     let Some(last) = &facts.stored.running else { return false };
     let hosts = |env: &str| {
@@ -318,7 +318,7 @@ pub fn can_roll_back(facts: &Facts, wanted: &Generation) -> bool {
         let url = line.and_then(|line| line.split('"').nth(1)).unwrap_or_default();
         url.rsplit_once(':').map(|(host, _)| host.to_owned())
     };
-    // One that does not answer may be this very change, begun by a hook that was killed.
+    // An unresponsive agent may be the result of this same change, begun by a hook that was killed.
     let is_fit = facts.agent.as_ref().is_none_or(|agent| agent.is_ready);
     facts.stored.is_proven
         && is_fit
@@ -342,7 +342,7 @@ pub fn is_skipped(facts: &Facts) -> bool {
     (is_ambiguous || is_notice) && !is_leaving(facts)
 }
 
-/// True for the last hook of a relation: its databag takes nothing any more.
+/// True for a `-relation-broken` hook, in which the relation's databag is no longer writable.
 pub fn is_broken(hook: &Hook) -> bool {
     matches!(hook, Hook::Relation { event: RelationEvent::Broken, .. })
 }

@@ -1,9 +1,9 @@
 //! Why a hook fails: an unexpected error or an unsafe removal, never a bad option.
 
-/// A surprise; Juju shows the unit in error and runs the hook again.
+/// An unexpected failure. Juju shows the unit in error and retries the hook.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The environment is not Juju's.
+    /// The process was not started by Juju.
     #[error(transparent)]
     Environment(#[from] juju::EnvironmentError),
     /// A hook tool failed.
@@ -15,13 +15,13 @@ pub enum Error {
     /// A program could not be run.
     #[error(transparent)]
     Command(#[from] crate::command::CommandError),
-    /// The agent could not be asked.
+    /// A request to the agent failed.
     #[error(transparent)]
     Agent(#[from] crate::agent::AgentError),
-    /// Certificates could not be made or read.
+    /// Certificates could not be generated or parsed.
     #[error(transparent)]
     Certificates(#[from] tls::Error),
-    /// A release could not be put in place.
+    /// A release could not be installed.
     #[error(transparent)]
     Release(#[from] release::ReleaseError),
     /// Stopping the member would cost the quorum. Only a failed hook can delay a unit's removal.

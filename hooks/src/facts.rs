@@ -1,4 +1,4 @@
-//! The snapshot that decisions are made from: plain data, nothing that asks or acts.
+//! The snapshot that decisions are based on: plain data without I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,23 +14,23 @@ use crate::source::Source;
 use crate::storage::Storage;
 use crate::stored_state::{Resource, StoredState};
 
-/// The units Juju works towards, and whether each is on its way out.
+/// The units in Juju's `goal-state`, and whether each is dying.
 pub type Goal = BTreeMap<UnitName, bool>;
 
-/// What a hook found when it began.
+/// The state of Juju, the agent and the machine at the start of a hook.
 #[derive(Debug, Clone)]
 pub struct Facts {
-    /// The hook.
+    /// The hook that is running.
     pub hook: Hook,
     /// This unit.
     pub unit: UnitName,
-    /// The model it is in.
+    /// This unit's model.
     pub model: Model,
-    /// In a departed hook, the unit that goes.
+    /// In a `-relation-departed` hook, the departing unit.
     pub departing: Option<UnitName>,
-    /// Now, seconds since 1970.
+    /// Current time in Unix seconds.
     pub now_s: u64,
-    /// A random text, should a cluster token be needed.
+    /// A random string, in case a new cluster token is needed.
     pub fresh_token: String,
     /// True for the Juju leader.
     pub is_juju_leader: bool,
@@ -38,17 +38,17 @@ pub struct Facts {
     pub addresses: Addresses,
     /// The options of the member, or what is wrong with them.
     pub options: Result<Options, String>,
-    /// The release asked for, or what is wrong with it.
+    /// The configured release, or the error in its options.
     pub source: Result<Source, String>,
     /// The peer relation, once it exists.
     pub peer: Option<PeerRelation>,
-    /// The units Juju works towards; `None` when it did not tell.
+    /// The units in Juju's `goal-state`; `None` if unavailable.
     pub goal: Option<Goal>,
-    /// What the agent says; `None` when it does not answer.
+    /// The agent's status; `None` if it does not respond.
     pub agent: Option<AgentStatus>,
-    /// The service.
+    /// State of the member's systemd service.
     pub service: Service,
-    /// What was remembered.
+    /// State stored by earlier hooks.
     pub stored: StoredState,
     /// The storage `data`.
     pub storage: Storage,
@@ -56,94 +56,94 @@ pub struct Facts {
     pub local: DataDir,
     /// The file of resource `release`.
     pub resource: Resource,
-    /// How the member is to be reached, and what that waits for.
+    /// The TLS phase to run in, and what TLS is waiting for.
     pub security: Security,
-    /// Where things are.
+    /// This unit's paths on the machine.
     pub paths: Paths,
 }
 
 /// Addresses, without ports.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Addresses {
-    /// To listen on for peers.
+    /// Listen address for peers.
     pub peer_bind: Option<String>,
     /// Where peers reach this unit.
     pub peer: Option<String>,
-    /// To listen on for clients.
+    /// Listen address for clients.
     pub client_bind: Option<String>,
     /// Where clients reach this unit.
     pub client: Option<String>,
-    /// To listen on for clients of endpoint `db`, if it is bound to another space than `client`.
+    /// Listen address for clients of endpoint `db`, if it is bound to another space than `client`.
     pub db_bind: Option<String>,
     /// Where clients of endpoint `db` reach this unit, if that differs from `client`.
     pub db: Option<String>,
-    /// Where the world reaches this unit.
+    /// This unit's public address.
     pub public: Option<String>,
 }
 
 /// The peer relation as committed before this hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerRelation {
-    /// Its id.
+    /// The relation ID.
     pub id: RelationId,
-    /// The application's bag.
+    /// The application databag.
     pub app: BTreeMap<String, String>,
-    /// This unit's bag.
+    /// This unit's databag.
     pub own: BTreeMap<String, String>,
-    /// The bags of the other units that are there; any key may be missing.
+    /// The databags of the other current units. Any key may be missing.
     pub units: BTreeMap<UnitName, BTreeMap<String, String>>,
-    /// The last bags of units that went, as far as Juju still has them: nobody waits for these.
+    /// The last databags of departed units, if Juju still has them. No step waits for these units.
     pub departed: BTreeMap<UnitName, BTreeMap<String, String>>,
 }
 
-/// How the service stands.
+/// State of a systemd service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Service {
-    /// Runs, or is on its way to.
+    /// Running or starting.
     Up,
-    /// Stopped, or there is none.
+    /// Stopped or not installed.
     Down,
-    /// The service manager gave up.
+    /// systemd has given up restarting the service.
     Failed,
 }
 
 impl PeerRelation {
-    /// A value of the application's bag that is not empty.
+    /// A non-empty value from the application databag.
     pub fn app(&self, key: &str) -> Option<&str> {
         self.app.get(key).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// The cluster, once it is formed.
+    /// The cluster ID, once the cluster is formed.
     pub fn cluster_id(&self) -> Option<&str> {
         self.app("cluster-id")
     }
 
-    /// The same, or the cluster of a restore that the Juju leader has not recorded yet.
+    /// The cluster ID, including that of a restore which the Juju leader has not recorded yet.
     pub fn current_cluster_id(&self) -> Option<String> {
         let restored = Restore::missing_in(self, &self.app).map(|restore| restore.cluster_id);
         restored.or_else(|| self.cluster_id().map(str::to_owned))
     }
 
-    /// False for a bag that still tells of a cluster which a restore has replaced.
+    /// False for a databag that still describes a cluster replaced by a restore.
     pub fn is_current(&self, bag: &BTreeMap<String, String>) -> bool {
         Restore::missing_in(self, bag).is_none()
     }
 
-    /// The unit that founds the cluster.
+    /// The unit that bootstraps the cluster.
     pub fn founder(&self) -> Option<UnitName> {
         self.app("founder")?.parse().ok()
     }
 }
 
 impl Facts {
-    /// The units that belong to the application: this one, those in the relation and those that are
-    /// to come. `None` when Juju did not tell all of it: absence cannot be known then.
+    /// The application's units: this one, those in the relation and those still to come. `None` if Juju's information
+    /// is incomplete, because a unit's absence cannot be proven then.
     pub fn expected_units(&self) -> Option<BTreeSet<UnitName>> {
         let goal = self.goal.as_ref()?;
         let peer = self.peer.as_ref()?;
         let coming = goal.iter().filter(|(_, is_dying)| !**is_dying).map(|(unit, _)| unit);
         let mut units: BTreeSet<UnitName> = peer.units.keys().chain(coming).cloned().collect();
-        // The relation may still list the unit that this hook says goodbye to.
+        // The relation may still list the departing unit.
         if let Some(departing) = &self.departing {
             units.remove(departing);
         }
@@ -151,7 +151,7 @@ impl Facts {
         Some(units)
     }
 
-    /// True when other units are here to stay. Where Juju does not tell, those in the relation are.
+    /// True if any other unit is not being removed. Without `goal-state`, every unit in the relation counts.
     pub fn others_stay(&self) -> bool {
         match (&self.goal, &self.peer) {
             (Some(goal), _) => goal.iter().any(|(unit, is_dying)| *unit != self.unit && !*is_dying),
@@ -160,7 +160,7 @@ impl Facts {
         }
     }
 
-    /// True for a unit that is here to stay, or that Juju tells nothing of.
+    /// True for a unit that is not being removed, or about which Juju reports nothing.
     pub fn stays(&self, unit: &UnitName) -> bool {
         self.goal.as_ref().is_none_or(|goal| goal.get(unit) == Some(&false))
     }

@@ -1,38 +1,38 @@
-//! Files written whole or not at all.
+//! Atomic file operations.
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-/// Largest text file that a hook reads: settings, unit files, certificates and its own notes.
+/// Maximum size of a text file that a hook reads: settings, unit files, certificates and stored state.
 const TEXT_BYTES_MAX: u64 = 16 << 20;
 
 /// A file could not be read or written.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {what} {}: {source}", path.display())]
 pub struct FileError {
-    /// `read`, `write` or the like.
+    /// The failed operation, such as `read` or `write`.
     pub what: &'static str,
     /// The file.
     pub path: PathBuf,
-    /// What the operating system said.
+    /// The operating system's error.
     pub source: io::Error,
 }
 
 impl FileError {
-    /// An error of doing `what` to `path`.
+    /// Returns a function that wraps an I/O error from operation `what` on `path`.
     pub fn of(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |source| Self { what, path, source }
     }
 }
 
-/// The text of a file; `None` when there is no such file.
+/// Reads a text file; `None` if it does not exist.
 ///
 /// # Errors
 ///
-/// When it is there and cannot be read.
+/// When the file exists and cannot be read.
 pub fn read(path: &Path) -> Result<Option<String>, FileError> {
     match bounded::read_text(path, TEXT_BYTES_MAX) {
         Ok(text) => Ok(Some(text)),
@@ -41,12 +41,12 @@ pub fn read(path: &Path) -> Result<Option<String>, FileError> {
     }
 }
 
-/// Brings a file to `text` and tells whether it had to be changed. After a crash it has the old or
-/// the new text; the folder is made when it is missing.
+/// Atomically replaces the file's content with `text` if it differs, and returns whether it did. Creates a missing
+/// parent directory.
 ///
 /// # Errors
 ///
-/// When it cannot be read or written.
+/// When the file cannot be read or written.
 pub fn write(path: &Path, text: &str, mode: u32) -> Result<bool, FileError> {
     if read(path)?.as_deref() == Some(text) {
         return Ok(false);
@@ -55,12 +55,11 @@ pub fn write(path: &Path, text: &str, mode: u32) -> Result<bool, FileError> {
     Ok(true)
 }
 
-/// As [`write`], for a file that the group of its folder reads: it never is there with another
-/// group.
+/// Like [`write`], but the file belongs to its directory's group from the moment it appears.
 ///
 /// # Errors
 ///
-/// When it cannot be read or written.
+/// When the file cannot be read or written.
 pub fn write_for_group(path: &Path, text: &str, mode: u32) -> Result<bool, FileError> {
     if read(path)?.as_deref() == Some(text) {
         return Ok(false);
@@ -87,7 +86,7 @@ fn replace_for(path: &Path, text: &str, mode: u32, group: Option<u32>) -> io::Re
     let beside = folder.join(name);
     let mut options = OpenOptions::new();
     let mut file = options.write(true).create(true).truncate(true).mode(mode).open(&beside)?;
-    // One left by a crash keeps its mode, and the umask may have taken some away.
+    // A temporary file left by a crash keeps its old mode, and the umask may have cleared some bits.
     file.set_permissions(Permissions::from_mode(mode))?;
     if let Some(group) = group {
         fchown(&file, None, Some(group))?;
@@ -98,21 +97,21 @@ fn replace_for(path: &Path, text: &str, mode: u32, group: Option<u32>) -> io::Re
     File::open(folder)?.sync_all()
 }
 
-/// Renames a file or a folder, durably.
+/// Renames a file or directory durably.
 ///
 /// # Errors
 ///
-/// When that cannot be done.
+/// When the rename or the fsync fails.
 pub fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
     let sync = |()| File::open(to.parent().unwrap_or(to))?.sync_all();
     fs::rename(from, to).and_then(sync).map_err(FileError::of("rename", from))
 }
 
-/// Makes a folder that only its owner enters, unless it is there.
+/// Creates a directory that only its owner can enter, unless it exists.
 ///
 /// # Errors
 ///
-/// When that cannot be done.
+/// When the directory cannot be created.
 pub fn make_private_folder(path: &Path) -> Result<(), FileError> {
     fs::DirBuilder::new()
         .recursive(true)
@@ -121,11 +120,11 @@ pub fn make_private_folder(path: &Path) -> Result<(), FileError> {
         .map_err(FileError::of("make", path))
 }
 
-/// Removes a file or a whole folder; one that is not there is fine.
+/// Removes a file or directory tree. A missing path is not an error.
 ///
 /// # Errors
 ///
-/// When it is there and cannot be removed.
+/// When the path exists and cannot be removed.
 pub fn remove(path: &Path) -> Result<(), FileError> {
     let removed = match fs::symlink_metadata(path) {
         Ok(found) if found.is_dir() => fs::remove_dir_all(path),
@@ -159,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_is_removed_already() {
+    fn removing_a_missing_file_succeeds() {
         let dir = tempfile::tempdir().unwrap();
         remove(&dir.path().join("none")).unwrap();
         fs::create_dir_all(dir.path().join("a/b")).unwrap();

@@ -1,4 +1,4 @@
-//! The account and the folders of a unit, in the words of systemd-sysusers and systemd-tmpfiles.
+//! A unit's account and directories, as systemd-sysusers and systemd-tmpfiles configuration.
 
 use std::path::{Path, PathBuf};
 
@@ -12,7 +12,7 @@ pub fn account() -> &'static str {
     "# Written by the charm.\nu quorate - \"Quorate key-value store\" /var/lib/quorate\n"
 }
 
-/// The folders of a unit without its data, for `systemd-tmpfiles`: at each boot as well.
+/// `systemd-tmpfiles` entries for a unit's directories other than data. Also applied at every boot.
 pub fn settings(paths: &Paths) -> String {
     text([
         ("d", paths.settings(), "0750 root quorate"),
@@ -25,8 +25,8 @@ pub fn settings(paths: &Paths) -> String {
     ])
 }
 
-/// The data directory, for `systemd-tmpfiles`. Never at a boot: storage may be mounted later, and a
-/// folder in its place would pass for it.
+/// `systemd-tmpfiles` entries for the data directory. Never applied at boot, because storage may be mounted later and
+/// an empty directory would be mistaken for it.
 pub fn data(data_dir: &Path) -> String {
     text([
         ("d", data_dir.to_owned(), "0700 quorate quorate"),
@@ -34,7 +34,7 @@ pub fn data(data_dir: &Path) -> String {
     ])
 }
 
-/// Kind, path, and mode with user and group, a line each.
+/// Formats one line per entry: type, path, and mode with user and group.
 fn text<const N: usize>(lines: [(&str, PathBuf, &str); N]) -> String {
     let line = |(kind, path, owner): (&str, PathBuf, &str)| {
         format!("{kind} {} {owner} -\n", path.display())
@@ -49,7 +49,7 @@ mod tests {
 
     /// Storage may be mounted there later.
     #[test]
-    fn nothing_is_made_at_a_boot_in_the_place_of_data() {
+    fn data_directory_is_not_created_at_boot() {
         let paths = Paths::new("/", "/charm", "etcd-0");
         assert!(!settings(&paths).contains("/var/lib"));
         let data = data(Path::new("/data/0/quorate"));

@@ -1,4 +1,5 @@
-//! Asks Juju, the agent and the machine for the facts. Changes nothing but what is stored of Juju's answers.
+//! Gathers the facts from Juju, the agent and the machine. Changes nothing except the cache of Juju's responses in the
+//! stored state.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -33,12 +34,11 @@ const TOKEN_ALPHABET: &[u8; 36] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 /// The peer endpoint.
 const CLUSTER: &str = "cluster";
 
-/// Gathers the facts for one hook.
+/// Gathers the facts for one hook. Certificates are reconciled afterwards.
 ///
 /// # Errors
 ///
-/// When Juju's own tools fail or the machine cannot be read. An agent that does not answer is a
-/// fact. Certificates are looked at afterwards.
+/// When a hook tool fails or the machine's state cannot be read. An unresponsive agent is not an error.
 pub fn gather(
     environment: &Environment,
     tools: &Tools,
@@ -89,7 +89,7 @@ fn token() -> Result<String, FileError> {
 }
 
 fn addresses(tools: &Tools) -> Addresses {
-    // A binding without network configuration is answered with an error, early in a unit's life.
+    // Early in a unit's life, a binding without network configuration returns an error.
     let network = |binding: &str| tools.network_get(binding, None).unwrap_or_default();
     let unit = |kind| tools.unit_get(kind).ok().flatten();
     let private = || unit(AddressKind::Private);
@@ -109,22 +109,22 @@ fn addresses(tools: &Tools) -> Addresses {
     }
 }
 
-/// The peer relation with the units that count in it, and whom Juju works towards.
+/// Reads the peer relation with its current units, and Juju's `goal-state`.
 fn peer_and_goal(
     environment: &Environment,
     tools: &Tools,
 ) -> Result<(Option<PeerRelation>, Option<Goal>), Error> {
     let relation = tools.relation_ids(CLUSTER)?.into_iter().next();
     let listed = relation.as_ref().map(|id| tools.relation_list(id)).transpose()?;
-    // Asked after the list: a unit that comes in between is in the goal and not in the list. The
-    // other way round it would be taken for one that went.
+    // Read the goal after the unit list: a unit added in between is then only in the goal. In the opposite order it
+    // would be mistaken for a removed unit.
     let goal = goal_state(tools, &environment.unit);
     let (Some(id), Some(listed)) = (relation, listed) else { return Ok((None, goal)) };
     Ok((Some(peer(environment, tools, id, listed, goal.as_ref())?), goal))
 }
 
-/// Juju 4.0 goes on listing units that were removed, and tells nobody that they went: only those
-/// that it works towards as well are there.
+/// Juju 4.0 keeps listing removed units and runs no departed hook for them, so only units that are also in `goal-state`
+/// count.
 fn peer(
     environment: &Environment,
     tools: &Tools,
@@ -140,7 +140,7 @@ fn peer(
         let entries = bag(&unit)?;
         units.insert(unit, entries);
     }
-    // Juju keeps the bag of a unit that went; should it not, there is nothing to remember.
+    // Juju normally keeps a departed unit's databag. A missing one is ignored.
     let last_databag = |unit: UnitName| bag(&unit).ok().map(|entries| (unit, entries));
     let departed = gone.into_iter().chain(departed_now(environment)).filter_map(last_databag);
     let departed = departed.collect();
@@ -149,15 +149,15 @@ fn peer(
     Ok(PeerRelation { id, app, own, units, departed })
 }
 
-/// The other unit that this hook says goodbye to.
+/// The other unit that departs in this hook.
 fn departed_now(environment: &Environment) -> Option<UnitName> {
     let departed = Hook::relation(CLUSTER, RelationEvent::Departed);
     let relation = environment.relation.as_ref().filter(|_| environment.hook == departed)?;
     relation.remote_unit.clone().filter(|unit| *unit != environment.unit)
 }
 
-/// The units that Juju counts. `None` when it does not tell, for whatever reason: then nobody is missing.
-/// An answer without the unit that asks is none.
+/// The units in Juju's `goal-state`. `None` if the call fails for any reason or the result lacks this unit; no unit is
+/// considered missing then.
 pub fn goal_state(tools: &Tools, own: &UnitName) -> Option<Goal> {
     let state = tools.goal_state().ok()?;
     let units = state.units.into_iter().map(|(unit, goal)| (unit, goal.is_dying()));

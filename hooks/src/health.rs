@@ -1,5 +1,4 @@
-//! How healthy the cluster is, as one member sees it, and for each reason who is meant and what to do, in
-//! Juju's terms.
+//! Cluster health as one member sees it, with the affected units and the Juju remedy for each problem.
 
 use std::fmt;
 
@@ -8,14 +7,14 @@ use juju::UnitName;
 use crate::agent::{AgentStatus, Member};
 use crate::facts::Goal;
 
-/// How healthy it is.
+/// Overall health of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Health {
-    /// Everybody answers, and every request is served.
+    /// All voters are reachable, and all requests are served.
     Healthy,
-    /// A majority answers, and something needs a person: a unit, or space.
+    /// There is a quorum, but a unit or the database space needs the operator's attention.
     Degraded,
-    /// No majority answers: nothing is written, and nothing read that has to be current.
+    /// There is no quorum: writes and linearizable reads fail.
     Down,
 }
 
@@ -29,34 +28,34 @@ impl fmt::Display for Health {
     }
 }
 
-/// Why it is not healthy. The worst comes first.
+/// Why the cluster is unhealthy. Variants are ordered worst first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
     /// These units were removed, and the remaining voters are too few for a quorum.
     QuorumLost(Vec<String>),
     /// There is no quorum now; these units are unreachable and can still come back.
     NoMajority(Vec<String>),
-    /// The data of these differ from the others'.
+    /// These units' data differs from that of the other members.
     Corrupt(Vec<String>),
-    /// Writes are refused for want of space, with the alarm NOSPACE or before it.
+    /// Writes are rejected because the quota is exceeded, whether or not NOSPACE has been raised yet.
     NoSpace {
-        /// True when the alarm is on.
+        /// True if the NOSPACE alarm is active.
         is_alarm: bool,
     },
-    /// These do not answer; the others are a majority.
+    /// These units are unreachable, but the others form a quorum.
     Silent(Vec<String>),
-    /// Nor do these, whose units were removed: the Juju leader takes their members out.
+    /// These units were removed and their members are unreachable. The Juju leader removes the members.
     Removed(Vec<String>),
 }
 
 impl Reason {
-    /// True when clients are refused something until a person has acted.
+    /// True if some client requests are rejected until the operator acts.
     pub fn is_refusing(&self) -> bool {
         !matches!(self, Self::Silent(_) | Self::Removed(_))
     }
 }
 
-/// Who is meant and what to do, in one line.
+/// One line with the affected units and the remedy.
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let remedy = "delete keys and run compact, or raise quota-backend-bytes";
@@ -67,32 +66,32 @@ impl fmt::Display for Reason {
                 removed.join(", ")
             ),
             Self::NoMajority(silent) if silent.is_empty() => {
-                f.write_str("no majority answers: wait for an election, or bring units back")
+                f.write_str("no quorum: wait for a leader election, or start the units that are down")
             }
-            Self::NoMajority(silent) => write!(f, "no majority, {}", silence(silent)),
+            Self::NoMajority(silent) => write!(f, "no quorum, {}", silence(silent)),
             Self::Corrupt(units) => {
                 let units = units.join(", ");
-                write!(f, "alarm CORRUPT, the data of {units} differ: remove that unit")
+                write!(f, "alarm CORRUPT, the data of {units} differs: remove that unit")
             }
             Self::NoSpace { is_alarm: true } => write!(f, "alarm NOSPACE, no writes: {remedy}"),
-            Self::NoSpace { is_alarm: false } => write!(f, "quota used up, no writes: {remedy}"),
+            Self::NoSpace { is_alarm: false } => write!(f, "quota exceeded, no writes: {remedy}"),
             Self::Silent(units) => write!(f, "{}, or juju remove-unit --force", silence(units)),
             Self::Removed(units) if units.len() == 1 => {
-                write!(f, "{} was removed, its member is being taken out", units[0])
+                write!(f, "{} was removed, its member is being removed", units[0])
             }
             Self::Removed(units) => {
-                write!(f, "{} were removed, their members are being taken out", units.join(", "))
+                write!(f, "{} were removed, their members are being removed", units.join(", "))
             }
         }
     }
 }
 
 fn silence(units: &[String]) -> String {
-    let (verb, them) = if units.len() == 1 { ("does", "it") } else { ("do", "them") };
-    format!("{} {verb} not answer: bring {them} back", units.join(", "))
+    let (verb, them) = if units.len() == 1 { ("is", "it") } else { ("are", "them") };
+    format!("{} {verb} unreachable: start {them}", units.join(", "))
 }
 
-/// How healthy it is and why, of a member that serves or has served. Units that are not in `goal` were
+/// Assesses the cluster from the status of a member that serves or has served. Units missing from `goal` count as
 /// removed.
 pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) {
     let missed: Vec<&Member> = agent.members.iter().filter(|one| is_missed(one)).collect();
@@ -126,12 +125,12 @@ pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) 
     (health, reasons)
 }
 
-/// One that has no vote yet is on its way, and nobody's loss.
+/// True for an unreachable voter. A learner does not affect the quorum.
 fn is_missed(member: &Member) -> bool {
     member.is_alive == Some(false) && !member.is_learner
 }
 
-/// True for a member of the same application whose unit Juju does not count any more.
+/// True for a member of this application whose unit is no longer in Juju's `goal-state`.
 fn is_removed(agent: &AgentStatus, member: &Member, goal: Option<&Goal>) -> bool {
     let own = UnitName::from_member_name(&agent.name);
     let (Some(goal), Some(own)) = (goal, own) else { return false };
@@ -139,7 +138,7 @@ fn is_removed(agent: &AgentStatus, member: &Member, goal: Option<&Goal>) -> bool
     unit.is_some_and(|unit| unit.app() == own.app() && !goal.contains_key(&unit))
 }
 
-/// The unit of a member; its name or id when it has none.
+/// The member's unit name, or else its member name or ID.
 fn unit(member: &Member) -> String {
     match UnitName::from_member_name(&member.name) {
         Some(unit) => unit.to_string(),

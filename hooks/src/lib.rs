@@ -1,18 +1,16 @@
 //! The charm's hooks: gather, decide, apply, report.
 //!
-//! Each hook is a small program over [`reconcile`], which serves them all: it gathers the
-//! [`Facts`](facts::Facts) (hook tools, the agent's admin socket, files), [decides](decide) by pure
-//! functions, [applies](apply) steps that can be repeated from any point, and
-//! [publishes](publish) what came of it. A hook fails only for surprises; what a person typed and
-//! members that are down end up in the status.
+//! Every hook runs [`reconcile`]. It gathers the [`Facts`](facts::Facts) from hook tools, the agent's admin socket and
+//! files, [decides](decide) with pure functions, [applies](apply) idempotent steps, and [publishes](publish) the
+//! result. A hook fails only on unexpected errors; invalid options and members that are down are reported in the
+//! status.
 //!
-//! TLS has a part of its own, [`certificates`], which are reconciled before each decision. So have
-//! [`backup`] and [`restore`].
+//! TLS ([`certificates`]) is reconciled before each decision. [`backup`] and [`restore`] also have their own modules.
 //!
-//! Must never: found a cluster that nobody committed to, start a member that has left, remove a
-//! member because something did not answer, or delete data.
+//! A hook must never bootstrap a cluster before Juju has committed the choice of the bootstrap unit, start a member
+//! that has left, remove a member merely because a request failed, or delete data.
 //!
-//! Called by the programs in `src/bin` and, for the parts that ask the agent, by the actions.
+//! Called by the programs in `src/bin`. The actions use the parts that talk to the agent.
 
 pub mod agent;
 pub mod apply;

@@ -1,39 +1,36 @@
-//! How long the charm waits for what.
+//! The charm's timeouts.
 
 use std::time::Duration;
 
-/// The waits of a hook. One value for units in production, shorter ones for tests.
+/// Timeouts of a hook's waits. Tests use shorter values than production.
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {
-    /// A restarted member has to be ready within this, or it is taken back.
+    /// A restarted member must be ready within this time, or the change is rolled back.
     pub ready_max: Duration,
-    /// A joiner that was started is watched this long, so that the hook can report it; it goes on
-    /// joining afterwards.
+    /// How long a hook watches a joining member in order to report the result. The join continues afterwards.
     pub join_max: Duration,
-    /// What passes by itself, such as an election, is waited for this long before it is shown.
+    /// How long a transient state, such as an election, is waited out before the status shows it.
     pub settle_max: Duration,
-    /// How long the lock for restarts is waited for; longer than [`LOCK_TTL`], so that a holder that died is
-    /// outlasted.
+    /// How long to wait for the restart lock. Longer than [`LOCK_TTL`], so that a dead holder's lock expires first.
     pub lock_max: Duration,
-    /// Without a majority nobody can have the lock; after this long the restart goes ahead, for it may
-    /// be what brings the majority back.
+    /// Without a quorum the lock cannot be acquired. After this time the restart proceeds anyway, because it may
+    /// restore the quorum.
     pub no_quorum_max: Duration,
-    /// Leaving is tried for this long; then the Juju leader has to clean up.
+    /// How long to keep trying to leave the cluster. After that the Juju leader must remove the member.
     pub leave_max: Duration,
-    /// One that is no member yet is asked to leave for this long: it may be becoming one just now.
+    /// How long to keep asking a unit that is not yet a member to leave. Its join may be just completing.
     pub no_member_max: Duration,
-    /// After a boot the storage is waited for this long, so that the hook can report it; the member
-    /// goes on waiting.
+    /// How long a hook waits for storage after a reboot in order to report the result. The member keeps waiting
+    /// afterwards.
     pub storage_max: Duration,
-    /// After this long a member has read again whom it trusts, told to or not: it looks every 5 s.
+    /// After this time a member has reloaded its trusted CAs even without a signal, because it checks every 5 s.
     pub reload: Duration,
-    /// Between two tries.
+    /// Interval between retries.
     pub poll: Duration,
 }
 
-/// How long a lock lasts when its holder does not release it: longer than its member can be down,
-/// which is while the old process stops, the new one is waited for and stops, and the old one is waited
-/// for again.
+/// TTL of a lock that its holder does not release. It exceeds the longest downtime: stopping the old process, waiting
+/// for and stopping the new one, and waiting for the old one again.
 pub const LOCK_TTL: Duration = Duration::from_secs(240);
 
 impl Default for Limits {
@@ -58,7 +55,7 @@ mod tests {
     use super::*;
     use crate::trial::TRIAL_TTL;
 
-    /// What the service manager is told of how long a process may take to stop.
+    /// The stop timeout in the systemd unit file.
     fn stop_max() -> Duration {
         let unit = include_str!("../../deploy/quorate.service.in");
         let mut settings = unit.lines().filter_map(|line| line.strip_prefix("TimeoutStopSec="));
@@ -66,16 +63,15 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_lasts_longer_than_a_release_that_hangs_and_the_way_back() {
+    fn restart_lock_outlasts_a_hanging_release_and_its_rollback() {
         let limits = Limits::default();
         assert!(LOCK_TTL >= 2 * (stop_max() + limits.ready_max));
-        assert!(limits.lock_max > LOCK_TTL, "a holder that died is not outlasted");
+        assert!(limits.lock_max > LOCK_TTL, "the wait must outlast the lock of a dead holder");
     }
 
-    /// A hook that began before the databag of the one that failed was written may wait for the lock
-    /// until then.
+    /// A hook that started before the failed unit wrote its databag may wait for the restart lock this long.
     #[test]
-    fn a_trial_is_remembered_until_nobody_waits_who_has_not_read_of_it() {
+    fn trial_lock_outlasts_hooks_that_have_not_seen_the_failure() {
         assert!(TRIAL_TTL > LOCK_TTL + Limits::default().lock_max);
     }
 }

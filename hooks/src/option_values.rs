@@ -1,31 +1,31 @@
-//! What a person gave an option: read by its type, and shown again.
+//! Reads option values by type, and formats them for messages.
 
 use juju::Config;
 
-/// How much of a text is shown, in characters.
+/// Maximum number of characters of a value shown in a message.
 const SHOWN_MAX: usize = 60;
 
-/// True or false.
+/// Reads a boolean option.
 pub fn boolean(config: &Config, name: &str, default: bool) -> Result<bool, String> {
-    let value = config.bool(name).map_err(|_| format!("option {name}: give true or false"))?;
+    let value = config.bool(name).map_err(|_| format!("option {name}: use true or false"))?;
     Ok(value.unwrap_or(default))
 }
 
-/// A whole number.
+/// Reads an integer option.
 pub fn int(config: &Config, name: &str, default: i64) -> Result<i64, String> {
-    let value = config.int(name).map_err(|_| format!("option {name}: give a whole number"))?;
+    let value = config.int(name).map_err(|_| format!("option {name}: use a whole number"))?;
     Ok(value.unwrap_or(default))
 }
 
-/// A text without what comes along when it is pasted or read from a file (`juju config app x=@file`):
-/// spaces and line ends around it, and the mark that begins a file of Windows.
+/// Reads a string option. Strips the surrounding whitespace and byte order mark that come from pasting or from `juju
+/// config app x=@file`.
 pub fn text(config: &Config, name: &str, default: &str) -> Result<String, String> {
-    let value = config.string(name).map_err(|_| format!("option {name}: give a text"))?;
+    let value = config.string(name).map_err(|_| format!("option {name}: use a string"))?;
     let is_around = |c: char| c.is_whitespace() || c == '\u{feff}';
     Ok(value.unwrap_or(default).trim_matches(is_around).to_owned())
 }
 
-/// What a person typed, short enough for a status.
+/// Shortens an option value to fit into a status.
 pub fn shown(text: &str) -> String {
     text.chars().take(SHOWN_MAX).collect::<String>().escape_debug().to_string()
 }

@@ -1,4 +1,4 @@
-//! The charm's options, checked: each refusal is one line that names the option and the fix.
+//! Validates the charm's options. Each error is one line that names the option and the fix.
 
 use juju::Config;
 use serde::{Deserialize, Serialize};
@@ -14,20 +14,20 @@ const HEARTBEAT_MS: (i64, i64) = (10, 10_000);
 /// Longest `election-timeout`, in milliseconds; etcd's own limit.
 const ELECTION_MS_MAX: i64 = 50_000;
 
-/// How many heartbeats an election time-out has at least; the agent demands it.
+/// Minimum number of heartbeats per election timeout, as the agent requires.
 const HEARTBEATS_PER_ELECTION: i64 = 5;
 
-/// Least `quota-backend-bytes` that is a quota: with less there is no room for one large request, and the
-/// number was meant to count something else.
+/// Minimum positive `quota-backend-bytes`. A smaller quota cannot hold one large request, and was probably meant in
+/// another unit.
 const QUOTA_BYTES_MIN: i64 = 1 << 20;
 
 /// Default of `tls-grace`, in seconds: one interval of update-status.
 const GRACE_S: i64 = 300;
 
-/// Most that `tls-grace` can be, in seconds: a week.
+/// Maximum of `tls-grace`, in seconds: one week.
 const GRACE_S_MAX: u64 = 7 * 24 * 3600;
 
-/// Flags that are the charm's business: with one of them the member would not be the unit's.
+/// Flags that only the charm may set, because they tie the member to its unit.
 const OWN_FLAGS: [&str; 16] = [
     "admin-socket",
     "advertise-client-urls",
@@ -47,7 +47,7 @@ const OWN_FLAGS: [&str; 16] = [
     "name",
 ];
 
-/// Flags that an option sets, and that option.
+/// Flags that are set through an option, each with that option's name.
 const OPTION_FLAGS: [(&str, &str); 19] = [
     ("auto-compaction-mode", "auto-compaction-mode"),
     ("auto-compaction-retention", "auto-compaction-retention"),
@@ -75,13 +75,13 @@ const OPTION_FLAGS: [(&str, &str); 19] = [
 pub struct Options {
     /// `port`: for clients.
     pub port: u16,
-    /// `management-port`: among members.
+    /// `management-port`: for peer traffic.
     pub management_port: u16,
     /// `heartbeat-interval`, in milliseconds.
     pub heartbeat_ms: i64,
     /// `election-timeout`, in milliseconds.
     pub election_ms: i64,
-    /// `quota-backend-bytes`; 0 is the default, negative none.
+    /// `quota-backend-bytes`; 0 selects the default, and a negative value disables the quota.
     pub quota_bytes: i64,
     /// `auto-compaction-mode`: `periodic` or `revision`.
     pub compaction_mode: String,
@@ -89,13 +89,13 @@ pub struct Options {
     pub compaction_retention: String,
     /// `bind-to-all-interfaces`.
     pub is_bound_to_all: bool,
-    /// `tls`: certificates of the application's own authority, without a provider.
+    /// `tls`: use the application's built-in CA when no provider is related.
     #[serde(default)]
     pub is_tls: bool,
     /// `tls-grace`, in seconds.
     #[serde(default)]
     pub tls_grace_s: u64,
-    /// `client-cert-auth`: clients have to show a certificate.
+    /// `client-cert-auth`: clients must present a certificate.
     #[serde(default)]
     pub is_client_cert_demanded: bool,
     /// `extra-args`, split into words.
@@ -129,7 +129,7 @@ impl Options {
     fn check(&self) -> Result<(), String> {
         if self.port == self.management_port {
             return Err(format!(
-                "options port and management-port are both {}: give them different ports",
+                "options port and management-port are both {}: use different ports",
                 self.port
             ));
         }
@@ -137,27 +137,27 @@ impl Options {
         if !(low..=high).contains(&self.heartbeat_ms) {
             let given = self.heartbeat_ms;
             return Err(format!(
-                "option heartbeat-interval is {given}: give milliseconds from {low} to {high}"
+                "option heartbeat-interval is {given}: use a value from {low} to {high} milliseconds"
             ));
         }
         let least = self.heartbeat_ms * HEARTBEATS_PER_ELECTION;
         if !(least..=ELECTION_MS_MAX).contains(&self.election_ms) {
             return Err(format!(
-                "option election-timeout is {}: give milliseconds from {least} (5 times \
-                 heartbeat-interval) to {ELECTION_MS_MAX}",
+                "option election-timeout is {}: use a value from {least} (5 times heartbeat-interval) to \
+                 {ELECTION_MS_MAX} milliseconds",
                 self.election_ms
             ));
         }
         if (1..QUOTA_BYTES_MIN).contains(&self.quota_bytes) {
             return Err(format!(
-                "option quota-backend-bytes is {}: it counts bytes, give at least {QUOTA_BYTES_MIN}, \
-                 such as 8589934592 for 8 GiB",
+                "option quota-backend-bytes is {}: use at least {QUOTA_BYTES_MIN} bytes, such as 8589934592 \
+                 for 8 GiB",
                 self.quota_bytes
             ));
         }
         if !["periodic", "revision"].contains(&self.compaction_mode.as_str()) {
             return Err(format!(
-                "option auto-compaction-mode is `{}`: give periodic or revision",
+                "option auto-compaction-mode is `{}`: use periodic or revision",
                 shown(&self.compaction_mode)
             ));
         }
@@ -165,7 +165,7 @@ impl Options {
         let retention = &self.compaction_retention;
         if retention.is_empty() || retention.len() > 32 || !retention.chars().all(is_plain) {
             return Err(format!(
-                "option auto-compaction-retention is `{}`: give a duration such as 1h, or a number",
+                "option auto-compaction-retention is `{}`: use a duration such as 1h, or a number",
                 shown(retention)
             ));
         }
@@ -176,20 +176,20 @@ impl Options {
 fn extra_args(text: &str) -> Result<Vec<String>, String> {
     if text.len() > EXTRA_ARGS_BYTES_MAX {
         return Err(format!(
-            "option extra-args has {} bytes: give at most {EXTRA_ARGS_BYTES_MAX}",
+            "option extra-args has {} bytes: use at most {EXTRA_ARGS_BYTES_MAX}",
             text.len()
         ));
     }
-    // The service manager splits them at spaces and would read these otherwise.
+    // systemd splits the arguments at spaces and would interpret these characters.
     let is_bad = |c: &char| c.is_control() && !c.is_whitespace() || "'\"\\$`".contains(*c);
     if let Some(bad) = text.chars().find(is_bad) {
         let bad = bad.escape_default();
-        return Err(format!("option extra-args contains {bad}: give flags without quotes"));
+        return Err(format!("option extra-args contains {bad}: write flags without quotes"));
     }
     let words: Vec<String> = text.split_whitespace().map(str::to_owned).collect();
     if words.first().is_some_and(|word| !word.starts_with('-')) {
         return Err(format!(
-            "option extra-args begins with `{}`: give flags, such as --snapshot-count=50000",
+            "option extra-args begins with `{}`: use flags, such as --snapshot-count=50000",
             shown(&words[0])
         ));
     }
@@ -201,7 +201,7 @@ fn extra_args(text: &str) -> Result<Vec<String>, String> {
     for flag in flags.map(name) {
         if OWN_FLAGS.contains(&flag.as_str()) {
             return Err(format!(
-                "option extra-args contains --{flag}, which the charm sets: take it out"
+                "option extra-args contains --{flag}, which the charm sets: remove it"
             ));
         }
         if let Some((_, option)) = OPTION_FLAGS.iter().find(|(own, _)| *own == flag) {
@@ -213,8 +213,8 @@ fn extra_args(text: &str) -> Result<Vec<String>, String> {
     Ok(words)
 }
 
-/// What the agent says against a configuration, with the option that a person has to change: the
-/// charm gives it options as variables, and `extra-args` as flags.
+/// Rewrites the agent's configuration error to name the charm option to change. The charm passes options as environment
+/// variables, and `extra-args` as flags.
 pub fn refusal(reason: &str, options: &Options) -> String {
     for (flag, option) in OPTION_FLAGS {
         let variable = format!("ETCD_{}", flag.to_ascii_uppercase().replace('-', "_"));
@@ -225,7 +225,7 @@ pub fn refusal(reason: &str, options: &Options) -> String {
         }
     }
     match options.extra_args.is_empty() {
-        true => format!("the agent refuses the configuration: {reason}"),
+        true => format!("the agent rejects the configuration: {reason}"),
         false => format!("option extra-args: {reason}"),
     }
 }
@@ -235,14 +235,14 @@ fn port(config: &Config, name: &str, default: u16) -> Result<u16, String> {
     u16::try_from(given)
         .ok()
         .filter(|port| *port > 0)
-        .ok_or_else(|| format!("option {name} is {given}: give a port from 1 to 65535"))
+        .ok_or_else(|| format!("option {name} is {given}: use a port from 1 to 65535"))
 }
 
 fn grace(config: &Config) -> Result<u64, String> {
     let given = int(config, "tls-grace", GRACE_S)?;
     let known = u64::try_from(given).ok().filter(|s| *s <= GRACE_S_MAX);
     known
-        .ok_or_else(|| format!("option tls-grace is {given}: give seconds from 0 to {GRACE_S_MAX}"))
+        .ok_or_else(|| format!("option tls-grace is {given}: use a value from 0 to {GRACE_S_MAX} seconds"))
 }
 
 #[cfg(test)]
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn no_option_at_all_is_a_configuration() {
+    fn empty_configuration_is_valid() {
         let options = Options::read(&config("{}")).unwrap();
         assert_eq!(
             (options.port, options.management_port, options.election_ms),
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quota_may_be_left_to_the_store_or_be_none() {
+    fn quota_can_be_default_or_disabled() {
         for quota in [-1, 0, QUOTA_BYTES_MIN] {
             let options = Options::read(&config(&format!(r#"{{"quota-backend-bytes":{quota}}}"#)));
             assert_eq!(options.unwrap().quota_bytes, quota);
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn options_of_an_earlier_charm_are_read_from_its_notes() {
+    fn options_stored_by_an_earlier_charm_are_read() {
         let options = Options::read(&config("{}")).unwrap();
         let mut stored = serde_json::to_value(&options).unwrap();
         for key in ["is_tls", "tls_grace_s", "is_client_cert_demanded"] {
@@ -301,15 +301,15 @@ mod tests {
             (r#"{"quota-backend-bytes":0.5}"#, "quota-backend-bytes", "whole number"),
             (r#"{"quota-backend-bytes":8}"#, "quota-backend-bytes", "8589934592 for 8 GiB"),
             (r#"{"quota-backend-bytes":1048575}"#, "quota-backend-bytes", "at least 1048576"),
-            (r#"{"extra-args":"--config-file=/x"}"#, "extra-args", "take it out"),
-            (r#"{"extra-args":"--initial-cluster a=b"}"#, "extra-args", "take it out"),
+            (r#"{"extra-args":"--config-file=/x"}"#, "extra-args", "remove it"),
+            (r#"{"extra-args":"--initial-cluster a=b"}"#, "extra-args", "remove it"),
             (
                 r#"{"extra-args":"--election-timeout=5000"}"#,
                 "extra-args",
                 "option election-timeout",
             ),
             (r#"{"extra-args":"--x=$HOME"}"#, "extra-args", "without quotes"),
-            (r#"{"extra-args":"snapshot"}"#, "extra-args", "give flags"),
+            (r#"{"extra-args":"snapshot"}"#, "extra-args", "use flags"),
         ] {
             let line = Options::read(&config(json)).unwrap_err();
             assert!(line.contains(option) && line.contains(fix), "{json}: {line}");
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_along_with_a_pasted_text_does_not_count() {
+    fn whitespace_and_bom_around_pasted_values_are_ignored() {
         let typed = Options::read(&config(
             r#"{"auto-compaction-mode":"revision","auto-compaction-retention":"500",
                 "extra-args":"--snapshot-count=5 --log-level=debug"}"#,
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_agent_refuses_is_told_by_the_name_of_the_option() {
+    fn agent_rejection_names_the_charm_option() {
         let plain = Options::read(&config("{}")).unwrap();
         let flags = Options::read(&config(r#"{"extra-args":"--bogus"}"#)).unwrap();
         let variable = "invalid value \"abc\" for environment variable \
@@ -342,6 +342,6 @@ mod tests {
         assert_eq!(refusal(variable, &flags), expected);
         let flag = "flag provided but not defined: --bogus";
         assert_eq!(refusal(flag, &flags), format!("option extra-args: {flag}"));
-        assert!(refusal("no disk", &plain).ends_with("refuses the configuration: no disk"));
+        assert!(refusal("no disk", &plain).ends_with("rejects the configuration: no disk"));
     }
 }

@@ -1,12 +1,12 @@
-//! Where everything of one unit lies on its machine.
+//! The paths of one unit's files on its machine.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-/// The variable that puts the machine's files below another directory than `/`.
+/// Environment variable that replaces `/` as the root of all machine paths.
 pub const ROOT_VARIABLE: &str = "QUORATE_CHARM_ROOT";
 
-/// Name of the archive with a client's certificate and key, as earlier etcd charms have it.
+/// Name of the client credentials archive, the same as in earlier etcd charms.
 pub const CLIENT_ARCHIVE: &str = "etcd_credentials.tar.gz";
 
 /// The files and folders of one unit. Several units may share a machine, so each path that is not
@@ -24,7 +24,7 @@ impl Paths {
         Self { root: root.into(), charm: charm.into(), unit: unit.to_owned() }
     }
 
-    /// The root this process was told by [`ROOT_VARIABLE`]; `/` without it.
+    /// The root given by [`ROOT_VARIABLE`], or `/`.
     pub fn root_or_slash(variable: Option<OsString>) -> PathBuf {
         variable.filter(|root| !root.is_empty()).map_or_else(|| PathBuf::from("/"), PathBuf::from)
     }
@@ -39,12 +39,12 @@ impl Paths {
         &self.unit
     }
 
-    /// The agent that the charm carries; also the program that asks a running one.
+    /// The agent bundled with the charm. Also used to run `quorate admin`.
     pub fn carried_agent(&self) -> PathBuf {
         self.charm.join("bin/quorate")
     }
 
-    /// The charm's program: what runs now, and what fetches releases in a process of its own.
+    /// The charm's own program, which is also run as a subprocess to fetch releases.
     pub fn program(&self) -> PathBuf {
         self.charm.join("bin/quorate-charm")
     }
@@ -54,12 +54,12 @@ impl Paths {
         self.root.join("opt/quorate").join(&self.unit)
     }
 
-    /// The agent that runs.
+    /// The agent binary of the current release.
     pub fn agent(&self) -> PathBuf {
         self.software().join("current/quorate")
     }
 
-    /// Settings of all units of this machine, a folder each.
+    /// Parent directory of the settings of all units on this machine.
     pub fn settings_of_all(&self) -> PathBuf {
         self.root.join("etc/quorate")
     }
@@ -69,17 +69,17 @@ impl Paths {
         self.settings_of_all().join(&self.unit)
     }
 
-    /// Variables whose change needs a restart.
+    /// Environment file with the settings whose change needs a restart.
     pub fn member_env(&self) -> PathBuf {
         self.settings().join("member.env")
     }
 
-    /// Variables that matter to a member without data.
+    /// Environment file with the settings that only a member without data uses.
     pub fn bootstrap_env(&self) -> PathBuf {
         self.settings().join("bootstrap.env")
     }
 
-    /// Peer URLs to join by, one per line.
+    /// File with the seed peer URLs for joining, one per line.
     pub fn seeds(&self) -> PathBuf {
         self.settings().join("seeds")
     }
@@ -89,7 +89,7 @@ impl Paths {
         format!("quorate-{}.service", self.unit)
     }
 
-    /// What the member reads for TLS.
+    /// Directory of the member's TLS files.
     pub fn certificates(&self) -> PathBuf {
         self.settings().join("tls")
     }
@@ -99,7 +99,7 @@ impl Paths {
         self.certificates().join("member.pem")
     }
 
-    /// The authorities the member trusts.
+    /// The CA certificates that the member trusts.
     pub fn trust_pem(&self) -> PathBuf {
         self.certificates().join("trust.pem")
     }
@@ -109,12 +109,12 @@ impl Paths {
         self.root.join("etc/systemd/system").join(self.service())
     }
 
-    /// The quoratectl that the charm carries.
+    /// The quoratectl bundled with the charm.
     pub fn carried_quoratectl(&self) -> PathBuf {
         self.charm.join("bin/quoratectl")
     }
 
-    /// The copy of it that makes scheduled backups.
+    /// The copy of quoratectl that creates scheduled backups.
     pub fn quoratectl(&self) -> PathBuf {
         self.software().join("quoratectl")
     }
@@ -124,37 +124,37 @@ impl Paths {
         format!("quorate-{}-backup.service", self.unit)
     }
 
-    /// Its unit file.
+    /// The backup service's unit file.
     pub fn backup_unit_file(&self) -> PathBuf {
         self.unit_file().with_file_name(self.backup_service())
     }
 
-    /// Its variables, keys and certificates.
+    /// The backup service's environment, keys and certificates.
     pub fn backup_settings(&self) -> PathBuf {
         self.settings().join("backup")
     }
 
-    /// Where its backups wait while the store is away.
+    /// Spool directory for backups while the backup store is unreachable.
     pub fn backup_spool(&self) -> PathBuf {
         self.charm_state().join("backup-spool")
     }
 
-    /// The account the agent runs under.
+    /// The systemd-sysusers file for the agent's account.
     pub fn sysusers(&self) -> PathBuf {
         self.root.join("usr/lib/sysusers.d/quorate.conf")
     }
 
-    /// The folders of the unit and who owns them.
+    /// The systemd-tmpfiles file for the unit's directories.
     pub fn tmpfiles(&self) -> PathBuf {
         self.root.join(format!("usr/lib/tmpfiles.d/quorate-{}.conf", self.unit))
     }
 
-    /// The data directory and who owns it. Not read at a boot: storage is mounted later.
+    /// The systemd-tmpfiles file for the data directory. Not applied at boot, because storage is mounted later.
     pub fn data_folders(&self) -> PathBuf {
         self.charm_state().join("data-folders.conf")
     }
 
-    /// The accounts of the machine.
+    /// The machine's account database.
     pub fn accounts(&self) -> PathBuf {
         self.root.join("etc/passwd")
     }
@@ -169,7 +169,7 @@ impl Paths {
         location.join("quorate")
     }
 
-    /// Name of the folder below `/run` that the service manager makes.
+    /// Name of the directory that systemd creates below `/run`.
     pub fn runtime_directory(&self) -> String {
         format!("quorate-{}", self.unit)
     }
@@ -184,17 +184,17 @@ impl Paths {
         self.root.join("var/lib/quorate-charm").join(&self.unit)
     }
 
-    /// Keys, requests and certificates of this unit: root's own.
+    /// The root-only file with this unit's keys, CSRs and certificates.
     pub fn credential_store(&self) -> PathBuf {
         self.charm_state().join("certificates.json")
     }
 
-    /// Where the operator's login finds the archive with a client's certificate and key.
+    /// Path of the client credentials archive in the operator's home directory.
     pub fn client_archive(&self) -> PathBuf {
         self.operator_home().join(CLIENT_ARCHIVE)
     }
 
-    /// Where the operator's login finds files, when it has a home on this machine.
+    /// Home directory of the operator's login; it may not exist on this machine.
     pub fn operator_home(&self) -> PathBuf {
         self.root.join("home/ubuntu")
     }
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn another_root_holds_everything_but_the_charm() {
+    fn alternative_root_applies_to_all_paths_except_the_charm() {
         let paths = Paths::new(Paths::root_or_slash(Some("/m/0".into())), "/charm", "etcd-0");
         assert_eq!(paths.member_env(), Path::new("/m/0/etc/quorate/etcd-0/member.env"));
         assert_eq!(paths.carried_agent(), Path::new("/charm/bin/quorate"));

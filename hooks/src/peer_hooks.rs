@@ -1,15 +1,15 @@
-//! What brings other units a hook when something changes that no hook of theirs tells: keys of this
-//! unit's bag of the peer relation that change with it, and only then.
+//! Keys in this unit's peer databag that trigger hooks on other units for events that Juju does not report. Each key
+//! changes only with its event.
 //!
 //! | key | changes |
 //! |---|---|
-//! | `status` | when this unit's hooks end in another status than before: the Juju leader makes the application's of it |
-//! | `began` | when this unit's member is back after a restart: others may have missed it |
-//! | `look` | counts up while something passes that no hook will tell of, and goes when it has passed |
+//! | `status` | when this unit's hook ends in a new status, from which the Juju leader derives the application status |
+//! | `began` | when this unit's member is back after a restart, which other units may have seen as an outage |
+//! | `look` | counts up during a transition that triggers no hook, and is removed afterwards |
 //!
-//! Nobody tells a unit of its own changes: one whose member is still joining when its hook ends, or that
-//! still sees a removed member, counts `look` up, which brings the others a hook; they answer by counting
-//! further, and that brings the first one its next hook. They take turns, and [`REQUESTS_MAX`] is the end of it.
+//! Juju runs no hook on a unit for its own changes. So a unit whose member is still joining at the end of a hook, or
+//! that still sees a removed member, increments `look`. That triggers a hook on the other units, which increment it
+//! further and so trigger the first unit's next hook. This alternation stops at [`REQUESTS_MAX`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,13 +23,13 @@ use crate::health::{Health, judge};
 use crate::report::{Outcome, StatusMessage, status_of};
 use crate::restart::is_ready;
 
-/// How far units count together. Update-status is due when a joiner has used up its half of them.
+/// Upper limit of the shared `look` counter. By the time a joining unit has used its half, update-status is due.
 const REQUESTS_MAX: u32 = 20;
 
-/// Word for a unit that is active while the cluster misses a member.
+/// The `status` value of an active unit while a member of the cluster is unreachable.
 const DEGRADED: &str = "degraded";
 
-/// These keys of this unit's databag.
+/// The values of `status`, `began` and `look` for this unit's databag.
 pub fn entries(
     facts: &Facts,
     member_plan: &MemberPlan,
@@ -49,7 +49,7 @@ pub fn entries(
     entries
 }
 
-/// The status in a word. Not its line: one that is another in every hook would bring hooks without end.
+/// The status name without its message. A message that changed in every hook would trigger hooks forever.
 fn status_text(status: Status, agent: Option<&AgentStatus>) -> &'static str {
     match status {
         Status::Active if agent.is_some_and(|agent| judge(agent, None).0 != Health::Healthy) => {
@@ -62,7 +62,7 @@ fn status_text(status: Status, agent: Option<&AgentStatus>) -> &'static str {
     }
 }
 
-/// The status that a unit's hooks ended in, by its bag; `None` for one of a charm that does not tell.
+/// The status in which a unit's last hook ended, from its databag; `None` if its charm does not publish one.
 pub fn reported_status(bag: &BTreeMap<String, String>) -> Option<Status> {
     match bag.get("status")?.as_str() {
         DEGRADED => Some(Status::Active),
@@ -70,8 +70,7 @@ pub fn reported_status(bag: &BTreeMap<String, String>) -> Option<Status> {
     }
 }
 
-/// Members of this application whose unit is gone or going. Juju 4.0 lists a unit for as long as it goes,
-/// and longer.
+/// Members of this application whose unit is gone or dying. Juju 4.0 keeps listing a unit during and after its removal.
 pub fn leaving_members(facts: &Facts, agent: &AgentStatus) -> BTreeSet<String> {
     let Some(expected) = facts.expected_units() else { return BTreeSet::new() };
     let is_leaver = |name: &&String| {
@@ -82,7 +81,7 @@ pub fn leaving_members(facts: &Facts, agent: &AgentStatus) -> BTreeSet<String> {
     agent.members.iter().map(|member| &member.name).filter(is_leaver).cloned().collect()
 }
 
-/// Ids of the members among the other units that are here to stay, from their databags.
+/// Member IDs of the other units that are not being removed, from their databags.
 pub fn reported_members(facts: &Facts) -> BTreeSet<String> {
     let Some(peer) = &facts.peer else { return BTreeSet::new() };
     let is_member =
@@ -93,8 +92,8 @@ pub fn reported_members(facts: &Facts) -> BTreeSet<String> {
     ids.filter(|id| !id.is_empty()).cloned().collect()
 }
 
-/// True when this unit's hook ends in the middle of something: its own member has not got there yet, or
-/// another one is on its way out.
+/// True if the hook ends during a transition: this unit's member has not reached its final state, or another member is
+/// leaving.
 fn is_unsettled(facts: &Facts, outcome: &Outcome, shown: &StatusMessage) -> bool {
     let agent = outcome.agent.as_ref();
     match agent.filter(|agent| is_ready(Some(agent)) && !agent.is_learner) {
@@ -114,12 +113,12 @@ fn is_passing(status: Status) -> bool {
     matches!(status, Status::Waiting | Status::Maintenance)
 }
 
-/// How far a unit has counted.
+/// The `look` counter in a unit's databag.
 fn request_number(bag: &BTreeMap<String, String>) -> u32 {
     bag.get("look").and_then(|look| look.parse().ok()).unwrap_or(0)
 }
 
-/// This unit's `look`: one more when it is its turn, nothing when everything has passed.
+/// This unit's next `look` value: incremented when it is this unit's turn, and empty once the transition is over.
 fn hook_request(peer: &PeerRelation, is_passing: bool) -> String {
     if !is_passing {
         return String::new();
@@ -150,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn units_take_turns_in_bringing_hooks_and_come_to_an_end() {
+    fn units_alternate_hook_requests_up_to_the_limit() {
         let (mut one, mut other) = (String::new(), String::new());
         let mut hooks = 0;
         loop {
@@ -158,16 +157,16 @@ mod tests {
             if next == one {
                 break;
             }
-            assert_eq!(hook_request(&peer(&next, &other), true), next, "nobody has looked since");
+            assert_eq!(hook_request(&peer(&next, &other), true), next, "no other unit has run a hook since");
             (one, other) = (other, next);
             hooks += 1;
         }
         assert_eq!((hooks, other.as_str()), (REQUESTS_MAX, "20"));
-        assert_eq!(hook_request(&peer(&one, &other), false), "", "it has passed");
+        assert_eq!(hook_request(&peer(&one, &other), false), "", "the transition is over");
     }
 
     #[test]
-    fn a_status_is_told_in_a_word_that_is_read_as_the_status() {
+    fn status_round_trips_through_the_databag() {
         let well = AgentStatus { is_ready: true, ..AgentStatus::default() };
         let silent = Member { is_alive: Some(false), ..Member::default() };
         let missing = AgentStatus { members: vec![silent], ..well.clone() };

@@ -1,5 +1,4 @@
-//! Whose ports they are: what keeps a member from starting may be another program, which no option
-//! mends.
+//! Detects ports in use by another program, which can keep a member from starting despite valid options.
 
 use std::io::ErrorKind;
 use std::net::TcpListener;
@@ -7,7 +6,7 @@ use std::net::TcpListener;
 use crate::facts::Addresses;
 use crate::options::Options;
 
-/// The ports of `options` that a program has at this unit's addresses; a member that runs is one as well.
+/// The ports in `options` that are in use at this unit's addresses, including by a running member.
 pub fn taken(addresses: &Addresses, options: &Options) -> Vec<u16> {
     let peer = addresses.peer_bind.as_deref();
     let client = addresses.client_bind.as_deref().or(peer);
@@ -19,10 +18,10 @@ pub fn taken(addresses: &Addresses, options: &Options) -> Vec<u16> {
     wanted.into_iter().filter(is_taken).map(|(_, port)| port).collect()
 }
 
-/// The line for the status.
+/// The status message for ports in use.
 pub fn complaint(ports: &[u16]) -> String {
     let ports = ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" and ");
-    format!("port {ports} is taken by another program: end it or change the option")
+    format!("port {ports} is in use by another program: stop that program or change the option")
 }
 
 #[cfg(test)]

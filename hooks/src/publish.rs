@@ -1,4 +1,4 @@
-//! Writes databags, ports, version and statuses: only what differs.
+//! Writes databags, ports, workload version and statuses, skipping unchanged values.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ use crate::restore::{self, Restore};
 use crate::settings::Settings;
 use crate::trial;
 
-/// Publishes what came of the hook.
+/// Publishes the hook's outcome.
 ///
 /// # Errors
 ///
@@ -36,7 +36,7 @@ pub fn publish(
 ) -> Result<(), Error> {
     let attempt = || publish_once(environment, tools, facts, plan, outcome, tls);
     match attempt() {
-        // The lease went between the question and a write: what is this unit's own is still to be said.
+        // Juju leadership was lost between the check and a write. Retry to publish this unit's own data.
         Err(_) if facts.is_juju_leader && matches!(tools.is_leader(), Ok(false)) => attempt(),
         outcome => outcome,
     }
@@ -52,8 +52,7 @@ fn publish_once(
 ) -> Result<(), Error> {
     let agent = outcome.agent.as_ref();
     let shown = report::unit_status(facts, &plan.member_plan, outcome);
-    // Asked again: work in between can have taken minutes, and a leader's writes by one that is not
-    // the leader any more would fail the hook.
+    // Check again: the hook may have run for minutes, and a leader-only write after losing leadership would fail it.
     let is_juju_leader = facts.is_juju_leader && tools.is_leader()?;
     if let Some(peer) = &facts.peer {
         if is_juju_leader {
@@ -91,8 +90,8 @@ fn publish_once(
     Ok(())
 }
 
-/// The founder is named in one hook and read in a later one: only then is it certain that everybody
-/// will read the same name.
+/// The bootstrap unit is published in one hook and acted on in a later one, when all units are certain to read the same
+/// name.
 fn publish_app(
     tools: &Tools,
     facts: &Facts,
@@ -111,7 +110,7 @@ fn publish_app(
     if let Some(restore) = followed(plan, peer, &peer.app) {
         entries.insert(restore::KEY, restore.to_json());
         entries.insert("cluster-id", restore.cluster_id);
-        // The members of the replaced cluster are no seeds.
+        // The members of the replaced cluster must not be used as seeds.
         entries.entry("cluster").or_default();
     }
     if let Some(genesis) = &plan.genesis {
@@ -124,12 +123,12 @@ fn publish_app(
     write(tools, &peer.id, Scope::App, &peer.app, &entries)
 }
 
-/// The restore that this unit has followed and that `bag` does not have yet.
+/// The restore that this unit has applied and that `bag` does not record yet.
 fn followed(plan: &Plan, peer: &PeerRelation, bag: &BTreeMap<String, String>) -> Option<Restore> {
     Restore::missing_in(peer, bag).filter(|_| matches!(plan.member_plan, MemberPlan::Run(_)))
 }
 
-/// What is asked of a provider of certificates.
+/// Publishes this unit's requests to the certificate provider.
 fn publish_requests(tools: &Tools, tls: &TlsOutcome) -> Result<(), Error> {
     let Some((relation, own, entries)) = &tls.provider_entries else { return Ok(()) };
     write(tools, relation, Scope::Unit, own, entries)
@@ -171,7 +170,8 @@ fn publish_endpoints(
     Ok(())
 }
 
-/// Where the collector on this machine finds metrics: also of a member that is down, so that it is missed.
+/// Publishes the scrape job to the collector on this machine, even while the member is down, so that the outage raises
+/// an alert.
 fn publish_metrics(
     environment: &Environment,
     tools: &Tools,
@@ -180,7 +180,7 @@ fn publish_metrics(
     tls: &TlsOutcome,
 ) -> Result<(), Error> {
     for id in listed(tools, environment, cos_agent::ENDPOINT)? {
-        // The collector's unit is made for this one; until that has begun Juju knows no databag.
+        // The collector is a subordinate of this unit. Juju has no databag until the subordinate has started.
         let Ok(bag) = tools.relation_get(&id, &Bag::Unit(facts.unit.clone())) else { continue };
         let client = tls.client_entries.get(&id).cloned().unwrap_or_default();
         let trust = tls.store.trust.concat();
@@ -201,7 +201,7 @@ fn write(
     Ok(tools.relation_set(relation, scope, &changes)?)
 }
 
-/// The port of the clients is open, and no other one of ours.
+/// Opens the client port and closes any other port that this unit opened.
 fn publish_port(tools: &Tools, port: u16) -> Result<(), Error> {
     let wanted = Port::tcp(port);
     let opened = tools.opened_ports()?;
@@ -221,7 +221,7 @@ fn publish_application_status(
     facts: &Facts,
     shown: &StatusMessage,
 ) -> Result<(), Error> {
-    // Leadership may end between two calls; the next leader says it then.
+    // Leadership may be lost between two calls. The next leader then sets the status.
     let Ok(statuses) = tools.application_status_get() else { return Ok(()) };
     let ended =
         |unit: &UnitName| peer_hooks::reported_status(facts.peer.as_ref()?.units.get(unit)?);
@@ -229,7 +229,7 @@ fn publish_application_status(
         let ended = ended(&unit);
         (unit, OtherUnit { status: reported.status, message: reported.message, ended })
     };
-    // Nobody tells the leader when a unit that it has seen leaving is gone.
+    // The leader gets no hook when a unit that it saw leaving is finally gone.
     let staying = statuses.units.into_iter().filter(|(unit, _)| facts.stays(unit));
     let others = staying.map(other).collect();
     let (status, message) = report::application_status((&facts.unit, shown), &others);

@@ -1,4 +1,4 @@
-//! Taking a unit off its machine: everything goes, except for data.
+//! Removes a unit from its machine, keeping only its data.
 
 use std::fs;
 use std::io;
@@ -19,18 +19,18 @@ use crate::run::Unit;
 use crate::service::Service;
 use crate::stored_state::StateFile;
 
-/// The last hook of a unit.
+/// Runs a unit's last hook.
 ///
 /// # Errors
 ///
-/// When something cannot be removed.
+/// When a file or the service cannot be removed.
 pub fn remove(unit: &Unit) -> Result<(), Error> {
     clear(&unit.paths, &unit.service)?;
     let data = unit.paths.data();
     if data.exists() {
         let line = format!(
-            "data stay in {} ({}); no other application uses them: when no unit needs them, delete \
-             that folder to have the room back",
+            "data is kept in {} ({}) and no other application uses it: when no unit needs it, delete that \
+             directory to free disk space",
             data.display(),
             disk_usage(&data)
         );
@@ -41,12 +41,12 @@ pub fn remove(unit: &Unit) -> Result<(), Error> {
     if is_last { remove_account(unit) } else { Ok(()) }
 }
 
-/// Before its first hook has ended, a unit has run nothing: what has was a unit of the same name that
-/// was removed without its hooks.
+/// Removes leftovers of an earlier unit with the same name that was removed without running its hooks. Before its first
+/// hook has finished this unit has run nothing, so anything found is a leftover.
 ///
 /// # Errors
 ///
-/// When something cannot be removed.
+/// When a file or the service cannot be removed.
 pub fn clear_remains(unit: &Unit) -> Result<(), Error> {
     let stored = StateFile::new(&unit.paths.charm_state()).read()?;
     let has_run = stored.running.is_some() || stored.leaving.is_some() || stored.data_dir.is_some();
@@ -58,14 +58,14 @@ pub fn clear_remains(unit: &Unit) -> Result<(), Error> {
     clear(&unit.paths, &unit.service)
 }
 
-/// Before its first start, a unit ends what others of its application have left on the machine when they
-/// were removed by force: such a member comes back with the machine and has the ports.
+/// Before this unit's first start, removes the services that force-removed units of the application left on the
+/// machine. Their members would start at boot and hold the ports.
 ///
 /// # Errors
 ///
-/// When something cannot be removed.
+/// When a file or a service cannot be removed.
 pub fn clear_gone(tools: &Tools, facts: &Facts, owner: &Owner) -> Result<(), Error> {
-    // Juju lists those that are going until they have gone.
+    // Juju lists dying units until they are gone.
     let is_listed =
         |unit: &UnitName| facts.goal.as_ref().is_none_or(|goal| goal.contains_key(unit));
     let is_gone =
@@ -91,9 +91,9 @@ pub fn clear_gone(tools: &Tools, facts: &Facts, owner: &Owner) -> Result<(), Err
     Ok(())
 }
 
-/// Removes what is a unit's alone, and folders that nothing is left in.
+/// Removes the unit's own files, and directories that become empty.
 fn clear(paths: &Paths, service: &Service) -> Result<(), Error> {
-    // Another unit of this machine may have written it: it can be had again by the same action.
+    // Another unit on this machine may have written the archive. Running the action again recreates it.
     if CredentialStore::read(&paths.credential_store())?.active(OPERATOR).is_some() {
         files::remove(&paths.client_archive())?;
     }
@@ -127,8 +127,7 @@ fn remove_if_empty(folder: &Path) -> Result<(), FileError> {
     }
 }
 
-/// Removes the account that members run under. Data that stay are root's from then on: the next
-/// account of the machine may get the same number.
+/// Removes the members' account. Remaining data is given to root, because a later account may get the same UID.
 fn remove_account(unit: &Unit) -> Result<(), Error> {
     let paths = &unit.paths;
     let accounts = files::read(&paths.accounts())?.unwrap_or_default();
@@ -138,14 +137,14 @@ fn remove_account(unit: &Unit) -> Result<(), Error> {
         let all = data.parent().unwrap_or(&data);
         give_to_owner_of(all, all.parent().unwrap_or(all))?;
         if let Err(error) = unit.service.remove_account(ACCOUNT) {
-            // Nobody can log in with it; a unit that is gone must not be held up by that.
+            // The account has no login, so failing to delete it must not block the unit's removal.
             unit.tools.juju_log(Level::Warning, &error.to_string())?;
         }
     }
     Ok(files::remove(&paths.sysusers())?)
 }
 
-/// Gives `folder` and everything below it to who owns `other`.
+/// Recursively changes the owner of `folder` to the owner of `other`.
 fn give_to_owner_of(folder: &Path, other: &Path) -> Result<(), FileError> {
     let Ok(owner) = fs::metadata(other) else { return Ok(()) };
     let mut paths = vec![folder.to_owned()];
@@ -159,7 +158,7 @@ fn give_to_owner_of(folder: &Path, other: &Path) -> Result<(), FileError> {
             Err(_) => continue,
         }
         lchown(&path, Some(owner.uid()), Some(owner.gid()))
-            .map_err(FileError::of("give away", &path))?;
+            .map_err(FileError::of("change the owner of", &path))?;
     }
     Ok(())
 }

@@ -13,32 +13,32 @@ use crate::settings::Settings;
 use crate::storage::Storage;
 use crate::stored_state::Leaving;
 
-/// What Juju sets when a hook has failed.
+/// The status that Juju sets when a hook has failed.
 const ERROR: &str = "error";
 
 /// A status and its message.
 pub type StatusMessage = (Status, String);
 
-/// What came of a hook's steps.
+/// The result of applying a plan.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Outcome {
-    /// What the agent says now.
+    /// The agent's latest status.
     pub agent: Option<AgentStatus>,
-    /// The settings that count from now on; `None` when the member is not to run.
+    /// The settings in effect from now on; `None` if the member must not run.
     pub settings: Option<Settings>,
-    /// How the service stands now; `None` when nothing was done to it.
+    /// The service's new state; `None` if the hook did not touch it.
     pub service: Option<Service>,
-    /// A line for a person who has to act.
+    /// A problem that the operator must fix.
     pub problem: Option<String>,
-    /// A line about work that goes on by itself in a later hook.
+    /// A message about work that a later hook continues.
     pub pending: Option<String>,
-    /// What a person may want to do although all is well.
+    /// Advice for the operator on a healthy unit.
     pub hint: Option<String>,
-    /// The newest folder with data that were put aside here.
+    /// The newest directory of archived data on this unit.
     pub archive: Option<PathBuf>,
     /// Name of the change that failed here, if one did; see [`crate::trial`].
     pub failed_change: Option<String>,
-    /// What keeps backups from being made.
+    /// The problem that prevents backups, if any.
     pub backups: Option<StatusMessage>,
 }
 
@@ -133,8 +133,8 @@ fn problem(facts: &Facts, outcome: &Outcome) -> Option<String> {
     match (known.as_deref(), &agent.cluster_id) {
         (Some(known), Some(own)) if known != own && agent.heir_of(known).is_none() => {
             Some(format!(
-                "the data of this unit belong to cluster {own}, the application is cluster {known}: \
-             remove this unit"
+                "this unit's data belongs to cluster {own}, but the application is cluster {known}: remove \
+                 this unit"
             ))
         }
         _ => None,
@@ -150,20 +150,20 @@ fn agent_status(facts: &Facts, agent: &AgentStatus, archive: Option<&Path>) -> S
         }
         State::Refused => (Status::Blocked, with_reason("cannot start", &agent.reason)),
         State::Leaving => (Status::Maintenance, "leaving the cluster".to_owned()),
-        State::Left => (Status::Maintenance, "joining again".to_owned()),
+        State::Left => (Status::Maintenance, "rejoining the cluster".to_owned()),
         State::Member => member_status(facts, agent),
     }
 }
 
-/// A member that is well still says what its certificates need.
+/// Adds TLS problems and progress to the status of a serving member.
 fn with_security(facts: &Facts, agent: &AgentStatus, shown: StatusMessage) -> StatusMessage {
     let security = &facts.security;
     if let (Status::Active, Some(line)) = (shown.0, agent.certificate_problems.first()) {
-        return (Status::Blocked, format!("the member cannot read what it needs for TLS: {line}"));
+        return (Status::Blocked, format!("the member cannot load its TLS files: {line}"));
     }
     match (shown.0, &security.problem, &security.waiting, &security.progress) {
         (Status::Active, Some(line), ..) => (Status::Blocked, line.clone()),
-        // What passes, or a provider that never answers, must not hide who is missing.
+        // A TLS transition, or a provider that never responds, must not hide unreachable members.
         (Status::Active, ..) if judge(agent, None).0 != Health::Healthy => shown,
         (Status::Active, None, Some(line), _) => (Status::Waiting, line.clone()),
         (Status::Active, None, None, Some(line)) => (Status::Maintenance, line.clone()),
@@ -182,7 +182,7 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
     let (word, status) = match (health, reason) {
         (_, Reason::QuorumLost(_)) => ("Down", Status::Blocked),
         (Health::Down, _) => ("Down", Status::Waiting),
-        // It serves, and so do the others.
+        // This member and the rest of the quorum still serve.
         (_, Reason::Silent(_) | Reason::Removed(_)) => ("Degraded", Status::Active),
         _ => ("Degraded", Status::Blocked),
     };
@@ -194,7 +194,7 @@ pub fn known_peers(count: usize) -> String {
     if count == 1 { "1 known peer".to_owned() } else { format!("{count} known peers") }
 }
 
-/// True when this is a new unit of an application whose cluster went with its last units.
+/// True for a new unit of an application whose cluster was lost with its last units.
 fn is_cluster_lost(facts: &Facts) -> bool {
     let Some(peer) = &facts.peer else { return false };
     let (Some(cluster), Some(expected)) = (peer.current_cluster_id(), facts.expected_units())
@@ -211,10 +211,10 @@ fn is_cluster_lost(facts: &Facts) -> bool {
 
 fn cluster_lost(archive: Option<&Path>) -> String {
     let aside =
-        archive.map(|folder| format!(", {} has data that were put aside", folder.display()));
+        archive.map(|folder| format!(", {} holds archived data", folder.display()));
     format!(
-        "no unit has the data of this cluster{}: juju add-unit --attach-storage with a kept \
-         storage, run action restore, or deploy the application anew",
+        "no unit has the data of this cluster{}: juju add-unit --attach-storage with a retained storage, run \
+         action restore, or redeploy the application",
         aside.unwrap_or_default()
     )
 }
@@ -226,17 +226,17 @@ fn with_reason(what: &str, reason: &str) -> String {
 /// What is known of another unit's status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OtherUnit {
-    /// What Juju has now, by name; in the middle of a hook that may last for a moment only.
+    /// The status name that Juju currently reports. During a hook it may be transient.
     pub status: String,
-    /// Its message.
+    /// The status message.
     pub message: String,
-    /// How its last hook ended; `None` when it did not tell.
+    /// The status in which the unit's last hook ended; `None` if not published.
     pub ended: Option<Status>,
 }
 
 impl OtherUnit {
-    /// The status that counts: of a unit in the middle of a hook, the better one. It tells how the hook
-    /// ended, and that brings the leader one.
+    /// The effective status: for a unit in the middle of a hook, the better of the two. That unit publishes its final
+    /// status, which triggers another hook on the leader.
     fn counted(&self) -> Option<Status> {
         let now = status_of(&self.status)?;
         let ended = self.ended.filter(|_| self.status != ERROR);
@@ -253,8 +253,8 @@ fn rank(status: Status) -> u8 {
     }
 }
 
-/// The application's status: the worst of its units', with that unit's name; what the leader's own
-/// agent knows when all are well.
+/// The application's status: the worst unit status, prefixed with that unit's name. If all units are healthy, the
+/// leader's own status.
 pub fn application_status(
     own: (&UnitName, &StatusMessage),
     others: &BTreeMap<UnitName, OtherUnit>,
@@ -273,8 +273,7 @@ pub fn application_status(
     }
 }
 
-/// A unit's status by its name. One that Juju sets itself says nothing about the cluster, except
-/// for an error.
+/// Parses a status name. Statuses that Juju sets itself say nothing about the cluster, except `error`.
 pub fn status_of(name: &str) -> Option<Status> {
     match name {
         "active" => Some(Status::Active),

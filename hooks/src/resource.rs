@@ -1,7 +1,7 @@
-//! The resource `release`: when Juju is asked for it, and what it said.
+//! Fetches the resource `release` from Juju and caches the result.
 //!
-//! Each question costs a warning on the controller, and the first one the transfer of the file.
-//! Another file is told of by the hook upgrade-charm.
+//! Each call logs a warning on the controller, and the first one transfers the file. The upgrade-charm hook signals a
+//! new file.
 
 use std::fs::{self, File};
 
@@ -11,11 +11,11 @@ use release::digest;
 use crate::source::Source;
 use crate::stored_state::{Resource, ResourceAnswer, StoredState};
 
-/// How long after a failed transfer Juju is asked again, in seconds.
+/// Seconds before a failed transfer is retried.
 const RETRY_S: u64 = 60;
 
-/// The resource, as far as the options leave it a say. Asks Juju when what it said last may not hold
-/// any more, and stores the answer.
+/// Returns the resource, unless the options override it. Queries Juju when the cached result may be stale, and stores
+/// the new result.
 pub fn read(
     tools: &Tools,
     hook: &Hook,
@@ -53,7 +53,7 @@ fn ask(tools: &Tools) -> Resource {
     };
     let is_empty = fs::metadata(&path).map(|metadata| metadata.len() == 0);
     match is_empty.and_then(|is_empty| Ok((is_empty, digest::of(File::open(&path)?)?))) {
-        // An empty file is how a resource is taken back.
+        // Attaching an empty file removes the resource.
         Ok((true, _)) => Resource::None,
         Ok((false, digest)) => Resource::File { path, stamp: format!("{digest:016x}") },
         Err(error) => Resource::Unknown(format!("cannot read {}: {error}", path.display())),

@@ -1,4 +1,4 @@
-//! Stopping and starting the member: one at a time by a lock, and waiting until it is ready.
+//! Restarts the member under a cluster-wide lock, and waits until it is ready.
 
 use std::time::Duration;
 
@@ -12,40 +12,39 @@ use crate::service::Service;
 /// The lock that a member holds while it restarts.
 const RESTART: &str = "restart";
 
-/// Restarts by the service manager after which a member is not waited for any longer. The pause
-/// between two of them (`RestartSec`) makes this more than ten seconds: longer than a port or a lock
-/// of the process before stays held.
+/// Number of systemd restarts after which the hook stops waiting for the member. With `RestartSec` this takes more than
+/// ten seconds, longer than the previous process can hold a port or a file lock.
 const RESTARTS_MAX: u64 = 10;
 
 /// Whether this member may restart now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RestartLock {
-    /// It holds the lock.
+    /// This member holds the lock.
     Held,
-    /// There is no majority to keep the lock, so nobody is served that a restart could disturb.
+    /// There is no quorum to store the lock, so a restart cannot disturb any client.
     NotNeeded,
     /// Another member is restarting.
     Taken,
-    /// There is a majority, and an alarm keeps it from writing the lock: writes are refused.
+    /// There is a quorum, but an alarm rejects writes, including the lock.
     Alarm,
 }
 
 impl RestartLock {
-    /// What keeps this member from restarting now.
+    /// Why this member cannot restart now, if so.
     pub fn obstacle(self) -> Option<&'static str> {
         match self {
             Self::Held | Self::NotNeeded => None,
             Self::Taken => Some("another member is restarting"),
-            Self::Alarm => Some("an alarm is on: run action alarm-list"),
+            Self::Alarm => Some("an alarm is active: run action alarm-list"),
         }
     }
 }
 
-/// Waits for the lock for restarts.
+/// Waits for the restart lock.
 ///
 /// # Errors
 ///
-/// When the agent cannot be asked at all.
+/// When `quorate admin` cannot be run.
 pub fn take_lock(agent: &Agent, limits: &Limits) -> Result<RestartLock, AgentError> {
     let mut last = RestartLock::NotNeeded;
     let deadline = std::time::Instant::now() + limits.no_quorum_max;
@@ -57,8 +56,8 @@ pub fn take_lock(agent: &Agent, limits: &Limits) -> Result<RestartLock, AgentErr
                 last = RestartLock::Taken;
                 None
             }
-            // More space may be what the restart is for. An alarm that is taken back lets no client's
-            // write through: one that has no space raises it again. A busy client can be faster.
+            // The restart may be meant to raise the quota. Clearing the alarm is safe, because a client write over the
+            // quota raises it again. A busy client can win that race.
             Err(error) if error.code() == "no-space" => {
                 last = RestartLock::Alarm;
                 let is_held =
@@ -78,7 +77,7 @@ pub fn take_lock(agent: &Agent, limits: &Limits) -> Result<RestartLock, AgentErr
     held.unwrap_or(Ok(last))
 }
 
-/// The voters that do not answer, if there are any. One that has just had its turn is waited for.
+/// The unreachable voters, if any. Waits briefly for a voter that has just restarted.
 pub fn silent_voters(agent: &Agent, limits: &Limits) -> Option<Reason> {
     let mut silent = None;
     wait_for(limits.settle_max, limits.poll, || {
@@ -89,35 +88,34 @@ pub fn silent_voters(agent: &Agent, limits: &Limits) -> Option<Reason> {
     silent
 }
 
-/// Releases the lock. One that cannot be released expires.
+/// Releases the lock. If that fails, the lock expires after its TTL.
 pub fn release_lock(agent: &Agent) {
     drop(agent.release_lock(RESTART));
 }
 
-/// Stops the service, waits until it is gone, and starts it. Two steps instead of one: what answers
-/// afterwards is the new process.
+/// Stops the service, waits until it has exited, and starts it. Two separate steps ensure that later responses come
+/// from the new process.
 ///
 /// # Errors
 ///
-/// As the service manager says.
+/// When systemctl fails.
 pub fn restart(service: &Service) -> Result<(), CommandError> {
     service.stop()?;
     service.start()
 }
 
-/// Waits until the member is ready; what it said last otherwise. Does not wait for a service whose
-/// process ends again and again.
+/// Waits until the member is ready, and returns its last status. Gives up early on a crash-looping service.
 ///
 /// # Errors
 ///
-/// When the agent cannot be asked at all.
+/// When `quorate admin` cannot be run.
 pub fn wait_ready(
     agent: &Agent,
     service: &Service,
     time_max: Duration,
     poll: Duration,
 ) -> Result<Option<AgentStatus>, AgentError> {
-    // Counted from here: not every service manager forgets at a stop.
+    // Count from the current value: not every systemd version resets the counter on stop.
     let before = service.restarts().unwrap_or(0);
     let is_hopeless =
         || service.restarts().is_ok_and(|now| now.saturating_sub(before) >= RESTARTS_MAX);
@@ -134,7 +132,7 @@ pub fn wait_ready(
     last
 }
 
-/// True for a member that has what [`wait_ready`] waits for.
+/// True if the status is the one that [`wait_ready`] waits for.
 pub fn is_ready(status: Option<&AgentStatus>) -> bool {
     status.is_some_and(|status| status.state == State::Member && status.is_ready)
 }

@@ -1,4 +1,4 @@
-//! Going back to the previous release because a person says so.
+//! Rolls back to the previous release at the operator's request.
 
 use release::Releases;
 
@@ -8,30 +8,30 @@ use crate::restart::{self, RestartLock};
 use crate::run::Unit;
 use crate::stored_state::StateFile;
 
-/// What came of it.
+/// The result of a rollback.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RolledBack {
     /// The member is ready with the previous release.
     Done {
-        /// Id of the release left behind.
+        /// ID of the release that was rolled back.
         from: String,
-        /// Id of the release that runs.
+        /// ID of the release that now runs.
         to: String,
     },
-    /// Nothing has changed; the line says why and what to do.
+    /// Nothing changed. The message gives the reason and the remedy.
     Refused(String),
 }
 
-/// Runs the previous release, and the current one again when that does not become ready. The one
-/// left behind is not taken again until the options ask for another.
+/// Starts the previous release, and returns to the current one if it does not become ready. The rolled-back release is
+/// not used again until the options select another release.
 ///
 /// # Errors
 ///
-/// Surprises.
+/// Only on unexpected failures.
 pub fn roll_back_release(unit: &Unit) -> Result<RolledBack, Error> {
     let releases = Releases::new(unit.paths.software());
     let (Some(current), Some(previous)) = (releases.current()?, releases.previous()?) else {
-        return Ok(refused("there is no previous release on this unit: nothing to go back to"));
+        return Ok(refused("there is no previous release on this unit to roll back to"));
     };
     let state_file = StateFile::new(&unit.paths.charm_state());
     let mut stored = state_file.read()?;
@@ -75,7 +75,7 @@ pub fn roll_back_release(unit: &Unit) -> Result<RolledBack, Error> {
     Ok(match is_ready {
         true => RolledBack::Done { from, to },
         false => RolledBack::Refused(format!(
-            "release {to} did not become ready, {from} runs again: see journalctl -u {}",
+            "release {to} did not become ready, {from} is running again: see journalctl -u {}",
             unit.paths.service()
         )),
     })

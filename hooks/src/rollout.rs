@@ -1,5 +1,4 @@
-//! Changes of release and options as they go round the units: one member tries them first, and what it
-//! does not get on with is not tried by the others.
+//! Rolls out release and option changes. One member tries a change first, and the others skip it if it fails.
 
 use crate::apply::Charm;
 use crate::decide::{Run, Step};
@@ -11,7 +10,7 @@ use crate::stored_state::Generation;
 use crate::{ports, software, trial};
 
 impl Charm<'_> {
-    /// Why `wanted` is not even tried, if so.
+    /// The reason not to try `wanted` at all, if any.
     pub(crate) fn refusal(
         &self,
         settings: &Settings,
@@ -34,7 +33,7 @@ impl Charm<'_> {
         }
     }
 
-    /// Ports that are new and that another program has.
+    /// Newly configured ports that another program is using.
     pub(crate) fn taken_ports(&self, settings: &Settings) -> Vec<u16> {
         let last = self.stored.options.as_ref();
         let is_own =
@@ -44,8 +43,8 @@ impl Charm<'_> {
         taken
     }
 
-    /// Name of the change of release or options that `wanted` is; `None` for a first start, and for
-    /// one that is about this unit alone.
+    /// Name of the release or option change that `wanted` represents; `None` for a first start or a change local to
+    /// this unit.
     pub(crate) fn change(&self, settings: &Settings, wanted: &Generation) -> Option<String> {
         let last = self.stored.running.as_ref()?;
         let is_change = last.release != wanted.release
@@ -53,8 +52,8 @@ impl Charm<'_> {
         is_change.then(|| trial::name(&wanted.release, &settings.options))
     }
 
-    /// The line about a release that failed on another unit before this one had any: it begins with one
-    /// that works.
+    /// The message for a release that failed on another unit before this unit ran any. This unit then starts with a
+    /// working release.
     pub(crate) fn failed_before_it_came(&self, run: &Run, release: &str) -> Option<String> {
         let is_carried = self.stored.carried.as_ref().is_some_and(|carried| carried.id == release);
         if self.stored.running.is_some() || is_carried {
@@ -68,23 +67,23 @@ impl Charm<'_> {
         ))
     }
 
-    /// The line about a change that is not tried because it failed on another unit.
+    /// The message for a change that is skipped because it failed on another unit.
     fn failed_elsewhere(&self, wanted: &Generation, unit: &str) -> String {
         let last = self.stored.running.as_ref().map(|last| last.release.as_str());
         match last.filter(|last| *last != wanted.release) {
             Some(last) => format!(
-                "release {} did not become ready on {unit}, {last} goes on here: {}",
+                "release {} did not become ready on {unit}, this unit keeps {last}: {}",
                 wanted.release,
                 software::remedy(self.facts)
             ),
             None => format!(
-                "the member of {unit} did not become ready with this configuration, the last one \
-                 goes on here: change the options that were changed"
+                "the member of {unit} did not become ready with this configuration, so this unit keeps the \
+                 previous one: correct the changed options"
             ),
         }
     }
 
-    /// Changes over while this member holds the lock, unless another one has not got on with the same change.
+    /// Applies the change while this member holds the restart lock, unless the same change failed on another member.
     pub(crate) fn try_change(
         &mut self,
         run: &Run,

@@ -1,4 +1,4 @@
-//! What the program of a hook does.
+//! Entry point shared by all hooks.
 
 use std::process::ExitCode;
 
@@ -25,31 +25,31 @@ use crate::settle::settle;
 use crate::storage::Disk;
 use crate::stored_state::StateFile;
 
-/// Rounds of one hook: a lone unit goes through all phases of TLS in one, and a few more for a
-/// certificate and its authority.
+/// Maximum reconcile rounds per hook: enough for a single unit to pass through all TLS phases, plus a few for its
+/// certificate and CA.
 const ROUNDS_MAX: u32 = 8;
 
-/// The unit this process works for.
+/// The unit that this process runs for.
 #[derive(Debug, Clone)]
 pub struct Unit {
-    /// What Juju told.
+    /// The hook's environment variables.
     pub environment: Environment,
-    /// Juju's tools.
+    /// Juju's hook tools.
     pub tools: Tools,
-    /// Where things are.
+    /// This unit's paths on the machine.
     pub paths: Paths,
-    /// Its service.
+    /// The member's systemd service.
     pub service: Service,
-    /// How long to wait for what.
+    /// Timeouts of the hook's waits.
     pub limits: Limits,
 }
 
 impl Unit {
-    /// The unit that this process's variables name.
+    /// Builds the unit from the process environment.
     ///
     /// # Errors
     ///
-    /// When this does not run under Juju.
+    /// When the process does not run under Juju.
     pub fn from_process() -> Result<Self, Error> {
         let environment = Environment::from_process()?;
         let root = Paths::root_or_slash(std::env::var_os(ROOT_VARIABLE));
@@ -60,10 +60,10 @@ impl Unit {
     }
 }
 
-/// Runs `hook` to its end; for the programs in `src/bin`.
+/// Runs `hook` and returns the process exit code.
 pub fn run(hook: Hook) -> ExitCode {
     let done = Unit::from_process().and_then(|mut unit| {
-        // The program is the hook, whatever calls it.
+        // The executable's name determines the hook, not the environment.
         unit.environment.hook = hook.clone();
         reconcile(&unit)
     });
@@ -71,7 +71,7 @@ pub fn run(hook: Hook) -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             let line = format!("{hook}: {error}");
-            // Both: the log has a level, and standard error is there without Juju.
+            // Write to both: Juju's log has levels, and standard error works without Juju.
             drop(Tools::new().juju_log(Level::Error, &line));
             eprintln!("{line}");
             ExitCode::FAILURE
@@ -79,11 +79,11 @@ pub fn run(hook: Hook) -> ExitCode {
     }
 }
 
-/// Brings the unit to what it should be, whatever the hook.
+/// Brings the unit to its desired state. The same for every hook.
 ///
 /// # Errors
 ///
-/// Surprises, and a Juju without leader election.
+/// On unexpected failures, and on a Juju without leader election.
 pub fn reconcile(unit: &Unit) -> Result<(), Error> {
     refuse_old_juju(&unit.tools)?;
     let (environment, tools) = (&unit.environment, &unit.tools);
@@ -104,11 +104,11 @@ pub fn reconcile(unit: &Unit) -> Result<(), Error> {
     certificates.save(unit, &round.tls)
 }
 
-/// What came of one round.
+/// The result of one reconcile round.
 struct Round {
     tls: TlsOutcome,
-    /// True when this unit can take the next step at once: what changed about certificates lets it,
-    /// and nobody tells a Juju leader of its own changes; or its storage has come.
+    /// True if another round can run at once: the storage has appeared, or the TLS state has advanced (a Juju leader
+    /// gets no hook for its own changes).
     can_continue: bool,
 }
 
@@ -128,7 +128,7 @@ fn reconcile_once(unit: &Unit, certificates: &mut Certificates) -> Result<Round,
         && restore::reconcile(unit, &facts, run, &mut stored)?
     {
         let fresh = gather(environment, tools, paths, &unit.service, &mut stored)?;
-        // The bags stay as they were read: a restore that came since has not been followed.
+        // Keep the databags as first read: a restore announced since then has not been applied.
         facts = Facts {
             security: facts.security,
             peer: facts.peer,
@@ -161,8 +161,8 @@ fn reconcile_once(unit: &Unit, certificates: &mut Certificates) -> Result<Round,
     Ok(Round { tls, can_continue })
 }
 
-/// After a boot, waits for storage that is mounted late, and for the member that starts on it by
-/// itself. Other hooks do not: the start hook is the one after which nobody looks for minutes.
+/// After a reboot, waits for storage that is mounted late and for the member that then starts by itself. Only the start
+/// hook waits, because no other hook follows it for minutes.
 fn has_storage_come(unit: &Unit, facts: &Facts) -> Result<bool, Error> {
     let (limits, start) = (&unit.limits, Hook::Start);
     let Some(disk) = data_location::awaited_storage(facts).filter(|_| facts.hook == start) else {
@@ -180,7 +180,7 @@ fn has_storage_come(unit: &Unit, facts: &Facts) -> Result<bool, Error> {
     Ok(true)
 }
 
-/// Without leader election nobody could say who founds the cluster.
+/// The bootstrap unit cannot be chosen without Juju's leader election.
 fn refuse_old_juju(tools: &Tools) -> Result<(), Error> {
     match tools.is_leader() {
         Err(error) if error.is_not_supported() => Err(Error::NoLeaderElection),

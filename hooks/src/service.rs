@@ -1,4 +1,4 @@
-//! The service of this unit, through the service manager.
+//! Controls this unit's service through systemd.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,10 +8,10 @@ use crate::command::{self, CommandError};
 use crate::error::Error;
 use crate::{facts, files};
 
-/// How long the service manager may take; stopping a member takes the longest (`TimeoutStopSec`).
+/// Timeout of a systemctl call. Stopping a member takes the longest (`TimeoutStopSec`).
 const MANAGER_MAX: Duration = Duration::from_secs(90);
 
-/// One service, and the machine's programs that look after it.
+/// A systemd service, and the system tools that manage it.
 #[derive(Debug, Clone)]
 pub struct Service {
     name: String,
@@ -19,12 +19,12 @@ pub struct Service {
 }
 
 impl Service {
-    /// The service of that name.
+    /// A handle for the service `name`.
     pub fn new(name: String) -> Self {
         Self { name, programs: None }
     }
 
-    /// Takes the programs from `directory` instead of `PATH`.
+    /// Looks for the system tools in `directory` instead of `PATH`.
     #[must_use]
     pub fn with_programs(self, directory: Option<PathBuf>) -> Self {
         Self { programs: directory, ..self }
@@ -36,11 +36,11 @@ impl Service {
         Self { name, programs: self.programs.clone() }
     }
 
-    /// How it stands.
+    /// Returns the service's state.
     ///
     /// # Errors
     ///
-    /// When the service manager cannot be asked.
+    /// When systemctl cannot be run.
     pub fn state(&self) -> Result<facts::Service, CommandError> {
         let finished = command::run(self.systemctl(&["is-active", &self.name]), MANAGER_MAX)?;
         Ok(match finished.stdout.trim() {
@@ -50,71 +50,70 @@ impl Service {
         })
     }
 
-    /// How often the manager has started it again by itself.
+    /// Returns how often systemd has restarted the service automatically.
     ///
     /// # Errors
     ///
-    /// When the service manager cannot be asked.
+    /// When systemctl cannot be run.
     pub fn restarts(&self) -> Result<u64, CommandError> {
         let show = self.systemctl(&["show", "--property=NRestarts", "--value", &self.name]);
         let finished = command::run_well(show, MANAGER_MAX)?;
         Ok(finished.stdout.trim().parse().unwrap_or(0))
     }
 
-    /// Reads unit files again.
+    /// Makes systemd reload its unit files.
     ///
     /// # Errors
     ///
-    /// As the service manager says.
+    /// When systemctl fails.
     pub fn reload_manager(&self) -> Result<(), CommandError> {
         command::run_well(self.systemctl(&["daemon-reload"]), MANAGER_MAX).map(drop)
     }
 
-    /// Has it started with the machine, and starts it. Does not wait until it is ready: a member
-    /// that joins may take long.
+    /// Enables and starts the service. Does not wait for readiness, because joining can take a long time.
     ///
     /// # Errors
     ///
-    /// As the service manager says.
+    /// When systemctl fails.
     pub fn start(&self) -> Result<(), CommandError> {
         command::run_well(self.systemctl(&["enable", &self.name]), MANAGER_MAX)?;
         command::run_well(self.systemctl(&["start", "--no-block", &self.name]), MANAGER_MAX)
             .map(drop)
     }
 
-    /// Stops it and waits until it is gone.
+    /// Stops the service and waits until it has exited.
     ///
     /// # Errors
     ///
-    /// As the service manager says.
+    /// When systemctl fails.
     pub fn stop(&self) -> Result<(), CommandError> {
         command::run_well(self.systemctl(&["stop", &self.name]), MANAGER_MAX).map(drop)
     }
 
-    /// Has it read again what it can read again while it runs.
+    /// Sends SIGHUP, so that the member reloads its TLS files.
     ///
     /// # Errors
     ///
-    /// As the service manager says.
+    /// When systemctl fails.
     pub fn hang_up(&self) -> Result<(), CommandError> {
         let kill = self.systemctl(&["kill", "--signal=SIGHUP", &self.name]);
         command::run_well(kill, MANAGER_MAX).map(drop)
     }
 
-    /// Does not start it with the machine any more.
+    /// Stops the service from starting at boot.
     ///
     /// # Errors
     ///
-    /// As the service manager says.
+    /// When systemctl fails.
     pub fn disable(&self) -> Result<(), CommandError> {
         command::run_well(self.systemctl(&["disable", &self.name]), MANAGER_MAX).map(drop)
     }
 
-    /// Stops it and removes its unit file, if it has one.
+    /// Stops the service and removes its unit file, if any.
     ///
     /// # Errors
     ///
-    /// As the service manager says, and when the file cannot be removed.
+    /// When systemctl fails or the file cannot be removed.
     pub fn uninstall(&self, unit_file: &Path) -> Result<(), Error> {
         if unit_file.exists() {
             self.stop()?;
@@ -126,39 +125,39 @@ impl Service {
         Ok(())
     }
 
-    /// Takes it out of the list of services that failed, in which it may stay after it is gone.
+    /// Removes the service from systemd's list of failed units, where it can remain after being uninstalled.
     fn forget_failure(&self) {
-        // Refused for one that is not in the list.
+        // Fails harmlessly if the service is not in that list.
         drop(command::run(self.systemctl(&["reset-failed", &self.name]), MANAGER_MAX));
     }
 
-    /// Removes an account of the system, and its group.
+    /// Removes a system account and its group.
     ///
     /// # Errors
     ///
-    /// As the tool says.
+    /// When userdel fails.
     pub fn remove_account(&self, name: &str) -> Result<(), CommandError> {
         let mut command = self.program("userdel");
         command.arg(name);
         command::run_well(command, MANAGER_MAX).map(drop)
     }
 
-    /// Makes the account that `file` describes.
+    /// Creates the account that `file` describes.
     ///
     /// # Errors
     ///
-    /// As the tool says.
+    /// When systemd-sysusers fails.
     pub fn make_accounts(&self, file: &Path) -> Result<(), CommandError> {
         let mut command = self.program("systemd-sysusers");
         command.arg(file);
         command::run_well(command, MANAGER_MAX).map(drop)
     }
 
-    /// Makes the folders that `file` describes and gives them their owners.
+    /// Creates the directories that `file` describes and sets their owners.
     ///
     /// # Errors
     ///
-    /// As the tool says.
+    /// When systemd-tmpfiles fails.
     pub fn make_folders(&self, file: &Path) -> Result<(), CommandError> {
         let mut command = self.program("systemd-tmpfiles");
         command.arg("--create").arg(file);

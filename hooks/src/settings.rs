@@ -1,4 +1,4 @@
-//! The texts the agent and its service read.
+//! Generates the agent's environment files and systemd unit file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -13,26 +13,25 @@ use crate::paths::Paths;
 /// The service's unit file; `@NAMES@` are filled in.
 const UNIT_TEMPLATE: &str = include_str!("../../deploy/quorate.service.in");
 
-/// Waits for the mark that the storage has, and the folder below its mount point has not. Looks for
-/// 50 s, less than a start may take; then the service manager begins anew. With `+` it sees what is
-/// mounted after it began.
+/// Waits for the owner marker, which exists on the storage but not under an empty mount point. Polls for 50 s, less
+/// than the start timeout, after which systemd retries. The `+` prefix lets it see mounts made after it started.
 const STORAGE_LINE: &str = "ExecStartPre=+/bin/sh -c 'n=0; until [ -e \"$$0\" ]; do \
                             [ \"$$n\" -lt 50 ] || { echo \"waiting for $$0\" >&2; exit 1; }; \
                             n=$$((n+1)); sleep 1; done' @MARK@\n";
 
-/// Variables by name.
+/// Environment variables by name.
 pub type Variables = BTreeMap<String, String>;
 
-/// What the member is to be run with.
+/// The settings that the member runs with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// Those whose change needs a restart.
+    /// Variables whose change needs a restart.
     pub member: Variables,
-    /// Those that matter to a member without data.
+    /// Variables that only a member without data uses.
     pub bootstrap: Variables,
-    /// Peer URLs to join by.
+    /// Seed peer URLs for joining.
     pub seeds: BTreeSet<String>,
-    /// The options it comes from.
+    /// The options that these settings are derived from.
     pub options: Options,
     /// The data directory.
     pub data_dir: PathBuf,
@@ -40,38 +39,37 @@ pub struct Settings {
     pub peer_url: String,
     /// Where clients reach this member.
     pub client_url: String,
-    /// How far TLS is turned on in them.
+    /// The TLS phase of these settings.
     pub phase: Phase,
 }
 
-/// Where and how a member is reached.
+/// The member's addresses and TLS state.
 #[derive(Debug, Clone, Copy)]
 pub struct Reach<'a> {
-    /// Its addresses.
+    /// The member's listen and advertised addresses.
     pub addresses: &'a Addresses,
-    /// How far TLS is turned on, and whom it takes for a member.
+    /// The TLS phase, and the common name that identifies members.
     pub security: &'a Security,
 }
 
 impl<'a> Reach<'a> {
-    /// As this unit's facts have it.
+    /// Takes both from this unit's facts.
     pub fn of(facts: &'a Facts) -> Self {
         Self { addresses: &facts.addresses, security: &facts.security }
     }
 }
 
-/// Who this unit is in the making of the cluster.
+/// This unit's role in forming the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Role {
-    /// It founds the cluster: nobody else has, and everybody knows that it does.
+    /// Bootstraps the cluster: none exists yet, and all units agree on this unit.
     Founder,
-    /// It joins, or is a member already.
+    /// Joins the cluster, or is already a member.
     Joiner,
 }
 
 impl Settings {
-    /// The settings of a unit; `None` while Juju knows no address for it, or there is no certificate
-    /// that it needs.
+    /// Builds a unit's settings; `None` while the unit has no address or lacks a required certificate.
     pub fn new(
         paths: &Paths,
         options: &Options,
@@ -136,7 +134,7 @@ impl Settings {
         })
     }
 
-    /// The same unit with other options.
+    /// Rebuilds the settings with other options.
     pub fn with_options(&self, facts: &Facts, options: &Options) -> Option<Self> {
         let is_founder = self.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
         let role = if is_founder { Role::Founder } else { Role::Joiner };
@@ -179,8 +177,8 @@ impl Settings {
             .fold(UNIT_TEMPLATE.to_owned(), |unit, (name, value)| unit.replace(name, &value))
     }
 
-    /// What keeps the member from starting before its storage is on the machine, which can be long
-    /// after a boot; empty without storage.
+    /// The unit file line that delays the member's start until its storage is mounted, which can be long after boot;
+    /// empty without storage.
     fn storage_line(&self, paths: &Paths) -> String {
         let mark = data_dir::mark(&self.data_dir).display().to_string();
         match self.data_dir == paths.data() {
@@ -190,7 +188,7 @@ impl Settings {
     }
 }
 
-/// An address with a port; brackets around IPv6.
+/// Formats a URL, with brackets around an IPv6 address.
 pub fn url(scheme: &str, host: &str, port: u16) -> String {
     match host.contains(':') && !host.starts_with('[') {
         true => format!("{scheme}://[{host}]:{port}"),
@@ -198,15 +196,15 @@ pub fn url(scheme: &str, host: &str, port: u16) -> String {
     }
 }
 
-/// What is accepted at an address: the same one with both schemes takes both.
+/// Listen URLs for a phase. Listing one address with both schemes accepts both.
 fn listen_urls(phase: Phase, host: &str, port: u16) -> String {
     let schemes = [("http", phase.accepts_plain()), ("https", phase.accepts_tls())];
     let accepted = schemes.into_iter().filter(|(_, is_accepted)| *is_accepted);
     accepted.map(|(scheme, _)| url(scheme, host, port)).collect::<Vec<_>>().join(",")
 }
 
-/// Certificates, and who has to show one. Members always do, under the name that members have; whence
-/// they connect is not compared with it, since a machine in several networks may use any of them.
+/// The TLS variables. Peers must always present a certificate with the members' common name. Their source address is
+/// not checked against the SANs, because a machine on several networks may connect from any of them.
 fn tls_variables(
     paths: &Paths,
     options: &Options,
@@ -236,12 +234,12 @@ fn tls_variables(
     variables
 }
 
-/// An environment file as the service manager reads it: each value quoted, so that spaces stay.
+/// Formats a systemd environment file. Values are quoted to preserve spaces.
 pub(crate) fn environment_file(about: &str, variables: &Variables) -> String {
     let mut text = format!("# Written by the charm. {about}\n");
     for (name, value) in variables {
         let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('$', "\\$");
-        writeln!(text, "{name}=\"{value}\"").expect("a text grows");
+        writeln!(text, "{name}=\"{value}\"").expect("writing to a String cannot fail");
     }
     text
 }
@@ -278,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn each_phase_accepts_and_tells_what_it_says() {
+    fn each_phase_listens_on_and_advertises_its_schemes() {
         for (phase, listens, told) in [
             (Phase::Plain, "http://0.0.0.0:2379", "http://10.0.0.1:2379"),
             (Phase::Both, "http://0.0.0.0:2379,https://0.0.0.0:2379", "http://10.0.0.1:2379"),
@@ -297,11 +295,11 @@ mod tests {
     }
 
     #[test]
-    fn members_show_certificates_and_clients_when_asked_to() {
+    fn members_always_need_certificates_and_clients_only_when_configured() {
         let of = |json: &str| with_tls(json, "h", Role::Joiner, &in_phase(Phase::Tls)).member;
         assert_eq!(of("{}")["ETCD_PEER_CLIENT_CERT_AUTH"], "true");
         assert_eq!(of("{}")["ETCD_PEER_CERT_ALLOWED_CN"], "etcd.member");
-        // etcd's rule: the file alone would demand certificates.
+        // As in etcd, setting this file alone would require client certificates.
         assert!(!of("{}").contains_key("ETCD_TRUSTED_CA_FILE"));
         let demanding = of(r#"{"client-cert-auth":true}"#);
         assert_eq!(demanding["ETCD_CLIENT_CERT_AUTH"], "true");
@@ -310,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_names_itself_and_a_joiner_nobody() {
+    fn only_the_bootstrap_unit_sets_an_initial_cluster() {
         let founder = settings("{}", "10.0.0.1", Role::Founder).bootstrap_env();
         assert!(
             founder.contains("ETCD_INITIAL_CLUSTER=\"etcd-0=http://10.0.0.1:2380\"\n"),
@@ -323,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn the_role_is_no_reason_to_restart() {
+    fn role_change_does_not_need_a_restart() {
         let founder = settings("{}", "10.0.0.1", Role::Founder);
         assert_eq!(founder.member_env(), settings("{}", "10.0.0.1", Role::Joiner).member_env());
     }
@@ -347,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn the_unit_file_has_no_place_left_open() {
+    fn unit_file_has_no_unfilled_placeholder() {
         let paths = Paths::new("/m/1", "/charm", "etcd-0");
         let unit = settings("{}", "h", Role::Joiner).unit_file(&paths);
         let is_open = |word: &str| word.starts_with(|c: char| c.is_ascii_uppercase());
@@ -366,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_with_storage_waits_for_its_mark() {
+    fn member_with_storage_waits_for_its_owner_marker() {
         let paths = Paths::new("/", "/charm", "etcd-0");
         let mut settings = settings("{}", "h", Role::Joiner);
         assert!(!settings.unit_file(&paths).contains("ExecStartPre="), "it has no storage");

@@ -1,6 +1,6 @@
-//! Looks at this unit's member until it is what it is about to become. Nobody tells a unit of its own
-//! changes: a hook that ended in the middle of one would show that moment, and publish it. What takes
-//! longer than a hook may hold the machine is left to the next one, which [`crate::peer_hooks`] sees to.
+//! Waits at the end of a hook until this unit's member reaches a stable state. Juju runs no hook for a unit's own
+//! changes, so a hook that ended mid-transition would leave a transient state published. Longer transitions are left to
+//! the next hook, which [`crate::peer_hooks`] triggers.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -16,14 +16,15 @@ use crate::limits::Limits;
 use crate::peer_hooks::{leaving_members, reported_members, reported_status};
 use crate::report::{self, Outcome};
 
-/// Longest pause between two questions: each is a process, and a machine that is catching up has enough to do.
+/// Maximum pause between status requests. Each request starts a process, and a machine that is catching up is already
+/// busy.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// Waits for what is under way, and brings `outcome` up to date.
+/// Waits for the transition in progress, and updates `outcome`.
 ///
 /// # Errors
 ///
-/// When the agent cannot be asked at all, and when a hook tool fails.
+/// When `quorate admin` cannot be run, or a hook tool fails.
 pub fn settle(charm: &Charm<'_>, plan: &Plan, outcome: &mut Outcome) -> Result<(), Error> {
     let is_up = outcome.service.unwrap_or(charm.facts.service) == Service::Up;
     if !matches!(plan.member_plan, MemberPlan::Run(_)) || !is_up || outcome.pending.is_some() {
@@ -44,14 +45,14 @@ pub fn settle(charm: &Charm<'_>, plan: &Plan, outcome: &mut Outcome) -> Result<(
     Ok(())
 }
 
-/// How long a hook waits for a member that is like this; zero when there is nothing to wait for.
+/// How long a hook waits for a member in this state; zero if there is nothing to wait for.
 pub(crate) fn settle_time_max(
     facts: &Facts,
     limits: &Limits,
     status: Option<&AgentStatus>,
 ) -> Duration {
     let when = |condition: bool, limit: Duration| if condition { limit } else { Duration::ZERO };
-    // What was shown in vain once is not waited for again.
+    // A problem that the status already shows is not waited for again.
     let was_well =
         facts.peer.as_ref().is_some_and(|peer| reported_status(&peer.own) == Some(Status::Active));
     let Some(status) = status else { return when(was_well, limits.ready_max) };
@@ -60,7 +61,7 @@ pub(crate) fn settle_time_max(
         State::Starting if was_well => limits.ready_max,
         State::Joining | State::Starting => when(is_joining, limits.join_max),
         State::Member if status.is_learner => when(is_joining, limits.join_max),
-        // An election takes a moment; a majority that is gone does not come back for a hook.
+        // An election is brief, but a lost quorum will not return within a hook.
         State::Member if !status.is_ready => when(was_well, limits.settle_max),
         State::Member => {
             when(is_behind(facts, status) || has_live_orphan(facts, status), limits.settle_max)
@@ -74,8 +75,8 @@ fn is_about_members(facts: &Facts) -> bool {
     matches!(&facts.hook, Hook::Relation { endpoint, .. } if endpoint == "cluster")
 }
 
-/// True while the Juju leader may not take out a member yet whose unit was removed by force: it might be
-/// alive. Without the wait, the hooks that units bring one another are over before that is known.
+/// True while the Juju leader cannot yet remove the member of a force-removed unit, because it might be alive. Without
+/// this wait, the hooks that units trigger for each other would end before its liveness is known.
 fn has_live_orphan(facts: &Facts, status: &AgentStatus) -> bool {
     let Some(goal) = facts.goal.as_ref().filter(|_| facts.is_juju_leader) else { return false };
     let gone = leaving_members(facts, status);
@@ -86,8 +87,8 @@ fn has_live_orphan(facts: &Facts, status: &AgentStatus) -> bool {
     status.members.iter().any(|member| is_gone(member) && member.is_alive != Some(false))
 }
 
-/// True when this hook is about members that came or went and this member does not know it yet. Others
-/// bring a unit its next hook; one that stays alone has only this one.
+/// True if this hook is about a membership change that this member has not seen yet. Other units can trigger another
+/// hook, but a unit that remains alone has only this one.
 fn is_behind(facts: &Facts, status: &AgentStatus) -> bool {
     let is_known = |id: &String| status.members.iter().any(|member| member.id == *id);
     let is_new = !reported_members(facts).iter().all(is_known);

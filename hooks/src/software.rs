@@ -10,23 +10,23 @@ use crate::facts::Facts;
 use crate::source::Source;
 use crate::stored_state::{Resource, StoredState};
 
-/// Releases kept beside the current and the previous one.
+/// Number of releases kept in addition to the current and the previous one.
 pub const KEPT: usize = 2;
 
-/// How the released charm remembered a resource that it took without a sum.
+/// Prefix and suffix of the source key under which an earlier charm stored a resource without a checksum.
 const UNVERIFIED: (&str, &str) = ("resource ", " any");
 
 /// The release to run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Choice {
-    /// One that is unpacked.
+    /// An unpacked release.
     Release {
-        /// Its id.
+        /// The release ID.
         id: String,
-        /// What a person may want to do about it.
+        /// Advice for the operator about this release.
         hint: Option<String>,
     },
-    /// None new; the line says why.
+    /// No new release is available, for the given reason.
     Problem(String),
 }
 
@@ -35,16 +35,16 @@ pub enum Choice {
 enum Wanted {
     Carried,
     Archive(Archive),
-    /// There is a resource, or may be one, and nobody has said which sum it must have.
+    /// A resource is or may be attached, but no checksum is configured.
     Unverified,
     Nothing(String),
 }
 
-/// Brings the wanted release to disk, if it is not there yet.
+/// Installs the wanted release if needed.
 ///
 /// # Errors
 ///
-/// Surprises: a disk that is full, a program that is missing. What a person can put right is a
+/// On unexpected failures, such as a full disk or a missing program. Anything that the operator can fix is a
 /// [`Choice::Problem`].
 pub fn provide(
     facts: &Facts,
@@ -54,7 +54,7 @@ pub fn provide(
     let releases = Releases::new(facts.paths.software());
     let wanted = wanted(facts);
     if matches!(wanted, Wanted::Carried | Wanted::Unverified) {
-        // Whoever asks for the same archive again wants it tried again.
+        // Forget failures, so that configuring the same archive again retries it.
         (stored.refused_source, stored.unreachable) = (None, None);
     }
     let (id, hint) = match wanted {
@@ -64,7 +64,7 @@ pub fn provide(
         Wanted::Archive(archive) => match archive::provide(&archive, facts, stored, proxies)? {
             Ok(id) => (id, None),
             Err(line) => {
-                // A sum was given, so what was taken without one is not what is wanted any more.
+                // A checksum is now set, so a release installed without one no longer counts.
                 stored.fetched.take_if(|fetched| is_unverified(&fetched.source));
                 return Ok(Choice::Problem(line));
             }
@@ -74,11 +74,11 @@ pub fn provide(
     Ok(Choice::Release { id, hint: held_back.or(hint) })
 }
 
-/// The release for a unit that has none while the wanted one cannot be had.
+/// The fallback release for a unit that has none while the wanted one is unavailable.
 ///
 /// # Errors
 ///
-/// When it cannot be put in place.
+/// When the release cannot be installed.
 pub fn fall_back(facts: &Facts, stored: &mut StoredState) -> Result<String, Error> {
     let releases = Releases::new(facts.paths.software());
     match releases.current()? {
@@ -91,12 +91,12 @@ pub fn fall_back(facts: &Facts, stored: &mut StoredState) -> Result<String, Erro
 pub fn remedy(facts: &Facts) -> &'static str {
     match wanted(facts) {
         Wanted::Carried | Wanted::Unverified => {
-            "refresh the charm to another revision, or give bin-source and source-sum"
+            "refresh the charm to another revision, or set bin-source and source-sum"
         }
         Wanted::Archive(archive) if archive.is_resource => {
-            "attach another resource release and give its source-sum"
+            "attach another resource release and set its source-sum"
         }
-        Wanted::Archive(_) | Wanted::Nothing(_) => "give another bin-source and source-sum",
+        Wanted::Archive(_) | Wanted::Nothing(_) => "set another bin-source and source-sum",
     }
 }
 
@@ -124,15 +124,15 @@ fn wanted(facts: &Facts) -> Wanted {
             Wanted::Nothing(format!("resource release: {line}"))
         }
         (Ok(Source::Carried { sum: Some(_) }), Resource::None) => Wanted::Nothing(
-            "option source-sum is set without bin-source: give the address too, or reset it"
+            "option source-sum is set without bin-source: set bin-source too, or reset source-sum"
                 .to_owned(),
         ),
         (Ok(Source::Carried { sum: None }), Resource::None) => Wanted::Carried,
     }
 }
 
-/// A resource without a sum is not run. A unit that runs one already, from a charm that took it so,
-/// keeps it until somebody decides: nothing new is trusted, and nothing restarts by surprise.
+/// A resource without a checksum is never started. A unit that already runs one, installed by an earlier charm, keeps
+/// it until the operator acts, so nothing new is trusted and nothing restarts unexpectedly.
 fn unverified(
     facts: &Facts,
     releases: &Releases,
@@ -145,11 +145,11 @@ fn unverified(
         taken.map(|fetched| fetched.id.clone()).filter(|id| running.as_ref() == Some(id))
         && releases.get(&ReleaseId::new(id.as_str())?)?.is_some()
     {
-        let hint = format!("runs the resource release, whose sum nobody has given: {how}");
+        let hint = format!("running the resource release without a checksum: {how}");
         return Ok((id, Some(hint)));
     }
     let is_there = matches!(facts.resource, Resource::File { .. });
-    let hint = is_there.then(|| format!("the resource release waits for its sum: {how}"));
+    let hint = is_there.then(|| format!("the resource release needs its checksum: {how}"));
     Ok((carried::install(releases, &facts.paths, stored)?, hint))
 }
 
@@ -158,7 +158,7 @@ fn is_unverified(source: &str) -> bool {
     source.starts_with(begin) && source.ends_with(end)
 }
 
-/// The current one instead of one that a person rolled back from, with what the status says about it.
+/// Keeps the current release in place of one that the operator rolled back, with a hint for the status.
 fn unless_held_back(
     releases: &Releases,
     stored: &mut StoredState,
@@ -167,7 +167,7 @@ fn unless_held_back(
     if stored.held_back.as_ref() == Some(&id)
         && let Some(current) = releases.current()?
     {
-        let hint = format!("rollback-release holds {id} back until another release is wanted");
+        let hint = format!("rollback-release holds {id} back until another release is configured");
         return Ok((current.id.to_string(), Some(hint)));
     }
     stored.held_back = None;

@@ -5,23 +5,23 @@ use release::Sum;
 
 use crate::option_values::{shown, text};
 
-/// What is said of a release of etcd, which bundles of the earlier charm ask for.
-pub const OF_ETCD: &str = "option bin-source names a release of etcd, and this charm runs Quorate, which \
-                           serves etcd's clients: reset bin-source and source-sum";
+/// The error for a release of etcd, which bundles written for the earlier charm specify.
+pub const OF_ETCD: &str = "option bin-source names a release of etcd, but this charm runs Quorate, which is etcd-compatible: reset \
+ bin-source and source-sum";
 
-/// Which release is asked for.
+/// The configured release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Source {
-    /// None in particular: the resource if there is one, else the one the charm carries.
+    /// No URL is set: use the resource if there is one, otherwise the bundled release.
     Carried {
         /// `source-sum`, for the resource.
         sum: Option<String>,
     },
     /// `bin-source` with `source-sum`.
     Url {
-        /// Address of the archive.
+        /// URL of the archive.
         address: String,
-        /// Its sum, in lower case.
+        /// The archive's checksum, in lower case.
         sum: String,
     },
 }
@@ -41,8 +41,8 @@ impl Source {
         }
         match sum.as_str() {
             "" if is_of_etcd(&address) => Err(OF_ETCD.to_owned()),
-            "" => Err("option source-sum is empty while bin-source is set: give the SHA-1, \
-                       SHA-256 or SHA-512 sum of the archive"
+            "" => Err("option source-sum is empty while bin-source is set: set it to the SHA-1, SHA-256 or SHA-512 \
+             checksum of the archive"
                 .to_owned()),
             _ => {
                 let sum = checked_sum(&sum, Some(file_name(&address)))?;
@@ -52,26 +52,25 @@ impl Source {
     }
 }
 
-/// The sum that a person typed or pasted, of `file` should there be several.
+/// Parses the checksum option. If it lists several checksums, selects the one for `file`.
 fn checked_sum(text: &str, file: Option<&str>) -> Result<String, String> {
     let sum = Sum::written(text, file).map_err(|error| {
         format!(
-            "option source-sum {}: give 40 (SHA-1), 64 (SHA-256) or 128 (SHA-512) hexadecimal \
-             digits",
+            "option source-sum {}: use 40 (SHA-1), 64 (SHA-256) or 128 (SHA-512) hexadecimal digits",
             error.why()
         )
     })?;
     Ok(sum.as_str().to_owned())
 }
 
-/// True for the address of an archive that is called as etcd calls its own. Others may be called so
-/// too: what counts is what is in it.
+/// True if the URL's file name looks like an etcd release. Other archives may have such a name too, so the contents
+/// decide.
 pub fn is_of_etcd(address: &str) -> bool {
     let version = file_name(address).strip_prefix("etcd-v");
     version.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
 }
 
-/// The last part of an address, without what a server is asked with it.
+/// The last path segment of a URL, without the query.
 fn file_name(address: &str) -> &str {
     let path = address.split(['?', '#']).next().unwrap_or(address);
     path.rsplit('/').next().unwrap_or(path)
@@ -87,7 +86,7 @@ fn check_address(address: &str) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "option bin-source is `{}`: give an http://, https:// or file:// address",
+        "option bin-source is `{}`: use an http://, https:// or file:// URL",
         shown(address)
     ))
 }
@@ -102,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_release_needs_an_address_and_a_sum() {
+    fn release_needs_a_url_and_a_checksum() {
         let sum = "AB".repeat(32);
         let several = format!("{sum}  a\n{}  b", "0".repeat(64));
         let url = Source::Url { address: "http://x/y".into(), sum: sum.to_lowercase() };
@@ -124,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sum_is_read_from_what_sha256sum_prints() {
+    fn checksum_is_parsed_from_sha256sum_output() {
         let (own, other) = ("ab".repeat(32), "0".repeat(64));
         let address = "https://x/quorate.tar.gz?token=1";
         let url = Source::Url { address: address.into(), sum: own.clone() };
@@ -141,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_archive_that_is_called_as_etcds_own_is_taken_for_one() {
+    fn only_archives_named_like_etcd_releases_are_treated_as_etcd() {
         for (address, is_one) in [
             (
                 "https://github.com/etcd-io/etcd/releases/download/v3.5.9/etcd-v3.5.9-linux-amd64.tar.gz",

@@ -1,4 +1,4 @@
-//! The storage `data`, as Juju tells of it and as the machine has it.
+//! The state of storage `data` in Juju and on the machine.
 
 use std::path::{Path, PathBuf};
 
@@ -18,41 +18,41 @@ const MOUNTS: &str = "/proc/self/mountinfo";
 /// The storage `data`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Storage {
-    /// Juju attaches none to this unit.
+    /// No storage is attached to this unit.
     None,
-    /// Juju is about to attach this one.
+    /// Juju is about to attach this storage.
     Coming(StorageId),
-    /// Juju has attached one.
+    /// Juju has attached this storage.
     Attached(Disk),
 }
 
-/// An attached storage. After a boot it is attached for Juju before it is on the machine.
+/// Attached storage. After a reboot, Juju reports it as attached before it is mounted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Disk {
-    /// The storage.
+    /// The storage ID.
     pub id: StorageId,
-    /// Where it is mounted, or will be.
+    /// The mount point.
     pub location: PathBuf,
-    /// True when something is mounted there. Where a container cannot mount, Juju uses the folder
-    /// itself, and nothing ever is.
+    /// True if something is mounted at `location`. Always false in a container that cannot mount, where Juju uses the
+    /// directory itself.
     pub is_mounted: bool,
-    /// The data directory on it.
+    /// The data directory on this storage.
     pub data: DataDir,
 }
 
 impl Storage {
-    /// Looks at the storage of this unit.
+    /// Reads the state of this unit's storage.
     ///
     /// # Errors
     ///
-    /// When Juju does not tell what is attached, or the machine cannot be read.
+    /// When Juju cannot list the storage, or the machine's state cannot be read.
     pub fn read(tools: &Tools) -> Result<Self, Error> {
         let Some(id) = tools.storage_list(Some(NAME))?.into_iter().next() else {
             return Ok(Self::None);
         };
         let location = match tools.storage_get(&id) {
             Ok(storage) => storage.location,
-            // It is listed before it can be had.
+            // Juju lists storage before it is available.
             Err(juju::Error::Failed { .. }) => return Ok(Self::Coming(id)),
             Err(error) => return Err(error.into()),
         };
@@ -61,11 +61,11 @@ impl Storage {
 }
 
 impl Disk {
-    /// Looks at what is at `location` now.
+    /// Inspects `location`.
     ///
     /// # Errors
     ///
-    /// When the machine cannot be read.
+    /// When the mount table or the data directory cannot be read.
     pub fn read(id: StorageId, location: PathBuf) -> Result<Self, FileError> {
         let mounts = files::read(Path::new(MOUNTS))?.unwrap_or_default();
         let is_mounted = is_mount_point(&location, &mounts);
@@ -76,7 +76,7 @@ impl Disk {
 
 /// True when `mounts` has something mounted exactly at `location`.
 fn is_mount_point(location: &Path, mounts: &str) -> bool {
-    // The fifth field; spaces and the like are written as octal numbers.
+    // The mount point is the fifth field, with spaces and backslashes escaped in octal.
     let location = location.display().to_string().replace('\\', "\\134").replace(' ', "\\040");
     mounts.lines().any(|line| line.split(' ').nth(4) == Some(location.as_str()))
 }

@@ -1,7 +1,7 @@
-//! The stored state: what the charm remembers about its unit from one hook to the next.
+//! The state that the charm keeps about its unit between hooks.
 //!
-//! Only what cannot be seen: everything else is gathered anew in each hook. The file is written
-//! whole, before the step that relies on it.
+//! Only what cannot be observed is stored; everything else is gathered in each hook. The file is written atomically,
+//! before the step that relies on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -13,42 +13,42 @@ use crate::files::{self, FileError};
 use crate::options::Options;
 use crate::restore::Attempt;
 
-/// Mode of the file: root's own.
+/// Mode of the file: root only.
 const MODE: u32 = 0o600;
 
-/// What is stored.
+/// The contents of the state file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct StoredState {
     /// The unit leaves or has left: nothing may start its service again.
     pub leaving: Option<Leaving>,
-    /// Where the member's data are. Chosen once: data do not move by themselves.
+    /// The member's data directory. Chosen once, because data is never moved automatically.
     pub data_dir: Option<PathBuf>,
-    /// True when that directory has been marked as the application's own.
+    /// True once that directory has this application's owner marker.
     pub is_marked: bool,
-    /// What the service was last started with and got on with.
+    /// The generation that the service was last started with successfully.
     pub running: Option<Generation>,
-    /// The options that `running` was made from: what a bad one falls back to.
+    /// The options behind `running`, used as the fallback for invalid options.
     pub options: Option<Options>,
-    /// True once the member was ready with `running`: it is worth going back to.
+    /// True once the member was ready with `running`, which makes it a valid rollback target.
     pub is_proven: bool,
-    /// What did not work; not tried again until something in it changes.
+    /// The generation that failed. It is not retried until some part of it changes.
     pub refused: Option<RefusedGeneration>,
-    /// A source whose release was not taken; tried again when the options change, or much later.
+    /// A source whose release was rejected. Retried when the options change, or much later.
     pub refused_source: Option<FailedSource>,
-    /// A source that did not answer; tried again a while later.
+    /// A source that was unreachable. Retried after a short delay.
     pub unreachable: Option<FailedSource>,
-    /// What Juju said about the resource `release`.
+    /// Cached result of fetching the resource `release`.
     pub resource: Option<ResourceAnswer>,
     /// The release that was fetched for a source.
     pub fetched: Option<Fetched>,
-    /// Release that a person rolled back from; not taken again until another is wanted.
+    /// The release that the operator rolled back. Not used again until another release is configured.
     pub held_back: Option<String>,
-    /// The carried agent and its release id, so that it is not read in every hook.
+    /// Cached release ID of the bundled agent, so that the file is not hashed in every hook.
     pub carried: Option<Carried>,
-    /// Peer URLs that were seen: somebody to ask when the databag is empty.
+    /// Peer URLs seen earlier, used as seeds when the databag is empty.
     pub seeds: BTreeSet<String>,
-    /// Since when a member has had no unit, seconds since 1970, by member name.
+    /// When each member was first seen without a unit, in Unix seconds, by member name.
     pub gone_since_s: BTreeMap<String, u64>,
     /// Scheduled backups.
     pub backups: BackupState,
@@ -62,7 +62,7 @@ pub struct StoredState {
 pub enum Leaving {
     /// The unit is being removed.
     Removed,
-    /// Its storage goes or went; it may come back.
+    /// The unit's storage is detaching or detached, and may be reattached.
     Storage,
 }
 
@@ -80,26 +80,26 @@ pub struct Generation {
 /// A generation that did not become ready.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedGeneration {
-    /// Which.
+    /// The generation that failed.
     pub generation: Generation,
-    /// Name of the change that it was, for the other units; see [`crate::trial`].
+    /// Name of the failed change, published to the other units; see [`crate::trial`].
     #[serde(default)]
     pub change: Option<String>,
-    /// The line for the status.
+    /// The status message.
     pub message: String,
-    /// True when another program had its ports: it is tried again when they are free.
+    /// True if the generation failed because its ports were in use. It is retried when they are free.
     #[serde(default)]
     pub is_for_ports: bool,
 }
 
-/// A source that no release came from.
+/// A source from which no release could be installed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailedSource {
-    /// Address and sum, or the resource's.
+    /// The URL and checksum, or the resource's stamp and checksum.
     pub source: String,
-    /// The line for the status.
+    /// The status message.
     pub message: String,
-    /// When it was tried, seconds since 1970.
+    /// Time of the attempt, in Unix seconds.
     #[serde(default)]
     pub at_s: u64,
 }
@@ -107,27 +107,27 @@ pub struct FailedSource {
 /// The resource `release`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Resource {
-    /// Nobody attached one.
+    /// No resource is attached.
     None,
-    /// A file.
+    /// A file is attached.
     File {
-        /// Where Juju put it.
+        /// The path that Juju downloaded the file to.
         path: PathBuf,
-        /// Tells files apart.
+        /// Changes when the file is replaced.
         stamp: String,
     },
-    /// Juju could not tell: the line it said.
+    /// Fetching the resource failed with this error.
     Unknown(String),
 }
 
-/// What Juju said about the resource.
+/// A cached result of fetching the resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResourceAnswer {
     /// The resource.
     pub resource: Resource,
-    /// Option `source-sum` when it was asked.
+    /// Option `source-sum` at the time of the fetch.
     pub sum: Option<String>,
-    /// When it was asked, seconds since 1970.
+    /// Time of the fetch, in Unix seconds.
     pub at_s: u64,
 }
 
@@ -140,27 +140,27 @@ pub struct Fetched {
     pub id: String,
 }
 
-/// The carried agent's file, as it was read last.
+/// The bundled agent's file when it was last hashed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Carried {
-    /// Size, time of change and inode: equal means not touched.
+    /// Size, change time and inode. Equal values mean that the file is unchanged.
     pub stamp: (u64, i64, i64, u64),
-    /// The id of its content.
+    /// The release ID derived from the file's content.
     pub id: String,
 }
 
-/// The file that it is in.
+/// The file that holds the stored state.
 #[derive(Debug, Clone)]
 pub struct StateFile(PathBuf);
 
 impl StateFile {
-    /// The one in `folder`.
+    /// The state file in `folder`.
     pub fn new(folder: &Path) -> Self {
         Self(folder.join("state.json"))
     }
 
-    /// What is stored; nothing when there is no file, or one of a release that wrote it otherwise: it can
-    /// be done without.
+    /// Reads the state. Returns the default if the file is missing or in an unknown format, because the charm can work
+    /// without it.
     ///
     /// # Errors
     ///
@@ -170,13 +170,13 @@ impl StateFile {
         Ok(serde_json::from_str(&text).unwrap_or_default())
     }
 
-    /// Writes it.
+    /// Writes the state atomically.
     ///
     /// # Errors
     ///
-    /// When that cannot be done.
+    /// When the file cannot be written.
     pub fn write(&self, stored: &StoredState) -> Result<(), FileError> {
-        let text = serde_json::to_string_pretty(stored).expect("the state is always JSON");
+        let text = serde_json::to_string_pretty(stored).expect("the state always serializes to JSON");
         files::write(&self.0, &text, MODE).map(drop)
     }
 }
@@ -186,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_state_is_read_as_it_was_written() {
+    fn stored_state_round_trips() {
         let dir = tempfile::tempdir().unwrap();
         let state_file = StateFile::new(dir.path());
         assert_eq!(state_file.read().unwrap(), StoredState::default());

@@ -1,8 +1,8 @@
-//! A change that one member tries for all.
+//! Lets one member try a change before the others.
 //!
-//! A release or an option that keeps a member from becoming ready costs its unit minutes. The one that
-//! tries it first says so to the others, in two ways: in its databag, which they read from their next
-//! hook on, and by a lock that it holds for a while, for those whose hook has begun already.
+//! A release or option that keeps a member from becoming ready costs its unit minutes of downtime. The first unit to
+//! try it reports a failure in two ways: in its databag, for the other units' next hooks, and by holding a lock for a
+//! while, for hooks that are already running.
 
 use std::time::Duration;
 
@@ -13,29 +13,29 @@ use crate::agent::Agent;
 use crate::facts::PeerRelation;
 use crate::options::Options;
 
-/// Key of a unit's bag in the peer relation: name of the change that failed there.
+/// Key in a unit's peer databag that names the change which failed on that unit.
 pub const FAILED: &str = "failed-change";
 
-/// How long the lock of a trial lasts that nobody ends: until every hook that waited for it has ended.
+/// TTL of a trial lock that is not released: long enough for every hook that waited for the restart lock to finish.
 pub const TRIAL_TTL: Duration = Duration::from_secs(600);
 
 /// A short name for running a release with these options, the same on every unit.
 pub fn name(release: &str, options: &Options) -> String {
-    let options = serde_json::to_string(options).expect("options are always JSON");
+    let options = serde_json::to_string(options).expect("options always serialize to JSON");
     let text = format!("{release} {options}");
-    let digest = digest::of(text.as_bytes()).expect("a text can be read");
+    let digest = digest::of(text.as_bytes()).expect("reading from memory cannot fail");
     format!("{digest:016x}")
 }
 
-/// The unit whose databag says that a change failed there.
+/// The unit whose databag reports that `change` failed there.
 pub fn failed_at(peer: &PeerRelation, change: &str) -> Option<UnitName> {
     let says_so =
         peer.units.iter().find(|(_, bag)| bag.get(FAILED).is_some_and(|failed| failed == change));
     says_so.map(|(unit, _)| unit.clone())
 }
 
-/// Begins to try a change. Gives the unit that tried it and has not got on with it, if there is one;
-/// then it is not to be tried here.
+/// Begins the trial of a change. Returns the unit on which the change already failed, if any; it must not be tried here
+/// then.
 pub fn begin(agent: &Agent, change: &str) -> Option<String> {
     match agent.take_lock(&lock_name(change), TRIAL_TTL) {
         Err(error) if error.code() == "taken" => {
@@ -43,12 +43,12 @@ pub fn begin(agent: &Agent, change: &str) -> Option<String> {
             let unit = UnitName::from_member_name(holder);
             Some(unit.map_or_else(|| holder.to_owned(), |unit| unit.to_string()))
         }
-        // A member that cannot be asked holds the lock for restarts all the same.
+        // Proceed even if the request fails: this member still holds the restart lock.
         _ => None,
     }
 }
 
-/// Ends a trial that went well, or that may be made again.
+/// Ends a trial that succeeded or may be repeated.
 pub fn end(agent: &Agent, change: &str) {
     drop(agent.release_lock(&lock_name(change)));
 }
@@ -91,6 +91,6 @@ mod tests {
             departed: BTreeMap::new(),
         };
         assert_eq!(failed_at(&peer, "aa"), Some("etcd/2".parse().unwrap()));
-        assert_eq!(failed_at(&peer, "bb"), None, "what failed here is remembered otherwise");
+        assert_eq!(failed_at(&peer, "bb"), None, "a failure on this unit is recorded in the stored state instead");
     }
 }

@@ -1,4 +1,4 @@
-//! Takes all alarms back.
+//! Clears all alarms.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

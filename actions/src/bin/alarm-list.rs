@@ -1,4 +1,4 @@
-//! The alarms that are raised.
+//! Lists the active alarms.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

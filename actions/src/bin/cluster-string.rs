@@ -1,4 +1,4 @@
-//! The members as a proxy takes them.
+//! Prints the members in the format of an etcd proxy's initial cluster.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! Forgets old history.
+//! Compacts the key history.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

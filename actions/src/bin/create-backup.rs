@@ -1,4 +1,4 @@
-//! Makes a backup.
+//! Creates a backup.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

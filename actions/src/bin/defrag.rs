@@ -1,4 +1,4 @@
-//! Gives free space back to the file system.
+//! Returns free database space to the file system.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

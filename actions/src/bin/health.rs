@@ -1,4 +1,4 @@
-//! How each member and the cluster are.
+//! Reports the health of each member and of the cluster.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! The members.
+//! Lists the members.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! What a person needs to use the store, in an archive.
+//! Packs a client certificate, its key and the CA certificates into an archive.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! New certificates for this unit.
+//! Renews this unit's certificates.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! Takes the application back to a backup.
+//! Restores the application from a backup.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

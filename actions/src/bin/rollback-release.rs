@@ -1,4 +1,4 @@
-//! Runs the release that ran before.
+//! Rolls this unit back to the previous release.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

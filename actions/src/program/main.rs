@@ -1,6 +1,6 @@
-//! `quorate-charm hook NAME` and `quorate-charm action NAME`: the program behind the charm's hooks and
-//! actions. Juju starts a launcher for each of them, which becomes `quorate-charm launch PATH`.
-//! `quorate-charm release` fetches releases for the hooks, and manages them for a person.
+//! `quorate-charm hook NAME` and `quorate-charm action NAME`: the program that implements the charm's hooks and
+//! actions. Juju starts a launcher for each, which execs `quorate-charm launch PATH`. `quorate-charm release` fetches
+//! releases for the hooks and lets an operator manage them.
 
 use std::env;
 use std::process::ExitCode;
@@ -22,7 +22,7 @@ fn run(words: &[&str]) -> ExitCode {
         ["launch", path] => match path.rsplit('/').collect::<Vec<_>>()[..] {
             [name, "hooks", ..] => run(&["hook", name]),
             [name, "actions", ..] => run(&["action", name]),
-            _ => refuse(&format!("{path} is started by Juju, from a charm")),
+            _ => refuse(&format!("{path} must be run by Juju from a charm directory")),
         },
         ["hook", name] => match name.parse::<Hook>() {
             Ok(hook) => hooks::run(hook),
@@ -30,11 +30,11 @@ fn run(words: &[&str]) -> ExitCode {
         },
         ["action", name] => match action(name) {
             Some(action) => actions::run(action),
-            None => refuse(&format!("there is no action {name:?}")),
+            None => refuse(&format!("unknown action {name:?}")),
         },
         _ => refuse(
-            "say `hook` or `action`, and its name; Juju runs this, people run `juju run` or \
-              `quorate-charm release`",
+            "expected `hook NAME` or `action NAME`; only Juju runs these: use `juju run` or `quorate-charm \
+             release`",
         ),
     }
 }
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn every_launcher_has_something_behind_it() {
+    fn every_launcher_maps_to_a_hook_or_action() {
         let (hooks, actions) = (launchers("hooks"), launchers("actions"));
         assert!(hooks.len() > 20 && actions.len() > 9);
         for name in hooks {

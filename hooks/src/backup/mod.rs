@@ -1,7 +1,7 @@
-//! Backups: where they go, the service that makes them on a schedule, and whether they arrive.
+//! Backups: their location, the service that creates them on a schedule, and a check that they arrive.
 //!
-//! The work is `quoratectl backup`'s. A service runs it beside every member, and only the one beside the
-//! raft leader is busy. Nothing here restarts a member, and nothing that is wrong here stops one.
+//! `quoratectl backup` does the work. A service runs it next to every member, but only the one next to the raft leader
+//! is active. Nothing in this module restarts a member, and no backup error stops one.
 
 mod monitor;
 mod options;
@@ -24,21 +24,21 @@ use options::Schedule;
 pub use quoratectl::{Backup, Point, Quoratectl};
 pub(crate) use service::remove as remove_service;
 
-/// Why a backup is not made, listed or restored.
+/// Why a backup cannot be created, listed or restored.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// Nobody has said where backups go.
+    /// No backup location is configured.
     #[error(
-        "there is no place for backups: relate endpoint s3-credentials, or set option backup-directory"
+        "no backup location is configured: relate endpoint s3-credentials, or set option backup-directory"
     )]
     NoStore,
-    /// The related application has not told this key yet.
+    /// The related application has not published this key yet.
     #[error("waiting for {0} from relation s3-credentials")]
     Incomplete(&'static str),
-    /// A line for a person who has to act.
+    /// A problem that the operator must fix.
     #[error("{0}")]
     Failed(String),
-    /// A surprise.
+    /// An unexpected failure.
     #[error(transparent)]
     Hook(#[from] Error),
 }
@@ -61,37 +61,37 @@ impl From<juju::Error> for BackupError {
     }
 }
 
-/// What is remembered about scheduled backups.
+/// Stored state of scheduled backups.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct BackupState {
-    /// Fingerprint of all that the service was started with.
+    /// Fingerprint of the configuration that the service was started with.
     started_with: String,
-    /// True once store and member have been tried with that.
+    /// True once the backup store and the member have been probed with that configuration.
     is_checked: bool,
-    /// What the last check found.
+    /// The problem found by the last check.
     problem: Option<String>,
-    /// What a later check expects in the store.
+    /// The revision that a later check expects in the backup store.
     awaited: Option<Awaited>,
 }
 
-/// Brings the service to what options and relation ask for. Returns what the status has to say of it.
+/// Reconciles the backup service with the options and the relation. Returns the status to show, if any.
 ///
 /// # Errors
 ///
-/// Surprises only.
+/// Only on unexpected failures.
 pub(crate) fn reconcile(
     unit: &Unit,
     facts: &Facts,
     outcome: &Outcome,
     state: &mut BackupState,
 ) -> Result<Option<StatusMessage>, Error> {
-    let blocked = |line| (Status::Blocked, format!("backups fail: {line}"));
+    let blocked = |line| (Status::Blocked, format!("backups are failing: {line}"));
     match run_schedule(unit, facts, outcome, state) {
         Ok(()) => Ok(state.problem.clone().map(blocked)),
         Err(BackupError::NoStore) => end_schedule(unit, state).map(|()| None),
         Err(error @ BackupError::Incomplete(_)) => Ok(Some((Status::Waiting, error.to_string()))),
-        // The service goes on with the last good settings.
+        // The service keeps running with the last good settings.
         Err(BackupError::Failed(line)) => Ok(Some((Status::Blocked, line))),
         Err(BackupError::Hook(error)) => Err(error),
     }
@@ -119,7 +119,7 @@ fn run_schedule(
     if started_with != state.started_with {
         *state = BackupState { started_with, ..BackupState::default() };
     }
-    // A store that does not answer would hold up every hook, and every action.
+    // Probing an unresponsive backup store would delay every hook and action.
     let is_periodic = facts.hook == Hook::UpdateStatus && unit.environment.action.is_none();
     let ready = outcome.agent.as_ref().filter(|agent| agent.is_ready && !agent.is_learner);
     let Some(agent) = ready else { return Ok(()) };

@@ -1,5 +1,4 @@
-//! Whether scheduled backups arrive. Judged by what is in the store, since a service that runs proves
-//! nothing.
+//! Checks that scheduled backups arrive. Looks at the backup store, because a running service does not prove that.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,18 +7,18 @@ use super::quoratectl::{Backup, Quoratectl};
 use crate::agent::AgentStatus;
 use crate::facts::Facts;
 
-/// How long after it is due a backup may arrive, in seconds: a full one has to be uploaded.
+/// Seconds that a backup may be overdue. Allows for the upload of a full backup.
 const GRACE_S: u64 = 600;
 
-/// A revision that the member had, and that the store is to have.
+/// A revision seen on the member that the backup store must eventually contain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Awaited {
     revision: u64,
-    /// Seconds since 1970.
+    /// When the revision was seen, in Unix seconds.
     since_s: u64,
 }
 
-/// Tries member and store; beside the raft leader also looks for what is due.
+/// Probes the member and the backup store. On the raft leader's unit, also checks for overdue backups.
 pub(super) fn check(
     quoratectl: &Quoratectl,
     schedule: &Schedule,
@@ -38,13 +37,13 @@ pub(super) fn check(
         return Ok(());
     }
     Err(format!(
-        "none has revision {revision} after {} min: see journalctl -u {}",
+        "no backup contains revision {revision} after {} min: see journalctl -u {}",
         waited_s / 60,
         facts.paths.backup_service()
     ))
 }
 
-/// The oldest revision seen at a check that no backup of this cluster has.
+/// The oldest revision seen at a check that no backup of this cluster contains yet.
 fn still_awaited(
     last: Option<Awaited>,
     backups: &[Backup],

@@ -1,4 +1,5 @@
-//! The options `backup-*`, checked. They are apart from the member's: no change of them restarts it.
+//! Validates the `backup-*` options. They are separate from the member's options, so changing them never restarts the
+//! member.
 
 use std::path::Path;
 
@@ -6,16 +7,16 @@ use juju::{Config, SecretRef, SecretView, Tools};
 
 use crate::option_values::{int, shown, text};
 
-/// Units of an interval, and their seconds.
+/// Interval suffixes and their length in seconds.
 const UNITS: [(char, u64); 4] = [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)];
 
 /// Longest interval, in seconds.
 const INTERVAL_S_MAX: u64 = 365 * 86_400;
 
-/// Most that `backup-keep` can be.
+/// Maximum of `backup-keep`.
 const KEEP_MAX: i64 = 10_000;
 
-/// When backups are made, and how many stay.
+/// Backup intervals and retention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Schedule {
     pub(super) full_s: u64,
@@ -24,7 +25,7 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    /// `None` when backups are made on request only.
+    /// `None` when backups are created only on request.
     pub(super) fn read(config: &Config) -> Result<Option<Self>, String> {
         if ["", "0"].contains(&text(config, "backup-full-every", "24h")?.as_str()) {
             return Ok(None);
@@ -32,7 +33,7 @@ impl Schedule {
         let keep = int(config, "backup-keep", 7)?;
         if !(1..=KEEP_MAX).contains(&keep) {
             return Err(format!(
-                "option backup-keep is {keep}: give a number from 1 to {KEEP_MAX}"
+                "option backup-keep is {keep}: use a number from 1 to {KEEP_MAX}"
             ));
         }
         Ok(Some(Self {
@@ -50,36 +51,36 @@ fn interval_s(config: &Config, name: &str, default: &str) -> Result<u64, String>
     UNITS.into_iter().find_map(seconds).filter(|s| (1..=INTERVAL_S_MAX).contains(s)).ok_or_else(
         || {
             format!(
-                "option {name} is `{}`: give a time from 1s to 365d, such as 90m or 24h",
+                "option {name} is `{}`: use a duration from 1s to 365d, such as 90m or 24h",
                 shown(&given)
             )
         },
     )
 }
 
-/// `backup-directory`. It is never made here: one that is missing may be a mount that is missing.
+/// Reads `backup-directory`. The directory is never created here, because its absence may mean a missing mount.
 pub(super) fn directory(config: &Config) -> Result<Option<String>, String> {
     let given = text(config, "backup-directory", "")?;
-    // It is written into a unit file.
+    // The path is written into a systemd unit file.
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+".contains(c);
     let remedy = match () {
         () if given.is_empty() => return Ok(None),
         () if !given.starts_with('/') || given.contains("..") || !given.chars().all(is_plain) => {
-            "give an absolute path of letters, digits and ._-+"
+            "use an absolute path of letters, digits and ._-+"
         }
-        () if !Path::new(&given).is_dir() => "make or mount that directory on this machine",
+        () if !Path::new(&given).is_dir() => "create or mount that directory on this machine",
         () => return Ok(Some(given)),
     };
     Err(format!("option backup-directory is `{}`: {remedy}", shown(&given)))
 }
 
-/// `backup-user` as `name:password`. No message repeats it.
+/// Reads `backup-user` as `name:password`. Error messages never include the value.
 pub(super) fn user(config: &Config, tools: &Tools) -> Result<Option<String>, String> {
     let mut given = text(config, "backup-user", "")?;
     if given.starts_with("secret:") {
         given = user_in_secret(&given, tools).ok_or(
-            "option backup-user: give a secret with the keys username and password, and juju \
-             grant-secret it to this application",
+            "option backup-user: use a secret with the keys username and password, and juju grant-secret it \
+             to this application",
         )?;
     }
     if given.is_empty() {
@@ -89,7 +90,7 @@ pub(super) fn user(config: &Config, tools: &Tools) -> Result<Option<String>, Str
         given.split_once(':').is_some_and(|(name, rest)| !name.is_empty() && !rest.is_empty());
     match has_both && !given.contains(char::is_control) {
         true => Ok(Some(given)),
-        false => Err("option backup-user: give name:password, or the URI of a secret".to_owned()),
+        false => Err("option backup-user: use name:password, or the URI of a secret".to_owned()),
     }
 }
 
@@ -113,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schedule_is_read_or_its_option_is_named() {
+    fn schedule_is_parsed_or_the_invalid_option_is_named() {
         let full = |given| Schedule::read(&config("backup-full-every", given));
         assert_eq!(
             full("\u{feff}2d\r\n"),
@@ -127,12 +128,12 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_is_absolute_and_there() {
+    fn backup_directory_must_be_absolute_and_exist() {
         let refusal = |given| directory(&config("backup-directory", given)).unwrap_err();
         for bad in ["backups", "s3://bucket", "/a b", "/a\nUser=x", "/%h"] {
             assert!(refusal(bad).contains("absolute path"), "{bad}");
         }
-        assert!(refusal("/no/such/place").contains("make or mount"));
+        assert!(refusal("/no/such/place").contains("create or mount"));
     }
 
     #[test]

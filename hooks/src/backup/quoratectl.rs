@@ -1,5 +1,5 @@
-//! `quoratectl backup` with this unit's store and credentials. Secrets travel in variables and in files
-//! that root alone reads, never in arguments.
+//! Runs `quoratectl backup` with this unit's backup store and credentials. Secrets are passed in environment variables
+//! and root-only files, never in arguments.
 
 use std::path::Path;
 use std::process::Command;
@@ -18,19 +18,19 @@ use crate::paths::Paths;
 use crate::run::Unit;
 use crate::settings::Variables;
 
-/// How long a hook waits for member or store.
+/// How long a hook waits for the member or the backup store.
 const PROBE_MAX: Duration = Duration::from_secs(30);
 
-/// How long an action waits for the list.
+/// How long an action waits for the list of backups.
 const LIST_MAX: Duration = Duration::from_secs(600);
 
-/// How long making or restoring a backup may take.
+/// Timeout for creating or restoring a backup.
 const TRANSFER_MAX: Duration = Duration::from_secs(6 * 3600);
 
 /// Mode of files with secrets.
 pub(super) const PRIVATE_MODE: u32 = 0o600;
 
-/// etcd's words for a caller that may not make backups.
+/// etcd's error texts for a user that is not allowed to create backups.
 const DENIED: [&str; 4] = [
     "etcdserver: user name not found",
     "etcdserver: user name is empty",
@@ -38,7 +38,7 @@ const DENIED: [&str; 4] = [
     "etcdserver: authentication failed",
 ];
 
-/// What the program's messages point to, and what that is under Juju.
+/// Remedies in quoratectl's messages, and their Juju equivalents.
 const REMEDIES: [(&str, &str); 3] = [
     ("backup list", "action list-backups"),
     ("--line", "parameter line"),
@@ -48,44 +48,44 @@ const REMEDIES: [(&str, &str); 3] = [
 /// One backup in the store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backup {
-    /// Its name.
+    /// The backup's name in the store.
     pub id: String,
     /// `full` or `incremental`.
     pub kind: String,
-    /// The cluster it is of, in hex without leading zeros.
+    /// ID of the backed-up cluster, in hex without leading zeros.
     pub cluster_id: String,
-    /// Number of the history it belongs to: each cluster, and so each restore, begins another.
+    /// Number of the backup's timeline. Each new cluster, and so each restore, starts a new timeline.
     pub line: u64,
-    /// The last revision in it.
+    /// The last revision in the backup.
     pub revision: u64,
-    /// When it was made, RFC 3339.
+    /// Creation time, RFC 3339.
     pub time: String,
-    /// Its size.
+    /// Size of the backup.
     pub bytes: u64,
 }
 
-/// What `backup restore` answers.
+/// Output of `backup restore`.
 #[derive(Deserialize)]
 struct Restored {
     #[serde(flatten)]
     backup: Backup,
-    /// Present when it took an older backup in the place of a damaged one.
+    /// Present if an older backup was restored in place of a damaged one.
     lost: Option<IgnoredAny>,
 }
 
-/// The state to restore.
+/// The point to restore to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Point {
-    /// That at the end of a backup.
+    /// The end of the backup with this ID.
     Id(String),
-    /// That at a revision, in a [line](Backup::line) or else the newest.
+    /// A revision in the given [timeline](Backup::line), or else in the newest timeline.
     Revision(u64, Option<u64>),
-    /// That of the last backup up to a time, RFC 3339; in a line or in any.
+    /// The last backup up to an RFC 3339 time, in the given timeline or in any.
     Time(String, Option<u64>),
 }
 
 impl Point {
-    /// A revision that the state has at least.
+    /// A lower bound for the revision at this point.
     pub(crate) fn revision_min(&self, backups: &[Backup]) -> u64 {
         let backup = match self {
             Self::Revision(revision, _) => return *revision,
@@ -105,30 +105,30 @@ impl Point {
     }
 }
 
-/// The program, set up for this unit.
+/// `quoratectl`, configured for this unit.
 pub struct Quoratectl {
     paths: Paths,
     /// A directory, or `s3://bucket/prefix`.
     pub store: String,
     pub(super) variables: Variables,
-    /// Fingerprints of the files that the variables name.
+    /// Fingerprints of the files that the environment variables refer to.
     pub(super) fingerprints: String,
 }
 
 impl Quoratectl {
-    /// For the store that relation or option name.
+    /// Uses the backup store configured by the relation or the option.
     ///
     /// # Errors
     ///
-    /// When there is none, there are two, or it is not described completely.
+    /// When there is no backup store, there are two, or its configuration is incomplete.
     pub fn new(unit: &Unit, config: &Config) -> Result<Self, BackupError> {
         let (store, variables, authorities) = match (options::directory(config)?, s3::read(unit)?) {
             (None, None) => return Err(BackupError::NoStore),
             (Some(directory), None) => (directory, Variables::new(), None),
             (None, Some(bucket)) => (bucket.url, bucket.variables, bucket.authorities),
             (Some(_), Some(_)) => {
-                let line = "backups have two places: reset option backup-directory, or remove \
-                            relation s3-credentials";
+                let line = "two backup locations are configured: reset option backup-directory, or remove relation \
+                 s3-credentials";
                 return Err(line.to_owned().into());
             }
         };
@@ -144,11 +144,11 @@ impl Quoratectl {
         Ok(this)
     }
 
-    /// Adds what it takes to ask the member at `client_url`: the operator's certificate, and the user.
+    /// Adds the credentials for the member at `client_url`: the operator's certificate and the backup user.
     ///
     /// # Errors
     ///
-    /// When option `backup-user` cannot be used, or a file cannot be written.
+    /// When option `backup-user` is invalid, or a file cannot be written.
     pub fn log_in(
         &mut self,
         unit: &Unit,
@@ -170,11 +170,11 @@ impl Quoratectl {
         Ok(())
     }
 
-    /// Makes a backup; after [`Self::log_in`].
+    /// Creates a backup. Call [`Self::log_in`] first.
     ///
     /// # Errors
     ///
-    /// The program's line.
+    /// Returns quoratectl's error message.
     pub fn create(&self, is_incremental: bool) -> Result<Backup, String> {
         let mut command = self.command(&["backup", "create", "--to", &self.store]);
         command.arg("--spool-dir").arg(self.paths.backup_spool());
@@ -182,22 +182,22 @@ impl Quoratectl {
         parse(&self.run(command, TRANSFER_MAX)?)
     }
 
-    /// The backups, oldest first.
+    /// Lists the backups, oldest first.
     ///
     /// # Errors
     ///
-    /// The program's line.
+    /// Returns quoratectl's error message.
     pub fn list(&self) -> Result<Vec<Backup>, String> {
         self.list_within(LIST_MAX)
     }
 
-    /// The same for a hook, after a cheap request that needs the permission that a snapshot needs.
+    /// Lists the backups for a hook, after a cheap request that needs the same permission as a snapshot.
     pub(super) fn probe(&self) -> Result<Vec<Backup>, String> {
         self.run(self.command(&["role", "list"]), PROBE_MAX)?;
         self.list_within(PROBE_MAX)
     }
 
-    /// Makes `data_dir` that of this unit's member, alone in a new cluster. Returns what it has.
+    /// Restores into `data_dir` as a new cluster with only this unit's member. Returns the restored backup.
     pub(crate) fn restore(
         &self,
         point: &Point,
@@ -215,7 +215,7 @@ impl Quoratectl {
         match parse(&self.run(command, TRANSFER_MAX)?)? {
             Restored { backup, lost: None } => Ok(backup),
             Restored { backup: Backup { id, time, .. }, .. } => Err(format!(
-                "that backup is damaged; the last whole one before it is backup-id={id}, of {time}"
+                "that backup is damaged; the last intact backup before it is backup-id={id}, of {time}"
             )),
         }
     }
@@ -245,7 +245,7 @@ impl Quoratectl {
     fn run(&self, command: Command, time_max: Duration) -> Result<String, String> {
         let finished = command::run(command, time_max).map_err(|error| match error {
             CommandError::TimedOut { .. } => {
-                format!("no answer from {} within {} s", self.store, time_max.as_secs())
+                format!("no response from {} within {} s", self.store, time_max.as_secs())
             }
             error => error.to_string(),
         })?;
@@ -262,5 +262,5 @@ impl Quoratectl {
 }
 
 fn parse<T: DeserializeOwned>(json: &str) -> Result<T, String> {
-    serde_json::from_str(json).map_err(|error| format!("cannot read quoratectl's answer: {error}"))
+    serde_json::from_str(json).map_err(|error| format!("cannot parse quoratectl's output: {error}"))
 }

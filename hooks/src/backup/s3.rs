@@ -1,6 +1,6 @@
-//! Relation `s3-credentials`: interface `s3`, as the charm s3-integrator provides it. Both sides use
-//! their application's databag, and the provider answers only once a bucket is requested. Track 1
-//! (version 0) puts the keys into the databag, track 2 (version 1) into a secret.
+//! Relation `s3-credentials`: interface `s3`, as the s3-integrator charm provides it. Both sides use their application
+//! databag, and the provider responds only once a bucket is requested. Track 1 (version 0) puts the keys into the
+//! databag, track 2 (version 1) into a secret.
 
 use std::collections::BTreeMap;
 
@@ -16,23 +16,23 @@ use crate::settings::Variables;
 
 const ENDPOINT: &str = "s3-credentials";
 
-/// What requests the keys in a secret. A provider of version 0 ignores it.
+/// Entries that request the keys in a secret. A version 0 provider ignores them.
 const VERSION_1: [(&str, &str); 2] =
     [("version", "1"), ("requested-secrets", r#"["access-key","secret-key"]"#)];
 
 type Databag = BTreeMap<String, String>;
 
-/// A place in a bucket, and how to get there.
+/// An S3 location and its connection settings.
 pub(super) struct Bucket {
     /// `s3://bucket/prefix`.
     pub(super) url: String,
     /// Keys, endpoint and region, as `AWS_*`.
     pub(super) variables: Variables,
-    /// Authorities of the endpoint, PEM.
+    /// CA certificates of the endpoint, PEM.
     pub(super) authorities: Option<String>,
 }
 
-/// For the Juju leader. A bucket in the provider's own configuration takes precedence.
+/// Requests a bucket; Juju leader only. A bucket in the provider's own configuration takes precedence.
 pub(super) fn request_bucket(unit: &Unit) -> Result<(), juju::Error> {
     let (tools, app) = (&unit.tools, unit.environment.unit.app());
     let Some((id, _)) = relation(unit)? else { return Ok(()) };
@@ -50,13 +50,13 @@ pub(super) fn request_bucket(unit: &Unit) -> Result<(), juju::Error> {
     tools.relation_set(&id, Scope::App, &request)
 }
 
-/// What the provider tells; `None` without the relation.
+/// Reads the provider's settings; `None` without the relation.
 pub(super) fn read(unit: &Unit) -> Result<Option<Bucket>, BackupError> {
     let Some((_, bag)) = relation(unit)? else { return Ok(None) };
     parse(&with_secret(&unit.tools, bag)?).map(Some)
 }
 
-/// The databag with the newest content of the secret that it names, if any.
+/// Merges the newest content of the secret that the databag refers to, if any, into the databag.
 fn with_secret(tools: &Tools, mut bag: Databag) -> Result<Databag, String> {
     let Some(uri) = bag.get("secret-extra") else { return Ok(bag) };
     let read = |id| tools.secret_get(&SecretRef::Id(id), SecretView::Peek).ok();
@@ -117,12 +117,12 @@ fn parse(bag: &Databag) -> Result<Bucket, BackupError> {
         return Err(refused("a value has more than one line").into());
     }
     let authorities = authorities(get("tls-ca-chain").unwrap_or("[]"))
-        .ok_or_else(|| refused("tls-ca-chain is no list of certificates"))?;
+        .ok_or_else(|| refused("tls-ca-chain is not a list of certificates"))?;
     let authorities = Some(authorities).filter(|pem| !pem.is_empty());
     Ok(Bucket { url: url.trim_end_matches('/').to_owned(), variables, authorities })
 }
 
-/// A JSON list of certificates in PEM, each as it is or in base64.
+/// Parses a JSON list of PEM certificates, each plain or base64-encoded.
 fn authorities(chain: &str) -> Option<String> {
     let pem = |entry: String| {
         let decoded =
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_provider_tells_becomes_url_variables_and_authorities() {
+    fn provider_databag_yields_url_variables_and_ca_certificates() {
         assert_eq!(parsed(&[]).unwrap().url, "s3://b");
         let pem = "-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----";
         let chain = serde_json::json!([pem, STANDARD.encode(pem)]).to_string();
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_or_malformed_is_named() {
+    fn missing_or_malformed_key_is_named() {
         for (told, expected) in [
             (("secret-key", ""), "waiting for secret-key"),
             (("region", "a\nX=1"), "more than one line"),

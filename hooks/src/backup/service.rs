@@ -1,4 +1,4 @@
-//! The service that makes backups on a schedule.
+//! The systemd service that creates scheduled backups.
 
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
@@ -21,7 +21,7 @@ const UNIT_TEMPLATE: &str = include_str!("backup.service.in");
 /// Mode of the unit file.
 const PUBLIC_MODE: u32 = 0o644;
 
-/// Starts the service unless it runs with all this already. Returns the next `started_with`.
+/// Starts the service unless it already runs with this configuration. Returns the new `started_with`.
 pub(super) fn run(
     unit: &Unit,
     quoratectl: &Quoratectl,
@@ -46,7 +46,7 @@ pub(super) fn run(
         service.reload_manager()?;
         service.stop()?;
     }
-    // A copy: Juju overwrites the charm's files, which fails for a program that runs.
+    // Run a copy: Juju overwrites the charm's files, which fails for a running executable.
     let copy = paths.quoratectl();
     let copied = fs::copy(&carried, &copy).and_then(|_| File::open(&copy)?.sync_all());
     copied.map_err(FileError::of("write", &copy))?;
@@ -58,7 +58,7 @@ pub(super) fn run(
     Ok(wanted)
 }
 
-/// Ends the service beside `member`, if there is one, and removes its keys.
+/// Removes the backup service that belongs to `member`, if any, and its credentials.
 pub(crate) fn remove(paths: &Paths, member: &Service) -> Result<(), Error> {
     member.sibling(paths.backup_service()).uninstall(&paths.backup_unit_file())?;
     files::remove(&paths.quoratectl())?;

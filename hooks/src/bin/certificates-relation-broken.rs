@@ -1,4 +1,4 @@
-//! The provider of certificates goes: TLS is turned off, or goes on with the own authority.
+//! The certificate provider is removed: TLS is turned off, or continues with the built-in CA.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

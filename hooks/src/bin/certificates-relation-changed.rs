@@ -1,4 +1,4 @@
-//! A provider of certificates has said something: a certificate, or a new authority.
+//! The certificate provider published a certificate or a new CA.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

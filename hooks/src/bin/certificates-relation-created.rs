@@ -1,4 +1,4 @@
-//! Certificates can be had: they are asked for.
+//! A certificate provider is related: the unit requests certificates.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! A client said something: it is told where this unit is.
+//! A client's databag changed: publishes this unit's address.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

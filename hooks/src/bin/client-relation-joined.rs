@@ -1,4 +1,4 @@
-//! A client came: it is told where this unit is.
+//! A client joined: publishes this unit's address.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

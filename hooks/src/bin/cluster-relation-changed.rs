@@ -1,4 +1,4 @@
-//! Another unit, or the Juju leader, said something new.
+//! Another unit or the Juju leader changed its peer databag.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

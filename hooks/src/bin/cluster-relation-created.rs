@@ -1,4 +1,4 @@
-//! The peer relation exists: the founder can be named.
+//! The peer relation exists: the bootstrap unit can be chosen.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! A unit goes: this one leaves the cluster, or another one's member may have to be removed.
+//! A unit departs: either this unit leaves the cluster, or another unit's member may need to be removed.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

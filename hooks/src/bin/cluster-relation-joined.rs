@@ -1,4 +1,4 @@
-//! Another unit came.
+//! Another unit joined the peer relation.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

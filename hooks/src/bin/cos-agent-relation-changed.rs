@@ -1,4 +1,4 @@
-//! The collector of metrics said something: it is told where this member's are.
+//! The metrics collector's databag changed: publishes this member's scrape job.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! The collector of metrics came: it is told where this member's are.
+//! A metrics collector joined: publishes this member's scrape job.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

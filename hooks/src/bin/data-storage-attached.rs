@@ -1,4 +1,4 @@
-//! Storage for the data is there; a unit that had lost its own joins again.
+//! The data storage is attached. A unit that had lost its storage rejoins the cluster.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

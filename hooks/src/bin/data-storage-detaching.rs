@@ -1,4 +1,4 @@
-//! Storage for the data goes: the member leaves while it still has them.
+//! The data storage is detaching: the member leaves the cluster while it still has its data.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! A client came: it is told where the cluster is.
+//! A client joined: publishes the cluster's client URLs.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

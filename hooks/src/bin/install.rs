@@ -1,4 +1,4 @@
-//! Brings the release to the machine; refuses a Juju without leader election.
+//! Installs the release. Fails on a Juju without leader election.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! This unit leads the application from now on.
+//! This unit became the Juju leader.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! The relation ends; the other ones are told what is new.
+//! A proxy relation ends: the remaining relations are updated.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! A client said something: it is told who the members are.
+//! A proxy's databag changed: publishes the member list.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

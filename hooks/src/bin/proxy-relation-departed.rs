@@ -1,4 +1,4 @@
-//! A client goes; the others are told what is new.
+//! A proxy unit departs: the relations are updated.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! A client came: it is told who the members are.
+//! A proxy joined: publishes the member list.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! The last hook: removes what is the unit's own on the machine, except for data.
+//! The last hook: removes the unit's files from the machine, except for data.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

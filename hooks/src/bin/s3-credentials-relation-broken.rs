@@ -1,4 +1,4 @@
-//! The provider of S3 is gone: backups to it end.
+//! The S3 provider is removed: backups to S3 stop.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! The provider of S3 tells bucket and keys.
+//! The S3 provider published the bucket and keys.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

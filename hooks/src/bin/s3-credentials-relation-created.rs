@@ -1,4 +1,4 @@
-//! A provider of S3 is related: the Juju leader asks for a bucket.
+//! An S3 provider is related: the Juju leader requests a bucket.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

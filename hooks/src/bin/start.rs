@@ -1,4 +1,4 @@
-//! The unit is to run.
+//! Starts the unit, after installation or a reboot.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! The unit goes; without storage of its own this is where its member leaves.
+//! The unit is being removed. Without attached storage, its member leaves the cluster in this hook.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

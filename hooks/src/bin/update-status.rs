@@ -1,4 +1,4 @@
-//! Every few minutes: what changed without a hook is noticed here.
+//! Runs every few minutes and detects changes that trigger no hook.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

@@ -1,4 +1,4 @@
-//! The charm directory holds another revision, maybe with another agent.
+//! The charm was refreshed and may bundle a different agent.
 
 #![cfg_attr(not(test), no_std, no_main)]
 

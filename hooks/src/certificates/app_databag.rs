@@ -1,7 +1,7 @@
-//! What the Juju leader publishes about certificates, in the application's databag of the peer relation.
+//! The TLS state that the Juju leader publishes in the peer relation's application databag.
 //!
-//! All of it follows from the units' databags, so that a leader that takes over in the middle goes on
-//! where the last one was: nothing is known to a leader alone but the key of the own authority.
+//! All of it is derived from the unit databags, so a new leader can resume a transition. The only state that just the
+//! leader reads is the key of the built-in CA.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,64 +15,63 @@ use super::provider::Offer;
 use super::unit_databag::UnitDatabag;
 use crate::databag::Entries;
 
-/// The part of the application's databag that is about certificates.
+/// The TLS part of the application databag.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AppDatabag {
-    /// The phase to be in.
+    /// The phase that all units must move to.
     pub phase: Phase,
-    /// Since when clients have been told what the next phase needs, seconds since 1970.
+    /// When the scheme for the next phase was published to clients, in Unix seconds.
     pub announced_since_s: Option<u64>,
-    /// Authorities to accept, PEM.
+    /// CA certificates to trust, PEM.
     pub trust: Vec<String>,
-    /// Authorities that clients have not had time to hear of, by fingerprint; and since when all units
-    /// tell them, seconds since 1970. Who has a certificate does not use one of these yet.
+    /// CAs that are still in their grace period, by fingerprint, with the Unix time since which all units publish them
+    /// to clients. A unit that has a certificate does not switch to one of these CAs yet.
     pub new_since_s: BTreeMap<String, Option<u64>>,
-    /// Since when nobody has needed an authority, seconds since 1970, by fingerprint.
+    /// When each CA stopped being used, in Unix seconds, by fingerprint.
     pub unneeded_since_s: BTreeMap<String, u64>,
-    /// Certificates of the own authority, by fingerprint of the request.
+    /// Certificates issued by the built-in CA, by CSR fingerprint.
     pub issued: BTreeMap<String, Issued>,
-    /// What clients of each relation get from every unit, by purpose. `None` while the Juju leader is of a
-    /// charm in which each unit had its own.
+    /// The client certificate that every unit publishes on each relation, by purpose. `None` while the Juju leader runs
+    /// an older charm, in which each unit had its own.
     pub clients: Option<BTreeMap<String, ActiveCertificate>>,
 }
 
-/// A certificate of the own authority.
+/// A certificate issued by the built-in CA.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Issued {
     /// The certificate, PEM.
     pub certificate: String,
-    /// Fingerprint of the authority.
+    /// Fingerprint of the issuing CA.
     pub authority: String,
 }
 
-/// What the leader decides from.
+/// Inputs to the Juju leader's decision.
 #[derive(Debug, Clone)]
 pub struct View<'a> {
     /// Every unit's databag, the leader's included.
     pub databags: &'a [UnitDatabag],
-    /// The phase that is wanted in the end.
+    /// The final target phase.
     pub target: Phase,
-    /// Certificate of the own authority, PEM, while it issues.
+    /// Certificate of the built-in CA, PEM, while that CA is the issuer.
     pub authority: Option<&'a str>,
-    /// True before a cluster has been founded: nobody runs, nobody has to be waited for.
+    /// True before the cluster is bootstrapped: no member runs, so there is none to wait for.
     pub is_unfounded: bool,
-    /// True while a unit is to come that has said nothing yet: its member may run already, without
-    /// TLS.
+    /// True while an expected unit has published nothing. Its member may already be running without TLS.
     pub is_somebody_missing: bool,
-    /// Now, seconds since 1970.
+    /// Current time in Unix seconds.
     pub now_s: u64,
-    /// How long clients get to hear of what is new, in seconds.
+    /// Seconds that clients get to follow a change.
     pub grace_s: u64,
 }
 
 impl AppDatabag {
-    /// Reads the application's bag; any key may be missing.
+    /// Parses the application databag. Any key may be missing.
     pub fn read(bag: &BTreeMap<String, String>) -> Self {
         let text = |key: &str| bag.get(key).map(String::as_str).unwrap_or_default();
         Self {
             phase: Phase::from_name(text("tls-phase")).unwrap_or_default(),
             announced_since_s: text("tls-told-since").parse().ok(),
-            // Of a damaged list nothing counts: the units keep what they have.
+            // A damaged list is ignored entirely, so units keep their current CAs.
             trust: blocks(text("tls-trust")).unwrap_or_default(),
             new_since_s: serde_json::from_str(text("tls-new-since")).unwrap_or_default(),
             unneeded_since_s: serde_json::from_str(text("tls-unneeded-since")).unwrap_or_default(),
@@ -81,7 +80,7 @@ impl AppDatabag {
         }
     }
 
-    /// As the bag has it; what is empty is absent.
+    /// Serializes to databag entries. An empty value removes the key.
     pub fn entries(&self) -> Entries {
         let phase = if self.phase == Phase::Plain { "" } else { self.phase.as_str() };
         Entries::from([
@@ -95,7 +94,7 @@ impl AppDatabag {
         ])
     }
 
-    /// What the leader publishes next, but for certificates that are still to be signed.
+    /// Computes what the leader publishes next, except for certificates that still need signing.
     pub fn led(&self, view: &View<'_>) -> Self {
         let step = match (view.is_unfounded, view.is_somebody_missing) {
             (true, _) => phase::Step { phase: view.target, announced_since_s: None },
@@ -126,8 +125,8 @@ impl AppDatabag {
         }
     }
 
-    /// An authority is accepted from the moment that anybody may use it, and until nobody does and
-    /// clients have had time to hear of its successor.
+    /// A CA is trusted from when any unit may use it, until no unit uses it and clients have had the grace period to
+    /// learn of its successor.
     fn trust_for(&self, view: &View<'_>) -> (Vec<String>, BTreeMap<String, u64>) {
         let used =
             view.databags.iter().flat_map(|databag| databag.authorities.iter().map(String::as_str));
@@ -151,8 +150,8 @@ impl AppDatabag {
         (trust, unneeded)
     }
 
-    /// Clients hear of an authority before a server shows a certificate of it: whoever has the list from
-    /// before would turn away. The first authority is news to nobody who is served.
+    /// Clients must get a CA before a server presents a certificate from it, or they would reject the server. The first
+    /// CA needs no grace period, because no client uses TLS yet.
     fn new_among(&self, trust: &[String], view: &View<'_>) -> BTreeMap<String, Option<u64>> {
         let has_clients = self.phase.accepts_tls() && !self.trust.is_empty();
         let known: BTreeSet<String> = self.trust.iter().map(|pem| fingerprint(pem)).collect();
@@ -162,7 +161,7 @@ impl AppDatabag {
                 None if has_clients && !known.contains(&name) => None,
                 None => return None,
             };
-            // A unit that accepts it tells it.
+            // A unit that trusts a CA also publishes it to clients.
             let is_told = || is_trusted_by_all(view.databags, &name).then_some(view.now_s);
             let since_s = since_s.or_else(is_told);
             let is_over = since_s.is_some_and(|s| view.now_s.saturating_sub(s) >= view.grace_s);
@@ -171,12 +170,12 @@ impl AppDatabag {
         trust.iter().filter_map(|pem| since(fingerprint(pem))).collect()
     }
 
-    /// Whether clients may not have heard of an authority yet.
+    /// Whether the CA is still in its grace period, so that clients may not trust it yet.
     pub fn is_new(&self, authority: &str) -> bool {
         self.new_since_s.contains_key(authority)
     }
 
-    /// Requests that `authority` has not answered: fingerprint, text, and what for.
+    /// CSRs that `authority` has not signed, as fingerprint, PEM text and usage.
     pub fn unanswered(
         &self,
         databags: &[UnitDatabag],
@@ -189,7 +188,7 @@ impl AppDatabag {
         open.map(|(name, (text, usage))| (name, text, usage)).collect()
     }
 
-    /// Certificates of the own authority for this unit's requests, by purpose.
+    /// The built-in CA's certificates for this unit's CSRs, by purpose.
     pub fn offers(&self, credentials: &BTreeMap<String, Credential>) -> BTreeMap<String, Offer> {
         let offer = |credential: &Credential| {
             let issued = self.issued.get(&fingerprint(&credential.request.as_ref()?.text))?;
@@ -209,15 +208,15 @@ impl AppDatabag {
 }
 
 fn json(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("texts are always JSON")
+    serde_json::to_string(value).expect("strings always serialize to JSON")
 }
 
-/// What is empty is absent.
+/// Serializes to JSON, or to an empty string (which removes the key) for an empty map.
 fn some<T: Serialize>(entries: &BTreeMap<String, T>) -> String {
     if entries.is_empty() { String::new() } else { json(entries) }
 }
 
-/// Every unit's requests by fingerprint.
+/// The CSRs of all units, by fingerprint.
 fn requests(databags: &[UnitDatabag]) -> impl Iterator<Item = (String, (String, Use))> {
     let usage = |purpose: &str| if purpose == MEMBER { Use::Member } else { Use::Client };
     databags.iter().flat_map(move |databag| {
@@ -226,9 +225,8 @@ fn requests(databags: &[UnitDatabag]) -> impl Iterator<Item = (String, (String, 
     })
 }
 
-/// True when every unit accepts certificates of the authority. Before any member has run there is
-/// nobody to wait for; afterwards a unit whose member has not run yet counts as well: it may be
-/// starting with what it read a moment ago.
+/// True when every unit trusts the CA. Before any member has run there is no unit to wait for. After that, units whose
+/// member has not run yet also count, because they may be starting with an older CA list.
 pub fn is_trusted_by_all(databags: &[UnitDatabag], authority: &str) -> bool {
     !databags.iter().any(|databag| databag.has_run)
         || databags.iter().all(|databag| databag.trusts.contains(authority))
@@ -266,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leaders_word_is_read_as_it_was_written() {
+    fn app_databag_round_trips() {
         let issued = Issued { certificate: pem("M"), authority: "aa".to_owned() };
         let app_databag = AppDatabag {
             phase: Phase::Both,
@@ -284,14 +282,14 @@ mod tests {
     }
 
     #[test]
-    fn a_new_application_begins_where_it_is_to_be() {
+    fn new_application_starts_in_the_target_phase() {
         let databags = [databag(Phase::Plain, &[], &[])];
         let view = View { is_unfounded: true, ..view(&databags, Phase::Tls, 0) };
         assert_eq!(AppDatabag::default().led(&view).phase, Phase::Tls);
     }
 
     #[test]
-    fn a_running_one_goes_step_by_step() {
+    fn running_application_changes_phase_step_by_step() {
         let mut app_databag = AppDatabag::default();
         let mut seen = Vec::new();
         for now_s in (0..1000).step_by(30) {
@@ -310,7 +308,7 @@ mod tests {
 
     /// Members without certificates could not follow the leader to the next phase.
     #[test]
-    fn units_that_were_never_met_are_waited_for() {
+    fn phase_waits_for_units_that_have_not_published_yet() {
         let app_databag = AppDatabag { phase: Phase::Both, ..AppDatabag::default() };
         let databags = [databag(Phase::Both, &[], &[])];
         let alone = View { is_somebody_missing: true, ..view(&databags, Phase::Tls, 0) };
@@ -318,9 +316,9 @@ mod tests {
         assert_eq!(app_databag.led(&view(&databags, Phase::Tls, 0)).phase, Phase::Moved);
     }
 
-    /// A whole rotation: old, both, new.
+    /// A complete CA rotation: old, both, new.
     #[test]
-    fn an_authority_is_trusted_before_anybody_uses_it_and_a_while_after() {
+    fn ca_is_trusted_before_first_use_and_for_a_grace_period_after_last_use() {
         let trusted = |app_databag: &AppDatabag| -> Vec<String> {
             app_databag.trust.iter().map(|pem| fingerprint(pem)).collect()
         };
@@ -334,18 +332,18 @@ mod tests {
         let with_new = View { authority: Some(&new_authority), ..view(&old, Phase::Tls, 10) };
         let app_databag = app_databag.led(&with_new);
         assert_eq!(trusted(&app_databag), [a.clone(), b.clone()]);
-        assert!(!is_trusted_by_all(&old, &b), "nobody has said so yet");
+        assert!(!is_trusted_by_all(&old, &b), "no unit has confirmed the new CA yet");
 
         let half =
             [databag(Phase::Tls, &["B"], &["A", "B"]), databag(Phase::Tls, &["A"], &["A", "B"])];
         assert!(is_trusted_by_all(&half, &b));
         let app_databag = app_databag.led(&view(&half, Phase::Tls, 20));
-        assert_eq!(trusted(&app_databag), [a.clone(), b.clone()], "one still uses the old one");
+        assert_eq!(trusted(&app_databag), [a.clone(), b.clone()], "a unit still uses the old CA");
 
         let moved =
             [databag(Phase::Tls, &["B"], &["A", "B"]), databag(Phase::Tls, &["B"], &["A", "B"])];
         let app_databag = app_databag.led(&view(&moved, Phase::Tls, 30));
-        assert_eq!(trusted(&app_databag), [a.clone(), b.clone()], "clients have to hear of it");
+        assert_eq!(trusted(&app_databag), [a.clone(), b.clone()], "clients need the grace period");
         let app_databag = app_databag.led(&view(&moved, Phase::Tls, 89));
         assert_eq!(trusted(&app_databag), [a, b.clone()]);
         let app_databag = app_databag.led(&view(&moved, Phase::Tls, 90));
@@ -353,14 +351,14 @@ mod tests {
         assert!(app_databag.unneeded_since_s.is_empty());
     }
 
-    /// Clients with an older list of authorities would be cut off.
+    /// Clients with an older CA list would be cut off.
     #[test]
-    fn clients_hear_of_an_authority_before_it_is_used() {
+    fn clients_get_a_new_ca_before_it_is_used() {
         let (a, b) = (fingerprint(&pem("A")), fingerprint(&pem("B")));
         let first = [databag(Phase::Tls, &["A"], &["A"])];
         let app_databag = AppDatabag { phase: Phase::Tls, ..AppDatabag::default() };
         let app_databag = app_databag.led(&view(&first, Phase::Tls, 0));
-        assert!(!app_databag.is_new(&a), "the first one is not news");
+        assert!(!app_databag.is_new(&a), "the first CA needs no grace period");
 
         let offered =
             [databag(Phase::Tls, &["A", "B"], &["A"]), databag(Phase::Tls, &["A"], &["A"])];
@@ -369,7 +367,7 @@ mod tests {
         let half =
             [databag(Phase::Tls, &["A", "B"], &["A", "B"]), databag(Phase::Tls, &["A"], &["A"])];
         let app_databag = app_databag.led(&view(&half, Phase::Tls, 1000));
-        assert_eq!(app_databag.new_since_s[&b], None, "one unit does not tell it yet");
+        assert_eq!(app_databag.new_since_s[&b], None, "one unit does not publish the CA yet");
 
         let all = [
             databag(Phase::Tls, &["A", "B"], &["A", "B"]),
@@ -380,7 +378,7 @@ mod tests {
         assert!(app_databag.is_new(&b));
         let app_databag = app_databag.led(&view(&all, Phase::Tls, 2060));
         assert!(!app_databag.is_new(&b));
-        assert!(!app_databag.led(&view(&all, Phase::Tls, 2061)).is_new(&b), "once is enough");
+        assert!(!app_databag.led(&view(&all, Phase::Tls, 2061)).is_new(&b), "the grace period applies only once");
     }
 
     #[test]
@@ -394,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_are_answered_once_by_each_authority_and_forgotten_with_their_unit() {
+    fn csrs_are_signed_once_per_ca_and_dropped_with_their_unit() {
         let mut asking = databag(Phase::Tls, &[], &[]);
         asking.requests = [
             (MEMBER.to_owned(), "csr m".to_owned()),
@@ -415,7 +413,7 @@ mod tests {
         assert_eq!(
             app_databag.unanswered(&databags, &pem("B")).len(),
             2,
-            "another authority's turn"
+            "a new CA signs the requests again"
         );
 
         let names = Names { common_name: "etcd".to_owned(), sans: vec![] };

@@ -1,9 +1,8 @@
-//! The application's own authority, and where its key is.
+//! The application's built-in CA and the storage of its key.
 //!
-//! From Juju 3 on the key is in a secret that the application owns, which its leader reads. Juju 2.9
-//! has no secrets: there it is in the application's bag of the peer relation, which only units of
-//! this application and the controller's administrators can read. It moves into a secret with the
-//! first leader that has secrets.
+//! From Juju 3 on, the key is in an application secret that the leader reads. Juju 2.9 has no secrets, so there the key
+//! is in the peer relation's application databag, which only this application's units and the controller's
+//! administrators can read. The first leader with secret support moves it into a secret.
 
 use std::collections::BTreeMap;
 
@@ -17,52 +16,51 @@ use crate::error::Error;
 /// Labels of the secret.
 const LABELS: [&str; 2] = ["quorate-authority", "quorate-authority-next"];
 
-/// Key of the secret's one value.
+/// Key of the secret's only value.
 const VALUE: &str = "authority";
 
-/// Key in the application's bag, where Juju has no secrets.
+/// Key in the application databag, for a Juju without secrets.
 pub const BAG_KEY: &str = "tls-authority";
 
-/// How long an authority is valid.
+/// Validity of the CA certificate.
 const AUTHORITY_DAYS: u32 = 3650;
 
-/// How long its certificates are valid.
+/// Validity of the certificates that the CA issues.
 pub const CERTIFICATE_DAYS: u32 = 365;
 
 const DAY_S: i64 = 24 * 3600;
 
-/// An authority and how long it lasts.
+/// The built-in CA and its creation time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Authority {
     /// Certificate and key.
     pub pair: AuthorityPair,
-    /// When it was made, seconds since 1970.
+    /// Creation time in Unix seconds.
     pub made_s: i64,
 }
 
 impl Authority {
-    /// Makes one.
+    /// Generates a new CA.
     ///
     /// # Errors
     ///
-    /// When it cannot be made.
+    /// When the key or certificate cannot be generated.
     pub fn new(app: &str, now_s: i64) -> Result<Self, Error> {
-        // Two of one name would be told apart by nothing but their keys, which some programs get
-        // wrong: the time is part of it.
+        // The name includes the time, because some programs confuse two CAs that differ only in their keys.
         let app: String = app.chars().take(32).collect();
         let name = format!("{app} authority {now_s}");
         let pair = crypto::authority(&name, AUTHORITY_DAYS, now_s)?;
         Ok(Self { pair, made_s: now_s })
     }
 
-    /// True when its successor is due: with a third of its time left, which is more than any
-    /// certificate it issues lasts.
+    /// True when the CA is due for replacement: a third of its validity is left, which is longer than any certificate
+    /// it issues is valid.
     pub fn is_spent(&self, now_s: i64) -> bool {
         now_s.saturating_sub(self.made_s) >= i64::from(AUTHORITY_DAYS) * DAY_S / 3 * 2
     }
 
     fn text(&self) -> String {
-        serde_json::to_string(self).expect("an authority is always JSON")
+        serde_json::to_string(self).expect("a CA always serializes to JSON")
     }
 
     fn from_text(text: &str) -> Option<Self> {
@@ -70,15 +68,15 @@ impl Authority {
     }
 }
 
-/// Where the leader finds and leaves the authority during one hook.
+/// Loads and saves the built-in CA for the Juju leader during one hook.
 #[derive(Debug)]
 pub struct AuthorityStore {
     secret: OwnedSecret,
-    /// What was found or written in this hook.
+    /// The CA as read or written in this hook.
     known: Option<Authority>,
-    /// True once Juju was asked.
+    /// True once the CA has been looked up in Juju.
     is_read: bool,
-    /// True when the secret has it.
+    /// True if the CA is stored in the secret.
     has_secret: bool,
 }
 
@@ -90,11 +88,11 @@ impl Default for AuthorityStore {
 }
 
 impl AuthorityStore {
-    /// The authority, if there is one. Only for the Juju leader.
+    /// Returns the CA, if there is one. Juju leader only.
     ///
     /// # Errors
     ///
-    /// When Juju does not say whether there is one: a second one must not be made by mistake.
+    /// When the lookup fails. That must not be mistaken for a missing CA, or a second CA would be created.
     pub fn read(
         &mut self,
         tools: &Tools,
@@ -113,11 +111,11 @@ impl AuthorityStore {
         Ok(self.known.as_ref())
     }
 
-    /// Keeps an authority from now on.
+    /// Saves a CA.
     ///
     /// # Errors
     ///
-    /// When Juju does not take it.
+    /// When Juju rejects the write.
     pub fn write(
         &mut self,
         tools: &Tools,
@@ -133,11 +131,11 @@ impl AuthorityStore {
         Ok(())
     }
 
-    /// What the application's bag has of it.
+    /// The value for [`BAG_KEY`] in the application databag. Moves the CA into a secret where Juju has secrets.
     ///
     /// # Errors
     ///
-    /// When Juju does not take the secret it moves into.
+    /// When Juju rejects the secret.
     pub fn bag_text(&mut self, tools: &Tools, has_secrets: bool) -> Result<String, Error> {
         match (&self.known, has_secrets) {
             (Some(authority), false) => Ok(authority.text()),
@@ -157,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_authority_is_replaced_while_everything_it_issued_is_valid() {
+    fn ca_is_replaced_before_its_certificates_expire() {
         let pair = AuthorityPair { certificate: "pem".to_owned(), key: Private("k".to_owned()) };
         let authority = Authority { pair, made_s: 1000 };
         let life_s = i64::from(AUTHORITY_DAYS) * DAY_S;

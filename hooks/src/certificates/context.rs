@@ -1,4 +1,4 @@
-//! What a hook knows of certificates, and its steps that have to do with requests.
+//! A hook's TLS context, and the steps that create and sign CSRs.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ use crate::options::Options;
 use crate::relations::{listed, unless_gone};
 use crate::run::Unit;
 
-/// What a hook knows of certificates.
+/// Inputs to a hook's TLS steps.
 pub(super) struct Context<'a> {
     pub(super) unit: &'a Unit,
     pub(super) facts: &'a Facts,
@@ -47,7 +47,7 @@ impl<'a> Context<'a> {
         let ids = listed(&unit.tools, &unit.environment, provider::ENDPOINT)?;
         let read = |id: &RelationId| unless_gone(read_provider(unit, id.clone())).transpose();
         let provider = ids.iter().find_map(read).transpose()?;
-        // With options that make no sense, the last good ones count here as well.
+        // With invalid options, the last good options apply to TLS too.
         let options = facts.options.as_ref().ok().or(facts.stored.options.as_ref());
         let is_own_wanted = options.is_some_and(|options| options.is_tls);
         let provider_state = match &provider {
@@ -73,18 +73,18 @@ impl<'a> Context<'a> {
         })
     }
 
-    /// The phase that is wanted in the end.
+    /// The final target phase.
     pub(super) fn target(&self, current: Phase) -> Phase {
         let is_own_wanted = self.options.is_some_and(|options| options.is_tls);
         self.provider_state.target(is_own_wanted, self.is_unfounded(), current)
     }
 
-    /// True before a cluster has been founded.
+    /// True before the cluster is bootstrapped.
     pub(super) fn is_unfounded(&self) -> bool {
         self.peer.founder().is_none() && self.peer.cluster_id().is_none()
     }
 
-    /// What this unit asks certificates for; the Juju leader those of clients as well.
+    /// The certificates that this unit needs, by purpose. The Juju leader also requests the client certificates.
     pub(super) fn needs(&self, app_databag: &AppDatabag) -> BTreeMap<String, Names> {
         let unit = &self.facts.unit;
         let nothing = BTreeMap::new();
@@ -93,14 +93,14 @@ impl<'a> Context<'a> {
         unit::needs(unit.app(), &unit.member_name(), &self.facts.addresses, relations)
     }
 
-    /// Makes the requests that are due.
+    /// Creates the CSRs that are due.
     pub(super) fn ask(
         &self,
         store: &mut CredentialStore,
         needs: &BTreeMap<String, Names>,
     ) -> Result<(), Error> {
         let Some(issuer) = self.issuer else { return Ok(()) };
-        // Before Juju has told an address, a certificate would be for nowhere.
+        // Until Juju reports an address, the certificate would have no usable SAN.
         if self.facts.addresses.peer.is_none() {
             return Ok(());
         }
@@ -123,7 +123,7 @@ impl<'a> Context<'a> {
         Ok(())
     }
 
-    /// New keys and requests, by purpose.
+    /// Generates new keys and CSRs, by purpose.
     fn requested(
         &self,
         purposes: Vec<String>,
@@ -135,7 +135,7 @@ impl<'a> Context<'a> {
         Ok(purposes.into_iter().zip(made).collect())
     }
 
-    /// What the provider says to this unit's requests.
+    /// The provider's responses to this unit's CSRs.
     pub(super) fn answered(
         &self,
         store: &CredentialStore,
@@ -146,7 +146,7 @@ impl<'a> Context<'a> {
         self.provider.as_ref().map(answers).unwrap_or_default()
     }
 
-    /// Every unit's databag; this one's first.
+    /// Every unit's databag, starting with this unit's.
     pub(super) fn databags(
         &self,
         store: &CredentialStore,
@@ -159,7 +159,7 @@ impl<'a> Context<'a> {
             .collect()
     }
 
-    /// Units that Juju tells of and that have not said anything in the relation.
+    /// Units that Juju expects but that have published nothing in the peer relation.
     pub(super) fn missing(&self) -> Vec<UnitName> {
         let is_missing =
             |unit: &UnitName| *unit != self.facts.unit && !self.peer.units.contains_key(unit);
@@ -185,13 +185,13 @@ impl<'a> Context<'a> {
                     let issued = Issued { certificate, authority: by.clone() };
                     app_databag.issued.insert(request, issued);
                 }
-                Err(line) => self.log(Level::Warning, &format!("cannot sign a request: {line}")),
+                Err(line) => self.log(Level::Warning, &format!("cannot sign a CSR: {line}")),
             }
         }
         Ok(())
     }
 
-    /// Who makes certificates now, for a person.
+    /// The current issuer's name, for status messages.
     pub(super) fn issuer_name(&self) -> String {
         match (self.issuer, &self.provider) {
             (Some(Issuer::Provider), Some(_)) => self.provider_name(),
@@ -205,7 +205,7 @@ impl<'a> Context<'a> {
     }
 
     pub(super) fn log(&self, level: Level, line: &str) {
-        // Juju's log; one that cannot be written must not stop the work.
+        // Ignore errors so that logging cannot fail the hook.
         drop(self.unit.tools.juju_log(level, line));
     }
 }
@@ -223,8 +223,8 @@ fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Er
     Ok(Provider { relation, app, app_bag, unit_bags, own })
 }
 
-/// Relations of clients and the applications at their other ends. A collector of metrics is one of them
-/// where everybody has to show a certificate.
+/// Client relations and their remote applications. The metrics collector counts as a client when client certificates
+/// are required.
 pub(super) fn relations_of(
     unit: &Unit,
     is_everybody_asked: bool,

@@ -1,8 +1,7 @@
-//! What this unit has: keys, requests, certificates, the authorities it trusts, and how far its
-//! member is.
+//! This unit's keys, CSRs, certificates, trusted CAs and TLS phase.
 //!
-//! One file, root's own, written whole before a step relies on it. The member reads other files,
-//! which are made from it.
+//! They are stored in one root-only file, written atomically before any step relies on it. The member reads other
+//! files, which are generated from this one.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,13 +17,13 @@ use crate::files::{self, FileError};
 /// Mode of the file: it has private keys.
 const MODE: u32 = 0o600;
 
-/// The credential that the member itself shows, as a server and to other members.
+/// Purpose of the member's own certificate, used for serving and for peer connections.
 pub const MEMBER: &str = "member";
 
 /// The credential that an operator gets from action `package-client-credentials`.
 pub const OPERATOR: &str = "operator";
 
-/// Text that no debug output shows.
+/// A string that is redacted in debug output.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Private(pub String);
@@ -35,7 +34,7 @@ impl fmt::Debug for Private {
     }
 }
 
-/// A name and where it may be used: what a certificate is asked for.
+/// The common name and SANs requested for a certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Names {
     /// Common name.
@@ -44,19 +43,19 @@ pub struct Names {
     pub sans: Vec<String>,
 }
 
-/// A request for a certificate, and the key it is for.
+/// A CSR and its private key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
-    /// Who is asked.
+    /// The issuer that the CSR is sent to.
     #[serde(rename = "maker")]
     pub issuer: Issuer,
-    /// What for.
+    /// The requested common name and SANs.
     pub names: Names,
-    /// The key; it stays on this unit.
+    /// The private key, which stays on this unit.
     pub key: Private,
-    /// The request, PEM.
+    /// The CSR, PEM.
     pub text: String,
-    /// The kind of the key.
+    /// The key's algorithm.
     #[serde(default)]
     pub kind: KeyKind,
 }
@@ -64,56 +63,56 @@ pub struct Request {
 /// A certificate in use.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ActiveCertificate {
-    /// Who made it.
+    /// The issuer of the certificate.
     #[serde(rename = "maker")]
     pub issuer: Issuer,
-    /// What it was asked for.
+    /// The common name and SANs that were requested.
     pub names: Names,
     /// The certificate, PEM.
     pub certificate: String,
-    /// What leads from it to the authority, PEM, without the authority.
+    /// Intermediate certificates, PEM, without the root CA.
     pub intermediates: Vec<String>,
-    /// The authority, PEM.
+    /// The root CA certificate, PEM.
     pub authority: String,
-    /// Its key.
+    /// The certificate's private key.
     pub key: Private,
-    /// True when its common name is the one that was asked for.
+    /// True if the certificate has the requested common name.
     pub has_asked_name: bool,
-    /// Start of its validity, seconds since 1970.
+    /// Start of validity, in Unix seconds.
     pub not_before_s: i64,
-    /// End of its validity, seconds since 1970.
+    /// Expiry time, in Unix seconds.
     pub not_after_s: i64,
 }
 
-/// A credential: what is asked for and what is there.
+/// The CSRs and the active certificate for one purpose.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Credential {
-    /// The request that is published.
+    /// The published CSR.
     pub request: Option<Request>,
     /// The certificate in use.
     #[serde(rename = "held")]
     pub active: Option<ActiveCertificate>,
-    /// The request to a provider that has not answered anybody, while the own authority serves.
+    /// The CSR sent to a provider that has issued nothing yet, while the built-in CA is still the issuer.
     #[serde(rename = "asked")]
     pub provider_request: Option<Request>,
 }
 
-/// All of it.
+/// All TLS state that this unit stores.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CredentialStore {
-    /// Credentials by what they are for: [`MEMBER`], [`OPERATOR`], `relation-7`.
+    /// Credentials by purpose: [`MEMBER`], [`OPERATOR`], `relation-7`.
     pub credentials: BTreeMap<String, Credential>,
-    /// Authorities whose certificates this unit accepts, PEM.
+    /// CA certificates that this unit trusts, PEM.
     pub trust: Vec<String>,
     /// True once the member has read `trust`.
     pub is_trust_read: bool,
     /// The phase the member was last ready in.
     pub phase: Phase,
-    /// A person asked for new certificates: by action, until they are asked for.
+    /// Set by action `renew-certificates` until the new CSRs are created.
     pub is_renewal_asked: bool,
-    /// A person asked for a new authority: by action, on the Juju leader.
+    /// Set on the Juju leader when action `renew-certificates` asks for a new CA.
     pub is_new_authority_asked: bool,
 }
 
@@ -123,7 +122,7 @@ impl ActiveCertificate {
         self.certificate.clone() + &self.intermediates.concat()
     }
 
-    /// When it is to be renewed: with a third of its time left.
+    /// Renewal time in Unix seconds: when a third of the validity is left.
     pub fn renew_at_s(&self) -> i64 {
         let life = self.not_after_s.saturating_sub(self.not_before_s);
         self.not_after_s.saturating_sub(life / 3)
@@ -131,7 +130,7 @@ impl ActiveCertificate {
 }
 
 impl Credential {
-    /// The request that a provider finds.
+    /// The CSR to publish to a provider.
     pub fn to_provider(&self) -> Option<&Request> {
         let request = self.request.as_ref().filter(|request| request.issuer == Issuer::Provider);
         self.provider_request.as_ref().or(request)
@@ -139,7 +138,7 @@ impl Credential {
 }
 
 impl CredentialStore {
-    /// Reads it; an empty one when there is none or another release wrote it otherwise.
+    /// Reads the store. Returns an empty store if the file is missing or in an unknown format.
     ///
     /// # Errors
     ///
@@ -149,11 +148,11 @@ impl CredentialStore {
         Ok(Self::from_text(&text))
     }
 
-    /// Writes it; removes the file when there is nothing to keep.
+    /// Writes the store, or removes the file if the store is empty.
     ///
     /// # Errors
     ///
-    /// When that cannot be done.
+    /// When the file cannot be written or removed.
     pub fn write(&self, path: &Path) -> Result<(), FileError> {
         if *self == Self::default() {
             return files::remove(path);
@@ -161,20 +160,20 @@ impl CredentialStore {
         files::write(path, &self.text(), MODE).map(drop)
     }
 
-    /// The certificate of a purpose.
+    /// The active certificate for a purpose.
     pub fn active(&self, purpose: &str) -> Option<&ActiveCertificate> {
         self.credentials.get(purpose)?.active.as_ref()
     }
 
-    /// True when a provider has made some of it: one that makes everything anew may have nothing to show
-    /// for a moment.
+    /// True if a provider issued any of the certificates. A provider that reissues everything may briefly publish
+    /// nothing.
     pub fn is_provided(&self) -> bool {
         let mut active =
             self.credentials.values().filter_map(|credential| credential.active.as_ref());
         active.any(|active| active.issuer == Issuer::Provider)
     }
 
-    /// Fingerprints of the authorities that this unit's member accepts for certain.
+    /// Fingerprints of the CAs that this unit's member is known to have loaded.
     pub fn trusts(&self) -> Vec<String> {
         if self.is_trust_read {
             self.trust.iter().map(|pem| fingerprint(pem)).collect()
@@ -183,14 +182,14 @@ impl CredentialStore {
         }
     }
 
-    /// Takes up what [`CredentialStore::text`] gave; an empty one when it makes no sense.
+    /// Parses the output of [`CredentialStore::text`]. Returns an empty store for invalid input.
     pub fn from_text(text: &str) -> Self {
         serde_json::from_str(text).unwrap_or_default()
     }
 
-    /// All of it as text, private keys included.
+    /// Serializes the store, including private keys.
     pub fn text(&self) -> String {
-        serde_json::to_string_pretty(self).expect("what is kept is always JSON")
+        serde_json::to_string_pretty(self).expect("the credential store always serializes to JSON")
     }
 }
 
@@ -201,7 +200,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
-    fn keys_are_roots_own_and_never_shown() {
+    fn private_keys_are_readable_only_by_root_and_hidden_from_debug() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("certificates.json");
         let names = Names { common_name: "etcd".into(), sans: vec![] };

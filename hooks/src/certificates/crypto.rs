@@ -1,4 +1,4 @@
-//! Keys, requests, authorities and certificates: made, signed and read.
+//! Generates, signs and parses keys, CSRs and certificates.
 
 use serde::{Deserialize, Serialize};
 use tls::make::{
@@ -8,66 +8,66 @@ use tls::make::{
 
 use super::credentials::{KeyKind, Names, Private};
 
-/// What a certificate is for.
+/// The usage of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Use {
-    /// A member shows it, in both directions.
+    /// Used by a member, as both server and client.
     Member,
-    /// A client shows it.
+    /// Used by a client.
     Client,
 }
 
-/// A certificate to be checked.
+/// A certificate to verify, with the expected key, CA and usage.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertificateCheck {
-    /// The certificate and what leads to the authority, PEM.
+    /// The certificate and its intermediates, PEM.
     pub chain: String,
-    /// The key it must be for.
+    /// The private key that the certificate must match.
     pub key: Private,
-    /// The authority it must lead to, PEM.
+    /// The CA that the certificate must chain to, PEM.
     pub authority: String,
-    /// What it must be good for.
+    /// The usage that the certificate must allow.
     pub usage: Use,
-    /// Now, seconds since 1970.
+    /// Current time in Unix seconds.
     pub now_s: i64,
 }
 
-/// An authority.
+/// A CA certificate and its key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuthorityPair {
-    /// Its certificate, PEM.
+    /// The CA certificate, PEM.
     pub certificate: String,
-    /// Its key.
+    /// The CA's private key.
     pub key: Private,
 }
 
-/// A key and a request for it.
+/// A private key and its CSR.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyAndRequest {
-    /// The key.
+    /// The private key.
     pub key: Private,
-    /// The request, PEM.
+    /// The CSR, PEM.
     pub request: String,
 }
 
-/// What a certificate says.
+/// The result of parsing and verifying a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertificateDetails {
     /// Common name.
     pub common_name: Option<String>,
-    /// Start of its validity, seconds since 1970.
+    /// Start of validity, in Unix seconds.
     pub not_before_s: i64,
-    /// End of its validity, seconds since 1970.
+    /// Expiry time, in Unix seconds.
     pub not_after_s: i64,
-    /// Why it cannot be used; `None` when it can.
+    /// Why the certificate is unusable; `None` if it is usable.
     pub problem: Option<String>,
 }
 
-/// A new key for each of the names, and a request for its certificate.
+/// Generates a key and a CSR for each element of `names`.
 ///
 /// # Errors
 ///
-/// A name that a request cannot have is one of the reasons.
+/// When generation fails, for example because a name is invalid.
 pub fn request(names: &[Names], kind: KeyKind) -> Result<Vec<KeyAndRequest>, tls::Error> {
     names.iter().map(|names| request_one(names, kind)).collect()
 }
@@ -81,11 +81,11 @@ fn request_one(names: &Names, kind: KeyKind) -> Result<KeyAndRequest, tls::Error
     Ok(KeyAndRequest { key: Private(key), request })
 }
 
-/// A new authority, valid for `days` from `now_s`.
+/// Generates a CA that is valid for `days` from `now_s`.
 ///
 /// # Errors
 ///
-/// A name that a certificate cannot have.
+/// When the name is invalid in a certificate.
 pub fn authority(name: &str, days: u32, now_s: i64) -> Result<AuthorityPair, tls::Error> {
     let authority = Authority::new(name, Validity::days(now_s, days))?;
     Ok(AuthorityPair {
@@ -94,11 +94,11 @@ pub fn authority(name: &str, days: u32, now_s: i64) -> Result<AuthorityPair, tls
     })
 }
 
-/// Certificates for requests, PEM, valid for `days` from `now_s` and never longer than the authority.
+/// Signs CSRs. The PEM certificates are valid for `days` from `now_s`, and never longer than the CA.
 ///
 /// # Errors
 ///
-/// When the authority cannot be used; a request that cannot is an `Err` in its place.
+/// When the CA is unusable. An invalid CSR yields an `Err` at its position in the result.
 pub fn sign(
     pair: &AuthorityPair,
     requests: &[(String, Use)],
@@ -115,7 +115,7 @@ pub fn sign(
     Ok(requests.iter().map(sign).collect())
 }
 
-/// What a certificate says. One that cannot be read is a [`CertificateDetails::problem`].
+/// Parses and verifies a certificate. A parse error is reported in [`CertificateDetails::problem`].
 pub fn check_certificate(check: &CertificateCheck) -> CertificateDetails {
     let found = match inspect(&check.chain) {
         Ok(found) => found,
@@ -130,7 +130,7 @@ pub fn check_certificate(check: &CertificateCheck) -> CertificateDetails {
         }
     };
     let problem = match matches(&check.chain, &check.key.0) {
-        false => Some("it is for another key than the one that was asked for".to_owned()),
+        false => Some("it does not match the private key of the CSR".to_owned()),
         true => verify_chain(&check.chain, &check.authority, tls_usage(check.usage), check.now_s)
             .err()
             .map(|error| error.to_string()),
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_is_signed_gives_a_certificate_for_its_names_and_its_key() {
+    fn signed_csr_yields_a_certificate_with_its_names_and_key() {
         let authority = new_authority();
         let asked = requested(names("etcd", &["10.0.0.1", "fd00::1", "localhost"]));
         let certificate = signed(&authority, &asked.request, Use::Member, 5);
@@ -208,7 +208,7 @@ mod tests {
         }
     }
 
-    /// Vault signs nothing else unless it is told to.
+    /// By default Vault signs only RSA keys.
     #[test]
     fn a_request_with_an_rsa_key_gives_a_certificate_as_well() {
         let authority = new_authority();
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_never_outlives_its_authority() {
+    fn certificate_never_outlives_its_ca() {
         let authority = new_authority();
         let asked = requested(names("etcd", &[]));
         let certificate = signed(&authority, &asked.request, Use::Client, 1000);
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn certificates_of_an_authority_on_p521_are_verified() {
+    fn certificates_of_a_p521_ca_are_verified() {
         macro_rules! made {
             ($name:literal) => {
                 include_str!(concat!("../../../crates/tls/tests/tls/made_by_openssl/", $name))
@@ -244,14 +244,14 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_used_says_why() {
+    fn unusable_certificate_reports_the_reason() {
         let authority = new_authority();
         let other = new_authority();
         let asked = requested(names("etcd", &["10.0.0.1"]));
         let certificate = signed(&authority, &asked.request, Use::Client, 5);
         let key = requested(names("etcd", &[])).key;
         for (chain, key, authority, usage, why) in [
-            (certificate.as_str(), &key, &authority, Use::Client, "another key"),
+            (certificate.as_str(), &key, &authority, Use::Client, "does not match the private key"),
             (certificate.as_str(), &asked.key, &other, Use::Client, "verify"),
             (certificate.as_str(), &asked.key, &authority, Use::Member, "verify"),
             ("nothing", &asked.key, &authority, Use::Client, "PEM"),
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_is_none_is_told_in_its_place() {
+    fn invalid_csr_yields_an_error_at_its_position() {
         let requests = [("nothing".to_owned(), Use::Client)];
         let signed = sign(&new_authority(), &requests, 1, NOW_S).unwrap();
         assert!(signed[0].is_err(), "{signed:?}");

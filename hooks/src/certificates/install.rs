@@ -1,4 +1,4 @@
-//! The steps that change what this unit uses: whom it trusts, and its certificates.
+//! The steps that install this unit's trusted CAs and certificates.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,22 +22,22 @@ use crate::facts::Service;
 use crate::files;
 use crate::limits::Limits;
 
-/// Mode of what the member's account reads.
+/// Mode of files that the member's account reads.
 const MEMBER_MODE: u32 = 0o640;
 
-/// What came of a file that the member was to read.
+/// Whether the member reloaded a TLS file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Reading {
-    /// It is in use.
+    /// The file is in use.
     Done,
-    /// It cannot be used, or was not read in time.
+    /// The file is unusable, or was not read in time.
     Failed,
-    /// The member does not answer.
+    /// The member does not respond.
     Unknown,
 }
 
-/// Waits until a member has read what was in `file` at a time. One that does not tell has when
-/// [`Limits::reload`] is over.
+/// Waits until the member has read `file` as it was at the given time. An agent that does not report reloads is assumed
+/// to have read it after [`Limits::reload`].
 fn wait_read(
     agent: &Agent,
     limits: &Limits,
@@ -57,21 +57,21 @@ fn wait_read(
     Ok(if is_old || has_problem { Reading::Failed } else { Reading::Done })
 }
 
-/// Milliseconds since 1970; a clock before that counts as 1970.
+/// Current time in Unix milliseconds; 0 if the clock is before 1970.
 fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
 impl Context<'_> {
-    /// Accepts the authorities that the leader publishes. The member reads the file by itself; that it
-    /// has is certain a while later.
+    /// Installs the CAs that the leader publishes. The member reloads the file by itself, and the reload is confirmed
+    /// later.
     pub(super) fn install_trust(
         &self,
         store: &mut CredentialStore,
         app_databag: &AppDatabag,
     ) -> Result<(), Error> {
-        // An empty list while TLS is on would be a databag that was lost, and the end of the cluster.
+        // An empty list while TLS is on means that the databag was lost. Installing it would break the cluster.
         let is_lost = app_databag.trust.is_empty() && store.phase.accepts_tls();
         if store.trust != app_databag.trust && !is_lost {
             store.trust.clone_from(&app_databag.trust);
@@ -89,12 +89,12 @@ impl Context<'_> {
         Ok(())
     }
 
-    /// Has the member read the file, and tells whether it has and got on with it.
+    /// Makes the member reload the CA file, and returns whether the reload succeeded.
     pub(super) fn is_trust_read(&self) -> Result<bool, Error> {
         let (unit, written_ms) = (self.unit, now_ms());
         let is_serving =
             self.facts.agent.as_ref().is_some_and(|agent| agent.state == State::Member);
-        // One that is still starting would end.
+        // SIGHUP would terminate a member that is still starting.
         if is_serving {
             unit.service.hang_up()?;
         }
@@ -103,12 +103,12 @@ impl Context<'_> {
         Ok(match reading {
             Reading::Done => true,
             Reading::Failed => false,
-            // One that is down reads the file when it starts; one that served a moment ago may be busy.
+            // A member that is down reads the file at startup. A member that was just serving may only be busy.
             Reading::Unknown => !is_serving,
         })
     }
 
-    /// Takes what is offered and can be used. Gives the line of what cannot, for the member.
+    /// Installs the usable offers. Returns the reason if the member's certificate is unusable.
     pub(super) fn install_certificates(
         &self,
         store: &mut CredentialStore,
@@ -131,7 +131,7 @@ impl Context<'_> {
                 crypto::check_certificate(&unit::certificate_check(candidate, self.now_s));
             let purpose = candidate.0;
             let active = store.active(purpose);
-            // Who has a certificate goes on with it until clients know the authority of the next.
+            // A unit keeps its current certificate until clients know the CA of the new one.
             let is_known = |authority: &str| {
                 is_trusted(authority) && (active.is_none() || !app_databag.is_new(authority))
             };
@@ -145,13 +145,13 @@ impl Context<'_> {
             }
         }
         for (purpose, active) in taken {
-            self.log(Level::Info, &format!("took a new certificate for {purpose}"));
+            self.log(Level::Info, &format!("installed a new certificate for {purpose}"));
             store.credentials.entry(purpose).or_default().active = Some(active);
         }
         Ok(refused)
     }
 
-    /// Once TLS is off, nothing of it stays.
+    /// Removes all TLS state once TLS is off.
     pub(super) fn clear_when_off(&self, store: &mut CredentialStore, app_databag: &AppDatabag) {
         let is_off = app_databag.phase == Phase::Plain && store.phase == Phase::Plain;
         if self.issuer.is_none() && is_off {
@@ -162,7 +162,7 @@ impl Context<'_> {
         }
     }
 
-    /// The files that the member reads.
+    /// Writes the TLS files that the member reads.
     pub(super) fn write_files(&self, store: &CredentialStore) -> Result<(), Error> {
         let paths = &self.unit.paths;
         if store.credentials.is_empty() && store.phase == Phase::Plain {
@@ -184,7 +184,7 @@ impl Context<'_> {
         Ok(())
     }
 
-    /// What the Juju leader has for the clients of all relations: every unit gives them the same.
+    /// The Juju leader's client certificates for all relations. Every unit publishes the same ones.
     pub(super) fn clients(&self, store: &CredentialStore) -> BTreeMap<String, ActiveCertificate> {
         let purposes = self.relations.keys().map(unit::relation_purpose);
         purposes
@@ -192,7 +192,7 @@ impl Context<'_> {
             .collect()
     }
 
-    /// Credentials for the clients of each relation, or none any more.
+    /// Databag entries that publish or clear the client credentials of each relation.
     pub(super) fn client_entries(
         &self,
         store: &CredentialStore,
@@ -210,7 +210,7 @@ impl Context<'_> {
                     ("client_cert", active.chain()),
                     ("client_key", active.key.0.clone()),
                 ]),
-                // What is asked for and not there yet takes nothing back.
+                // While a requested certificate is pending, leave the published credentials unchanged.
                 None if app_databag.phase.accepts_tls() => Entries::new(),
                 None => ["client_ca", "client_cert", "client_key"]
                     .map(|key| (key, String::new()))
@@ -229,7 +229,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
     use std::time::Duration;
 
-    /// What an agent whose answer is written by a script came to, with a file written at 1000 ms.
+    /// Waits for a scripted agent to read a file written at 1000 ms. Returns the result and the number of requests.
     fn reading(reload: Duration, script: &str) -> (Reading, usize) {
         let dir = tempfile::tempdir().unwrap();
         let paths = Paths::new(dir.path(), dir.path().join("charm"), "etcd-0");
@@ -247,7 +247,7 @@ mod tests {
     const LONG: Duration = Duration::from_secs(60);
     const SHORT: Duration = Duration::from_millis(200);
 
-    /// Until it has read the file, it refuses certificates of a new authority.
+    /// Until the member has read the file, it rejects certificates from a new CA.
     #[test]
     fn a_member_that_is_slow_to_read_is_waited_for() {
         let slow = r#"read=1000; [ "$(wc -l < asked)" -gt 3 ] && read=1001
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_cannot_be_used_is_told_from_one_that_was_not_read() {
+    fn unusable_file_is_distinguished_from_unread_file() {
         let bad =
             r#"echo '{"certificates_read_ms":1001,"certificate_problems":["/x/trust.pem: no"]}'"#;
         assert_eq!(reading(LONG, bad), (Reading::Failed, 1));
@@ -267,10 +267,10 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_that_does_not_tell_when_it_read_has_after_a_while() {
+    fn agent_without_reload_timestamp_is_assumed_to_reload_after_a_delay() {
         let (of_older_release, asked) = reading(SHORT, r#"echo '{"state":"member"}'"#);
         assert_eq!(of_older_release, Reading::Done);
-        assert!(asked > 1, "it was not waited for");
+        assert!(asked > 1, "the hook did not wait for the agent");
         assert_eq!(reading(SHORT, "exit 3").0, Reading::Unknown);
     }
 }

@@ -1,32 +1,32 @@
-//! Who makes certificates, and whether TLS is to be on: pure decisions.
+//! Pure functions that choose the certificate issuer and decide whether TLS is on.
 
 use serde::{Deserialize, Serialize};
 
 use super::phase::Phase;
 
-/// Who makes certificates.
+/// The issuer of certificates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Issuer {
-    /// The Juju leader, with the application's own authority.
+    /// The Juju leader, with the application's built-in CA.
     Own,
-    /// The application at the other end of `certificates`.
+    /// The application related at endpoint `certificates`.
     Provider,
 }
 
-/// The kind of a key.
+/// The algorithm of a key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum KeyKind {
     /// ECDSA on the curve P-256: small and fast.
     #[default]
     Ecdsa,
-    /// RSA with 2048 bits: what every provider signs. Vault's signs nothing else unless told to.
+    /// RSA with 2048 bits, which every provider signs. By default Vault signs nothing else.
     Rsa,
 }
 
 impl Issuer {
-    /// What it is asked to sign.
+    /// The key algorithm used in CSRs to this issuer.
     pub fn key_kind(self) -> KeyKind {
         match self {
             Self::Own => KeyKind::Ecdsa,
@@ -35,20 +35,20 @@ impl Issuer {
     }
 }
 
-/// The other end of relation `certificates`.
+/// State of the provider at relation `certificates`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProviderState {
-    /// Nobody is related.
+    /// No provider is related.
     None,
-    /// An application that has made no certificate yet; it may never.
+    /// The provider has issued no certificate yet, and may never do so.
     Silent,
-    /// One that makes certificates.
+    /// The provider issues certificates.
     Answering,
 }
 
 impl ProviderState {
-    /// Who makes certificates now. A provider takes over from the own authority when it answers, not
-    /// when it is related.
+    /// Returns the current issuer. A provider replaces the built-in CA when it first issues a certificate, not when it
+    /// is related.
     pub fn issuer(self, is_own_wanted: bool) -> Option<Issuer> {
         match (self, is_own_wanted) {
             (Self::Answering, _) | (Self::Silent, false) => Some(Issuer::Provider),
@@ -57,8 +57,8 @@ impl ProviderState {
         }
     }
 
-    /// The phase to go to from `current`. Nobody runs before a cluster is founded: then there is nothing
-    /// that a silent provider could disturb, and the members wait for it instead of starting without TLS.
+    /// Returns the target phase, given `current`. Before bootstrap no member runs, so members wait for a provider that
+    /// has not responded instead of starting without TLS.
     pub fn target(self, is_own_wanted: bool, is_unfounded: bool, current: Phase) -> Phase {
         match self {
             _ if is_own_wanted => Phase::Tls,
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_provider_that_has_not_answered_changes_nothing() {
+    fn provider_that_has_not_responded_changes_nothing() {
         for phase in Phase::ALL {
             assert_eq!(ProviderState::Silent.target(false, false, phase), phase);
         }
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn a_provider_that_answers_counts_before_the_own_authority() {
+    fn responding_provider_takes_precedence_over_the_built_in_ca() {
         for is_own_wanted in [false, true] {
             assert_eq!(ProviderState::Answering.issuer(is_own_wanted), Some(Issuer::Provider));
             assert_eq!(
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn without_either_there_is_no_tls() {
+    fn tls_is_off_without_provider_or_built_in_ca() {
         assert_eq!(ProviderState::None.issuer(false), None);
         assert_eq!(ProviderState::None.target(false, false, Phase::Tls), Phase::Plain);
         assert_eq!(ProviderState::None.issuer(true), Some(Issuer::Own));

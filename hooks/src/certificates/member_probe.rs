@@ -1,4 +1,4 @@
-//! Asking members over TLS how they are.
+//! Probes the health of members over TLS.
 
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -9,34 +9,34 @@ use tls::BlockingClient;
 
 use super::credentials::Private;
 
-/// How long a member may take to connect, and to answer.
+/// Timeout for connecting to a member, and for its response.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
-/// How long all of them may take: a name that nobody answers for, and a member that sends byte by
-/// byte, take longer than [`ANSWER_MAX`].
+/// Overall deadline. A hanging DNS lookup or a member that sends byte by byte can exceed [`ANSWER_MAX`].
 const PROBE_MAX: Duration = Duration::from_secs(6);
 
-/// Longest answer that is read, in bytes.
+/// Maximum number of response bytes that are read.
 const ANSWER_BYTES_MAX: u64 = 16 * 1024;
 
-/// Members to ask how they are, and what to show them.
+/// The members to probe and the TLS credentials to use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberProbe {
-    /// The authorities that are believed, PEM.
+    /// Trusted CA certificates, PEM.
     pub trust: String,
-    /// The own certificate and what leads to its authority, PEM.
+    /// The client certificate and its intermediates, PEM.
     pub chain: String,
-    /// Its key.
+    /// The client certificate's private key.
     pub key: Private,
-    /// Where clients reach the members, `https://` all of them.
+    /// Client URLs of the members, all `https://`.
     pub urls: Vec<String>,
 }
 
-/// Asks all of them at once, and returns in order what each answers at `/health`, or why it does not; who has not answered in time is left behind, with its thread.
+/// Probes all members concurrently, and returns each one's `/health` response or error, in order. Threads that miss the
+/// deadline are abandoned.
 ///
 /// # Errors
 ///
-/// When the certificates cannot be used.
+/// When the certificates are unusable.
 pub fn probe(probe: &MemberProbe) -> Result<Vec<Result<String, String>>, tls::Error> {
     probe_within(probe, PROBE_MAX)
 }
@@ -53,12 +53,12 @@ fn probe_within(
         let (sender, client) = (sender.clone(), client.clone());
         std::thread::spawn(move || {
             let answer = health(&client, &url).map_err(|error| error.to_string());
-            // Nobody waits for what comes too late.
+            // The receiver is gone after the deadline.
             let _ = sender.send((place, answer));
         });
     }
     drop(sender);
-    let mut answers = vec![Err("did not answer in time".to_owned()); probe.urls.len()];
+    let mut answers = vec![Err("did not respond in time".to_owned()); probe.urls.len()];
     let left = || deadline.saturating_duration_since(Instant::now());
     while let Ok((place, answer)) = answered.recv_timeout(left()) {
         answers[place] = answer;
@@ -66,9 +66,9 @@ fn probe_within(
     Ok(answers)
 }
 
-/// What a member that clients reach at `url` says at `/health`.
+/// Requests `/health` from the member at client URL `url`.
 fn health(client: &BlockingClient, url: &str) -> io::Result<String> {
-    let unreachable = || io::Error::new(io::ErrorKind::InvalidInput, "no https:// address");
+    let unreachable = || io::Error::new(io::ErrorKind::InvalidInput, "not an https:// URL");
     let place = url.strip_prefix("https://").and_then(|rest| rest.split('/').next());
     let place = place.ok_or_else(unreachable)?;
     let (host, _) = place.rsplit_once(':').ok_or_else(unreachable)?;
@@ -85,7 +85,7 @@ fn health(client: &BlockingClient, url: &str) -> io::Result<String> {
     let ended = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer);
     match answer.is_empty() {
         true => ended.and_then(|_| Err(io::ErrorKind::UnexpectedEof.into())),
-        // What came before a slow end is enough to tell.
+        // A partial response received before the timeout is enough.
         false => Ok(String::from_utf8_lossy(&answer).into_owned()),
     }
 }
@@ -98,7 +98,7 @@ mod tests {
 
     use super::*;
 
-    /// A probe with a certificate of an authority that both sides trust.
+    /// A probe with a certificate from a CA that both sides trust.
     fn asked(urls: Vec<String>) -> MemberProbe {
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         let validity = Validity::days(now.unwrap().as_secs().cast_signed(), 2);
@@ -109,8 +109,8 @@ mod tests {
         MemberProbe { trust: authority.cert_pem().to_owned(), chain, key: Private(key), urls }
     }
 
-    /// Answers a handshake with the longest of records, byte by byte, until told to stop: no single
-    /// read takes long.
+    /// Responds to a handshake with a maximum-size record, byte by byte until stopped, so that no single read times
+    /// out.
     fn send_byte_by_byte(listener: &TcpListener, stop: &mpsc::Receiver<()>) {
         let (mut socket, _) = listener.accept().unwrap();
         let record = [&[22, 3, 3, 0x40, 0][..], &[0; 0x4000]].concat();
@@ -123,31 +123,31 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_sends_byte_by_byte_is_left_behind_when_the_time_of_all_is_up() {
+    fn slow_member_is_abandoned_at_the_overall_deadline() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let slow = format!("https://{}", listener.local_addr().unwrap());
         let (stop, stopped) = mpsc::channel();
         let slow_member = std::thread::spawn(move || send_byte_by_byte(&listener, &stopped));
         let asked = asked(vec!["x".into(), slow, "y".into()]);
         let outcome = probe_within(&asked, Duration::from_secs(2));
-        assert!(!slow_member.is_finished(), "it was waited for");
+        assert!(!slow_member.is_finished(), "the probe waited for the slow member");
         stop.send(()).unwrap();
         slow_member.join().unwrap();
-        let Ok(answers) = outcome else { panic!("not asked") };
+        let Ok(answers) = outcome else { panic!("the probe did not run") };
         let errors: Vec<String> = answers.into_iter().map(Result::unwrap_err).collect();
-        let unreachable = "no https:// address";
-        assert_eq!(errors, [unreachable, "did not answer in time", unreachable]);
+        let unreachable = "not an https:// URL";
+        assert_eq!(errors, [unreachable, "did not respond in time", unreachable]);
     }
 
     #[test]
-    fn who_does_not_answer_over_tls_is_told_apart_and_holds_up_nobody() {
-        // Accepts in its queue and says nothing.
+    fn member_that_does_not_respond_over_tls_does_not_delay_the_others() {
+        // Connections complete in the listen backlog and get no response.
         let silent = TcpListener::bind("127.0.0.1:0").unwrap();
         let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
         let silent_url = format!("https://{}", silent.local_addr().unwrap());
         let urls = vec![silent_url.clone(), silent_url, format!("https://{closed}"), "x".into()];
         let asked = asked(urls);
-        let Ok(answers) = probe(&asked) else { panic!("not asked") };
+        let Ok(answers) = probe(&asked) else { panic!("the probe did not run") };
         assert_eq!(answers.len(), 4);
         assert!(answers.iter().all(Result::is_err), "{answers:?}");
         let bad = MemberProbe { trust: "x".into(), ..asked };

@@ -1,21 +1,21 @@
-//! TLS: who makes this unit's certificates, whom it trusts, and how a living cluster gets from plain
-//! to TLS, from one authority to the next, and back, without a write that fails.
+//! TLS: issuing this unit's certificates, choosing the trusted CAs, and moving a running cluster from plaintext to TLS,
+//! from one CA to the next, and back, without a failed write.
 //!
-//! Three rules carry all of it; each holds at every moment and needs nobody's memory:
+//! Three invariants hold at all times and can be checked from the databags alone:
 //!
-//! - A unit uses a certificate only when every member accepts its authority ([`unit`], [`unit_databag`]), and
-//!   clients have heard of it.
-//! - The Juju leader has everybody accept an authority from the moment somebody might use it, and
-//!   until nobody does and clients have heard of its successor ([`app_databag`]).
-//! - Nobody is two phases away from anybody else ([`phase`]).
+//! - A unit uses a certificate only when every member trusts its CA ([`unit`], [`unit_databag`]) and clients have been
+//!   given that CA.
+//! - The Juju leader makes all units trust a CA from when any unit might use it, until no unit does and clients have
+//!   been given its successor ([`app_databag`]).
+//! - No two units are more than one phase apart ([`phase`]).
 //!
-//! Certificates come over relation [`certificates`](provider), or from the application's own
-//! [`authority`], whose leader signs: [`issuer`] says which. A member's key never leaves its unit, except
-//! that a provider of the reactive generation makes it. A client's is in its relation, the same from every
-//! unit, and in the peer relation, where the units find it. Changing a certificate or whom to trust needs no
-//! restart: the member reads the files again. Changing the phase does, one member after another.
+//! Certificates come from relation [`certificates`](provider) or from the application's built-in CA ([`authority`]),
+//! for which the Juju leader signs; [`issuer`] chooses between them. A member's key never leaves its unit, unless a
+//! reactive (version 0) provider generates it. A client's key is published in the client's relation, identically by
+//! every unit, and is shared among the units through the peer relation. Changing certificates or trusted CAs needs no
+//! restart, because the member reloads the files. Changing the phase needs a rolling restart.
 //!
-//! Keys and certificates are made and read in [`crypto`].
+//! Keys and certificates are generated and parsed in [`crypto`].
 
 pub mod app_databag;
 pub mod authority;

@@ -1,12 +1,12 @@
-//! A secret of Juju's that this charm owns, replaced so that old keys do not stay behind.
+//! A Juju secret owned by this charm, updated in a way that leaves no old keys behind.
 //!
-//! A revision that stays behind keeps the keys that were replaced. Juju removes one when it is told to,
-//! but Juju 3.1 does so before the hook's new revision is there, which can be the end of the secret, and
-//! every 3.x takes along revisions whose numbers begin with the same digits. So each change makes a
-//! secret of its own, and the one before goes. Two labels take turns: one is free when its secret is gone.
+//! Old revisions of a secret keep the replaced keys, and removing a revision is unsafe: Juju 3.1 removes it before the
+//! hook's new revision exists, which can delete the secret, and every 3.x also removes revisions whose numbers begin
+//! with the same digits. So each change creates a new secret and removes the previous one. Two labels alternate; a
+//! label is free once its secret is gone.
 //!
-//! Juju 4 removes a secret some time after the hook, so both labels can exist. A generation number in
-//! the content identifies the newer secret, which is updated in place until the other label is free.
+//! Juju 4 removes a secret some time after the hook, so both labels can exist. A generation number in the content
+//! identifies the newer secret, which is updated in place until the other label is free.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::error::Error;
 /// Key of the generation number. Secrets of earlier revisions of the charm lack it and count as 0.
 const GENERATION: &str = "generation";
 
-/// The secret during one hook.
+/// State of the secret during one hook.
 #[derive(Debug)]
 pub struct OwnedSecret {
     labels: [&'static str; 2],
@@ -34,19 +34,19 @@ struct Current {
     /// Index of its label.
     label: usize,
     generation: u64,
-    /// Without the generation number.
+    /// The content without the generation number.
     content: SecretContent,
     /// Its ID once this hook has written it. Juju commits the write when the hook succeeds.
     written: Option<SecretId>,
 }
 
 impl OwnedSecret {
-    /// The secret of this unit or, for its Juju leader, of the application.
+    /// A secret owned by this unit or, on the Juju leader, by the application.
     pub fn new(labels: [&'static str; 2], owner: Scope) -> Self {
         Self { labels, owner, is_read: false, is_taken: [false; 2], current: None }
     }
 
-    /// Its content.
+    /// Returns the secret's content.
     ///
     /// # Errors
     ///
@@ -68,7 +68,7 @@ impl OwnedSecret {
         Ok(self.current.as_ref().map(|current| &current.content))
     }
 
-    /// Replaces its content.
+    /// Replaces the secret's content.
     ///
     /// # Errors
     ///
@@ -160,8 +160,8 @@ mod tests {
 
     const LABELS: [&str; 2] = ["one", "two"];
 
-    /// Juju with one file for each secret, named as its label: id and content. If file `doomed`
-    /// exists, a removal is only noted there.
+    /// A fake Juju with one file per secret, named after its label and holding ID and content. If file `doomed` exists,
+    /// removals are only recorded there.
     const JUJU: &str = r#"#!/bin/sh
 cd "${0%/*}/secrets" || exit 1
 label= last= values= id=
@@ -210,7 +210,7 @@ esac
     }
 
     #[test]
-    fn what_was_replaced_is_gone() {
+    fn replaced_secret_is_removed() {
         let (folder, tools) = juju();
         // Each round is a hook.
         for (round, label) in [(0, "one"), (1, "two"), (2, "one")] {
@@ -220,7 +220,7 @@ esac
             let mut next = OwnedSecret::new(LABELS, Scope::Unit);
             assert_eq!(next.read(&tools).unwrap(), Some(&text(&format!("key{round}"))));
             next.write(&tools, text(&format!("key{round}"))).unwrap();
-            assert_eq!(labels(&folder), [label], "nothing new, nothing written");
+            assert_eq!(labels(&folder), [label], "unchanged content is not written");
         }
         OwnedSecret::new(LABELS, Scope::Unit).empty(&tools).unwrap();
         assert!(labels(&folder).is_empty());

@@ -1,32 +1,31 @@
-//! PEM as text: taken apart, compared and put together. What is inside is the tool's business.
+//! Splits, compares and joins PEM text without decoding its contents.
 
 use sha2::{Digest, Sha256};
 
-/// Begins the mark at the start of a block.
+/// Prefix of a block's BEGIN marker.
 const BEGIN: &str = "-----BEGIN ";
-/// Begins the mark at its end.
+/// Prefix of a block's END marker.
 const END: &str = "-----END ";
-/// Ends either mark.
+/// Suffix of both markers.
 const DASHES: &str = "-----";
 
-/// What is left of a mark that was cut off on either side.
+/// Fragments that indicate a truncated marker.
 const LEFTOVERS: [&str; 3] = ["-----B", "-----E", "BEGIN CERTIFICATE"];
 
-/// The blocks that are wanted; keys and requests may stand beside them.
+/// Label of the blocks to extract. Keys and CSRs in the same text are ignored.
 const CERTIFICATE: &str = "CERTIFICATE";
 
-/// Bytes of a fingerprint; enough to tell the few authorities of one application apart.
+/// Length of a fingerprint; enough to distinguish the few CAs of one application.
 const FINGERPRINT_BYTES: usize = 16;
 
-/// Most certificates in a text: more than any chain or bundle has.
+/// Maximum number of certificates in a text; more than any real chain or bundle has.
 const BLOCKS_MAX: usize = 64;
 
-/// The certificates of a text, in order, each as one block that ends with a line end.
+/// Returns the certificates in a text, in order, each as one block that ends with a newline.
 ///
 /// # Errors
 ///
-/// One line that says where the text is damaged: half a certificate that is passed over is an
-/// authority that vouches for nobody.
+/// One line that says where the text is damaged. Skipping a truncated certificate would silently drop a trusted CA.
 pub fn blocks(text: &str) -> Result<Vec<String>, String> {
     let mut blocks = Vec::new();
     let mut at = 0;
@@ -36,7 +35,7 @@ pub fn blocks(text: &str) -> Result<Vec<String>, String> {
         let (label, body) = text[start + BEGIN.len()..]
             .split_once(DASHES)
             .filter(|(label, _)| !label.contains('\n'))
-            .ok_or_else(|| damaged("the BEGIN line is not whole"))?;
+            .ok_or_else(|| damaged("the BEGIN line is incomplete"))?;
         let end = format!("{END}{label}{DASHES}");
         let length = body.find(DASHES).filter(|length| body[*length..].starts_with(&end));
         let length = length.ok_or_else(|| damaged(&format!("the {label} has no END line")))?;
@@ -55,11 +54,11 @@ pub fn blocks(text: &str) -> Result<Vec<String>, String> {
     }
 }
 
-/// Between blocks may stand anything but what is left of one.
+/// Any text is allowed between blocks, except fragments of a marker.
 fn check_between(text: &str, from: usize, to: usize) -> Result<(), String> {
     let found = LEFTOVERS.iter().filter_map(|mark| text[from..to].find(mark)).min();
     match found {
-        Some(at) => Err(damaged(text, from + at, "a mark without its other half")),
+        Some(at) => Err(damaged(text, from + at, "unmatched BEGIN or END marker")),
         None => Ok(()),
     }
 }
@@ -73,14 +72,13 @@ fn is_content(c: char) -> bool {
     c.is_ascii_alphanumeric() || "+/=".contains(c) || c.is_whitespace()
 }
 
-/// The text without what differs between programs that write PEM: spaces around lines, empty lines,
-/// carriage returns.
+/// Normalizes PEM text: removes spaces around lines, empty lines and carriage returns.
 pub fn tidy(text: &str) -> String {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     lines.fold(String::new(), |text, line| text + line + "\n")
 }
 
-/// A short name for a text in PEM, the same however it is broken into lines.
+/// A short hash of PEM text that does not depend on line breaks.
 pub fn fingerprint(text: &str) -> String {
     let bare: String = text.split_whitespace().collect();
     let digest = Sha256::digest(bare.as_bytes());
@@ -96,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bundle_comes_apart_and_the_rest_is_left_out() {
+    fn bundle_is_split_into_certificates_and_other_blocks_are_ignored() {
         let (one, two) = (block("AAAA"), block("BBBB"));
         let key = one.replace("CERTIFICATE", "PRIVATE KEY");
         let text = format!("subject=x - y\r\n{}\n{key}{two}", one.replace('\n', "\r\n"));
@@ -107,15 +105,15 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_refused_with_what_is_wrong_and_where() {
+    fn damaged_pem_is_rejected_with_reason_and_line() {
         let one = block("AAAA");
         let cut = &one[..one.len() - 10];
         for (text, why) in [
             (format!("{one}{cut}"), "line 4: the CERTIFICATE has no END line"),
             (format!("{cut}{one}"), "line 1: the CERTIFICATE has no END line"),
-            (format!("{one}{BEGIN}CERT"), "line 4: the BEGIN line is not whole"),
-            (format!("{one}-----BEG"), "line 4: a mark without its other half"),
-            (one[5..].to_owned(), "line 1: a mark without its other half"),
+            (format!("{one}{BEGIN}CERT"), "line 4: the BEGIN line is incomplete"),
+            (format!("{one}-----BEG"), "line 4: unmatched BEGIN or END marker"),
+            (one[5..].to_owned(), "line 1: unmatched BEGIN or END marker"),
             (format!("\n{}", block("AA\u{fffd}A")), "line 2: the CERTIFICATE is not base64"),
             (block("AAAA").replace("END C", "END X509 C"), "no END line"),
             (one.repeat(BLOCKS_MAX + 1), "65 certificates"),

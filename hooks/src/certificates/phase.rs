@@ -1,34 +1,33 @@
-//! How far TLS is turned on: four phases, of which neighbours get along with each other.
+//! The four phases of turning TLS on or off. Adjacent phases are compatible.
 //!
-//! A member in one phase and a member in the next reach each other, and a client that follows what
-//! is published reaches both. So units may go from phase to phase one by one, in either direction,
-//! as long as nobody is two phases away: the Juju leader names the next phase when every unit has
-//! confirmed the current one.
+//! Members in adjacent phases can reach each other, and a client that uses the published URLs can reach both. Units can
+//! therefore change phase one by one, in either direction, as long as no two are more than one phase apart. The Juju
+//! leader publishes the next phase when every unit has confirmed the current one.
 
 use serde::{Deserialize, Serialize};
 
-/// A phase, as the peer databag spells it.
+/// A TLS phase, serialized as in the peer databag.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Phase {
-    /// No TLS: plain is accepted, http is published.
+    /// No TLS: plaintext is accepted, http is published.
     #[default]
     Plain,
-    /// Plain and TLS are accepted, http is published.
+    /// Plaintext and TLS are accepted, http is published.
     Both,
-    /// Plain and TLS are accepted, https is published.
+    /// Plaintext and TLS are accepted, https is published.
     Moved,
     /// TLS only.
     Tls,
 }
 
 impl Phase {
-    /// All of them, in order.
+    /// All phases, in order.
     pub const ALL: [Self; 4] = [Self::Plain, Self::Both, Self::Moved, Self::Tls];
 
-    /// As the databag spells it.
+    /// The phase's name in the databag.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Plain => "plain",
@@ -38,7 +37,7 @@ impl Phase {
         }
     }
 
-    /// The phase of that name; `None` for a word of another release.
+    /// Parses a phase name; `None` for a name that this release does not know.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|phase| phase.as_str() == name)
     }
@@ -53,12 +52,12 @@ impl Phase {
         self != Self::Plain
     }
 
-    /// The scheme that members and clients are told.
+    /// The URL scheme published to members and clients.
     pub fn scheme(self) -> &'static str {
         if self >= Self::Moved { "https" } else { "http" }
     }
 
-    /// The neighbour on the way to `target`.
+    /// The adjacent phase in the direction of `target`.
     pub fn toward(self, target: Self) -> Self {
         let step = match self.cmp(&target) {
             std::cmp::Ordering::Less => 1,
@@ -69,34 +68,34 @@ impl Phase {
         Self::ALL.into_iter().find(|phase| *phase as isize == index).unwrap_or(self)
     }
 
-    /// True when the step from here refuses what clients were told until lately: they get time to
-    /// hear of the other scheme.
+    /// True if the next step rejects the scheme that was published until recently, so clients need a grace period
+    /// first.
     pub fn is_announced_first(self, target: Self) -> bool {
         matches!((self, self.toward(target)), (Self::Moved, Self::Tls) | (Self::Both, Self::Plain))
     }
 }
 
-/// What the Juju leader makes of the phase.
+/// The Juju leader's decision about the phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Step {
     /// The phase from now on.
     pub phase: Phase,
-    /// Since when clients have been told what the next phase needs, seconds since 1970.
+    /// When the scheme for the next phase was published to clients, in Unix seconds.
     pub announced_since_s: Option<u64>,
 }
 
-/// What a unit confirms.
+/// The phase that a unit confirms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Confirmed {
-    /// The phase its member is in.
+    /// The phase of the unit's member.
     pub phase: Phase,
-    /// True when it has no certificate: then it is in no other phase than plain, if it runs at all.
+    /// True if the unit has no certificate, so its member runs in plaintext or not at all.
     pub has_no_certificate: bool,
 }
 
-/// The next phase: the neighbour of `current` toward `target` once everybody has confirmed
-/// `current`, and clients have had `grace_s` where the step concerns them. On the way to plain,
-/// nobody waits for units that cannot follow because they have no certificate.
+/// Returns the next phase. Moves one step from `current` toward `target` once every unit has confirmed `current` and,
+/// if the step affects clients, `grace_s` has passed. When turning TLS off, units without a certificate are not waited
+/// for.
 pub fn next(
     current: Phase,
     target: Phase,
@@ -124,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_read_as_they_are_written() {
+    fn phase_names_round_trip() {
         for phase in Phase::ALL {
             assert_eq!(Phase::from_name(phase.as_str()), Some(phase));
             assert_eq!(serde_json::to_value(phase).unwrap(), phase.as_str());
@@ -137,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn units_without_a_certificate_hold_up_the_way_there_and_not_the_way_back() {
+    fn units_without_a_certificate_block_enabling_tls_but_not_disabling_it() {
         let units = [at(Phase::Both), Confirmed { phase: Phase::Plain, has_no_certificate: true }];
         let step = |target| next(Phase::Both, target, units.into_iter(), None, 7, 0).phase;
         assert_eq!(step(Phase::Tls), Phase::Both);
@@ -151,7 +150,7 @@ mod tests {
             _ => to.accepts_plain(),
         };
         for (one, other) in Phase::ALL.into_iter().zip(Phase::ALL.into_iter().skip(1)) {
-            // Each is reached by the scheme it publishes, and by that its neighbour is told by.
+            // Each member must be reachable by the scheme that it publishes and by the scheme of the adjacent phase.
             for (told, reached) in [(one, other), (other, one), (one, one), (other, other)] {
                 assert!(is_reached(told, reached), "{told:?} -> {reached:?}");
             }
@@ -165,11 +164,11 @@ mod tests {
         };
         assert_eq!(step(&[Phase::Both, Phase::Plain]), Phase::Both);
         assert_eq!(step(&[Phase::Both, Phase::Both]), Phase::Moved);
-        assert_eq!(step(&[Phase::Both, Phase::Moved]), Phase::Both, "one that is ahead comes back");
+        assert_eq!(step(&[Phase::Both, Phase::Moved]), Phase::Both, "a unit that is ahead steps back");
     }
 
     #[test]
-    fn clients_get_time_before_what_they_used_is_refused() {
+    fn clients_get_a_grace_period_before_their_scheme_is_rejected() {
         for (from, target, to) in
             [(Phase::Moved, Phase::Tls, Phase::Tls), (Phase::Both, Phase::Plain, Phase::Plain)]
         {
@@ -184,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn the_way_back_has_the_same_steps() {
+    fn disabling_tls_takes_the_same_steps_in_reverse() {
         let mut phase = Phase::Tls;
         let mut seen = vec![phase];
         while phase != Phase::Plain {
@@ -195,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn who_changes_their_mind_turns_round_in_the_middle() {
+    fn transition_reverses_when_the_target_changes_midway() {
         let step =
             next(Phase::Moved, Phase::Plain, std::iter::once(at(Phase::Moved)), Some(3), 9, 60);
         assert_eq!(step, Step { phase: Phase::Both, announced_since_s: None });

@@ -1,14 +1,14 @@
-//! The databags of relation `certificates`, in both generations of interface `tls-certificates`.
+//! The databags of relation `certificates`, in both versions of interface `tls-certificates`.
 //!
-//! - Version 1: a unit publishes signing requests, the provider's application answers with
-//!   certificates, matched by the request's text. Keys stay where they are.
-//! - Version 0 (reactive charms: easyrsa, the earlier vault): a unit publishes names, a unit of the
-//!   provider answers with certificates and the keys it has made.
+//! - Version 1: a unit publishes CSRs, and the provider's application responds with certificates, matched by CSR text.
+//!   Private keys stay on the unit.
+//! - Version 0 (reactive charms: easyrsa, the earlier vault): a unit publishes names, and a provider unit responds with
+//!   certificates and the keys it generated.
 //!
-//! Which of them a provider speaks is known only when it answers. Both requests are published: each
-//! generation reads its own keys and leaves the others alone.
+//! A provider's version is known only when it responds, so requests are published in both formats. Each version reads
+//! its own databag keys and ignores the others.
 //!
-//! A provider that does not sign says why, request by request (`request_errors`).
+//! A provider that refuses to sign gives a reason for each CSR in `request_errors`.
 
 use std::collections::BTreeMap;
 
@@ -22,56 +22,56 @@ use super::issuer::ProviderState;
 use super::pem::{blocks, fingerprint, tidy};
 use crate::databag::Entries;
 
-/// Longest reason of a provider that is shown.
+/// Maximum displayed length of a provider's error message.
 const REASON_CHARS_MAX: usize = 200;
 
-/// Codes of errors that are the provider's own and pass, like one whose store is sealed.
+/// Error codes for transient failures of the provider, such as a sealed Vault.
 const SERVER_ERRORS: std::ops::Range<u32> = 200..300;
 
-/// The endpoint.
+/// Name of the endpoint in metadata.yaml.
 pub const ENDPOINT: &str = "certificates";
 
-/// The other end of the relation, as a hook found it.
+/// The related certificate provider, as read by this hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Provider {
-    /// The relation.
+    /// The relation ID.
     pub relation: RelationId,
     /// The remote application.
     pub app: String,
-    /// Its bag: version 1 answers there.
+    /// The provider's application databag, which holds version 1 responses.
     pub app_bag: BTreeMap<String, String>,
-    /// Its units' bags: version 0 answers there.
+    /// The provider's unit databags, which hold version 0 responses.
     pub unit_bags: Vec<BTreeMap<String, String>>,
-    /// This unit's bag.
+    /// This unit's databag.
     pub own: BTreeMap<String, String>,
 }
 
-/// A certificate that somebody has made for this unit.
+/// A certificate issued for this unit and not yet verified.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Offer {
     /// The certificate, PEM.
     pub certificate: String,
-    /// What leads from it to the authority, PEM, without the authority.
+    /// Intermediate certificates, PEM, without the root CA.
     pub intermediates: Vec<String>,
-    /// The authority, PEM.
+    /// The root CA certificate, PEM.
     pub authority: String,
-    /// The key, where the provider made it; else that of the request.
+    /// The private key, if the provider generated it. Otherwise the CSR's key applies.
     pub key: Option<Private>,
 }
 
 /// Why there is no certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refusal {
-    /// The provider's words, or what is wrong with its answer.
+    /// The provider's error message, or what is wrong with its response.
     pub why: String,
-    /// True when it says that this passes by itself.
+    /// True if the provider reports the error as transient.
     pub is_passing: bool,
 }
 
-/// What a provider says to each request, by purpose; nothing where it has not answered.
+/// The provider's response to each request, by purpose. Pending requests are absent.
 pub type Answers = BTreeMap<String, Result<Offer, Refusal>>;
 
-/// What this unit publishes to a provider: requests by purpose, and the names of a version-0 request.
+/// The entries that this unit publishes to a provider: CSRs for version 1 and names for version 0.
 pub fn requests(
     unit: &UnitName,
     credentials: &BTreeMap<String, Credential>,
@@ -99,7 +99,7 @@ pub fn requests(
     entries
 }
 
-/// Texts that take back what [`requests`] published.
+/// Entries that clear everything [`requests`] published.
 pub fn no_requests() -> Entries {
     let keys = [
         "certificate_signing_requests",
@@ -121,7 +121,7 @@ fn underscored(unit: &UnitName) -> String {
 }
 
 impl Provider {
-    /// What it says to this unit. Version 1 counts where both are there.
+    /// The provider's responses to this unit. Version 1 takes precedence over version 0.
     pub fn answers(
         &self,
         unit: &UnitName,
@@ -136,7 +136,7 @@ impl Provider {
         units.into_iter().find(|answers| !answers.is_empty()).unwrap_or_default()
     }
 
-    /// How far it is: one that has made a certificate for any unit makes them.
+    /// The provider counts as responding once it has issued a certificate to any unit.
     pub fn provider_state(&self) -> ProviderState {
         let has_signed = !self.entries::<Signed>("certificates").is_empty();
         let has_made =
@@ -147,7 +147,7 @@ impl Provider {
         }
     }
 
-    /// A list of its application's bag. One entry that makes no sense must not cost the others.
+    /// Parses a list in the provider's application databag, skipping malformed entries.
     fn entries<T: DeserializeOwned>(&self, key: &str) -> Vec<T> {
         let text = self.app_bag.get(key).map(String::as_str).unwrap_or_default();
         let entries: Vec<Value> = serde_json::from_str(text).unwrap_or_default();
@@ -159,7 +159,7 @@ impl Provider {
     }
 }
 
-/// An entry of version 1.
+/// A signed certificate in a version 1 response.
 #[derive(Debug, Clone, Deserialize)]
 struct Signed {
     certificate_signing_request: String,
@@ -171,14 +171,14 @@ struct Signed {
     revoked: Option<bool>,
 }
 
-/// A request that version 1 has not signed.
+/// A CSR that a version 1 provider refused to sign.
 #[derive(Debug, Clone, Deserialize)]
 struct Unsigned {
     certificate_signing_request: String,
     error: Reason,
 }
 
-/// In the provider's words.
+/// The provider's error code and message.
 #[derive(Debug, Clone, Deserialize)]
 struct Reason {
     #[serde(default)]
@@ -196,7 +196,7 @@ impl Reason {
             Some(reason) => format!("{} ({reason})", self.message),
             None => self.message.clone(),
         };
-        // The line goes into a status.
+        // The text goes into a one-line status.
         let why: String = why.split_whitespace().collect::<Vec<_>>().join(" ");
         let why = if why.is_empty() { format!("error {}", self.code) } else { why };
         let why = why.chars().take(REASON_CHARS_MAX).collect();
@@ -226,8 +226,8 @@ fn signed_answers(
         .collect()
 }
 
-/// Version 0: the member's certificate has keys of its own, clients' are in a map by common name; a
-/// provider that makes none has one client certificate for everybody.
+/// Parses version 0. The member's certificate has its own databag keys, and client certificates are in a map by common
+/// name. A provider without that map has one shared client certificate.
 fn made_answers(
     bag: &BTreeMap<String, String>,
     unit: &UnitName,
@@ -258,17 +258,17 @@ fn made_answers(
         .collect()
 }
 
-/// The certificate is the first block of its text. `ca` is whoever signed it; where that is an
-/// authority between, the chain goes on to the one that clients know, and servers have to show the rest.
+/// Builds an offer. The certificate is the first PEM block, and `ca` is its signer. If the signer is an intermediate
+/// CA, the chain continues to the root that clients trust, and servers must send the intermediates.
 fn offer(certificate: &str, ca: &str, chain: &str, key: Option<Private>) -> Result<Offer, Refusal> {
     let read = |what: &str, text: &str| {
-        blocks(text).map_err(|why| unusable(format!("{what} in its answer: {why}")))
+        blocks(text).map_err(|why| unusable(format!("{what} in its response: {why}")))
     };
     let mut own = read("the certificate", certificate)?.into_iter();
-    let leaf = own.next().ok_or_else(|| unusable("its answer has no certificate".to_owned()))?;
-    let signer = read("the authority", ca)?;
+    let leaf = own.next().ok_or_else(|| unusable("its response has no certificate".to_owned()))?;
+    let signer = read("the CA certificate", ca)?;
     if signer.is_empty() {
-        return Err(unusable("its answer has no authority".to_owned()));
+        return Err(unusable("its response has no CA certificate".to_owned()));
     }
     let mut path = Vec::new();
     let mut seen = vec![fingerprint(&leaf)];
@@ -279,7 +279,7 @@ fn offer(certificate: &str, ca: &str, chain: &str, key: Option<Private>) -> Resu
             path.push(block);
         }
     }
-    // A certificate may be its own authority.
+    // A self-signed certificate is its own CA.
     let authority = path.pop().unwrap_or_else(|| leaf.clone());
     Ok(Offer { certificate: leaf, intermediates: path, authority, key })
 }
@@ -335,7 +335,7 @@ mod tests {
 
     fn offers(provider: &Provider) -> BTreeMap<String, Offer> {
         let usable = |(purpose, answer): (String, Result<Offer, Refusal>)| {
-            (purpose, answer.expect("it can be used"))
+            (purpose, answer.expect("the offer is usable"))
         };
         answers(provider).into_iter().map(usable).collect()
     }
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn both_generations_are_asked() {
+    fn requests_are_published_for_both_interface_versions() {
         let entries = requests(&"etcd/1".parse().unwrap(), &credentials(), &names());
         let list: Value = serde_json::from_str(&entries["certificate_signing_requests"]).unwrap();
         let first = json!({"certificate_signing_request": "csr of member\n", "ca": false});
@@ -361,7 +361,7 @@ mod tests {
         assert_eq!(entries["sans"], r#"["10.0.0.1"]"#);
         assert_eq!(entries["client_cert_requests"], r#"{"app":{"sans":[]}}"#);
         let keys: Vec<_> = entries.keys().collect();
-        assert_eq!(keys, no_requests().keys().collect::<Vec<_>>(), "all of it can be taken back");
+        assert_eq!(keys, no_requests().keys().collect::<Vec<_>>(), "every published key can be cleared");
     }
 
     #[test]
@@ -380,9 +380,9 @@ mod tests {
         assert_eq!(provider.provider_state(), ProviderState::Answering);
     }
 
-    /// Vault's charm gives the authority between as `ca`, and the root only in `chain`.
+    /// Vault's charm publishes the intermediate CA as `ca`, and the root only in `chain`.
     #[test]
-    fn servers_show_every_authority_between_and_clients_know_the_last() {
+    fn servers_send_all_intermediates_and_clients_trust_the_root() {
         for chain in [&["BETWEEN", "ROOT"][..], &["MEMBER", "BETWEEN", "ROOT"]] {
             let entries = json!([signed("csr of member", "MEMBER", "BETWEEN", chain)]);
             let found = offers(&provider(&[("certificates", entries.to_string())], &[]));
@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_provider_that_does_not_sign_says_why() {
+    fn provider_refusal_carries_its_reason() {
         let error = |purpose: &str, error: Value| json!({"certificate_signing_request": format!("csr of {purpose}"), "error": error});
         let errors = json!([
             error(
@@ -413,24 +413,24 @@ mod tests {
         assert_eq!(refusal(MEMBER).why, "IP addresses are not allowed (ip in san)");
         assert!(!refusal(MEMBER).is_passing && refusal("relation-3").is_passing);
         assert_eq!(answers.len(), 2);
-        assert_eq!(provider.provider_state(), ProviderState::Silent, "it has made nothing");
+        assert_eq!(provider.provider_state(), ProviderState::Silent, "the provider has issued nothing");
     }
 
     #[test]
-    fn a_damaged_answer_is_refused_with_what_is_wrong() {
+    fn damaged_response_is_rejected_with_the_reason() {
         let mut entry = signed("csr of member", "MEMBER", "CA", &["BETWEEN", "CA"]);
         let cut = entry["chain"][0].as_str().unwrap().replace("-----END", "");
         entry["chain"][0] = cut.into();
         let provider = provider(&[("certificates", json!([entry]).to_string())], &[]);
         let refusal = answers(&provider)[MEMBER].clone().unwrap_err();
         assert!(
-            refusal.why.contains("the chain in its answer: damaged PEM, line 1"),
+            refusal.why.contains("the chain in its response: damaged PEM, line 1"),
             "{refusal:?}"
         );
     }
 
     #[test]
-    fn a_revoked_certificate_is_no_offer() {
+    fn revoked_certificate_is_ignored() {
         let entries = json!([{
             "certificate_signing_request": "csr of member", "certificate": pem("M"),
             "ca": pem("CA"), "chain": null, "revoked": true,
@@ -441,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn version_0_brings_its_keys() {
+    fn version_0_response_includes_private_keys() {
         let clients = json!({"app": {"cert": pem("CLIENT"), "key": "client key"}});
         let bag = [
             ("ca", pem("CA")),
@@ -454,7 +454,7 @@ mod tests {
         let found = offers(&provider(&[], &bag));
         assert_eq!(found[MEMBER].certificate, pem("MEMBER"));
         assert_eq!(found[MEMBER].key, Some(Private("member key".to_owned())));
-        assert_eq!(found["relation-3"].certificate, pem("GLOBAL"), "the one for everybody");
+        assert_eq!(found["relation-3"].certificate, pem("GLOBAL"), "the shared client certificate");
 
         let with_clients =
             [&bag[..], &[("etcd_1.processed_client_requests", clients.to_string())]].concat();
@@ -463,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn version_1_counts_where_both_are_there() {
+    fn version_1_takes_precedence_over_version_0() {
         let bag = [
             ("ca", pem("CA")),
             ("etcd_1.server.cert", pem("MEMBER")),
@@ -473,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_no_offer() {
+    fn malformed_response_is_ignored() {
         for text in ["", "null", "{}", "[1, \"x\", {}]", "not json"] {
             let provider = provider(&[("certificates", text.to_owned())], &[]);
             assert!(offers(&provider).is_empty(), "{text}");

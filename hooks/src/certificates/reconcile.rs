@@ -1,4 +1,4 @@
-//! What a hook does about certificates.
+//! Reconciles certificates in a hook.
 
 use std::collections::BTreeMap;
 
@@ -22,46 +22,46 @@ use crate::error::Error;
 use crate::facts::Facts;
 use crate::run::Unit;
 
-/// The first Juju whose secrets can be relied on.
+/// The first Juju version with reliable secrets.
 const SECRETS_SINCE: Version = Version::new(3, 0, 3);
 
 /// Labels of the unit's secret.
 const LABELS: [&str; 2] = ["quorate-certificates", "quorate-certificates-next"];
 
-/// What came of it.
+/// The result of reconciling certificates.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TlsOutcome {
-    /// For the settings and the status.
+    /// Input to the member's settings and the unit's status.
     pub security: Security,
-    /// What this unit has.
+    /// This unit's stored TLS state.
     pub store: CredentialStore,
     /// What the Juju leader publishes.
     pub app_databag: AppDatabag,
-    /// For the application's bag of the peer relation, on the Juju leader.
+    /// Entries for the peer relation's application databag; Juju leader only.
     pub app_entries: Entries,
-    /// This unit's bag of relation `certificates`: what it has, and what it is to have.
+    /// Relation `certificates`, with the current and the desired content of this unit's databag.
     pub provider_entries: Option<(RelationId, BTreeMap<String, String>, Entries)>,
-    /// For this unit's bags of clients' relations.
+    /// Entries for this unit's databag in each client relation.
     pub client_entries: BTreeMap<RelationId, Entries>,
     /// Certificates that are offered to this unit.
     offers: BTreeMap<String, Offer>,
-    /// True when there is anything about certificates at all.
+    /// True if there is any TLS state to manage.
     is_concerned: bool,
     /// True for a unit that leaves or has left.
     is_leaving: bool,
-    /// True when what this unit has, or how far it is, changed.
+    /// True if this unit's credentials or phase changed.
     is_changed: bool,
 }
 
 impl TlsOutcome {
-    /// True when this unit, as Juju leader, has changed something that it can go on from.
+    /// True if this unit, as Juju leader, made a change that allows another round at once.
     pub fn can_continue(&self, facts: &Facts) -> bool {
         let bag = facts.peer.as_ref().map(|peer| &peer.app);
         let found = bag.map(AppDatabag::read).unwrap_or_default();
         facts.is_juju_leader && (self.is_changed || self.app_databag != found)
     }
 
-    /// For this unit's bag of the peer relation.
+    /// Entries for this unit's peer databag.
     pub fn unit_entries(&self) -> Entries {
         match self.is_concerned {
             _ if self.is_leaving => UnitDatabag::gone(),
@@ -71,7 +71,7 @@ impl TlsOutcome {
     }
 }
 
-/// What is remembered about certificates during one hook, which may reconcile them more than once.
+/// TLS state cached during one hook, which may reconcile certificates more than once.
 #[derive(Debug)]
 pub struct Certificates {
     authority_store: AuthorityStore,
@@ -89,12 +89,11 @@ impl Default for Certificates {
 }
 
 impl Certificates {
-    /// Does what can be done now: asks for certificates, signs them on the Juju leader, and
-    /// installs what can be used.
+    /// Requests certificates, signs them on the Juju leader, and installs the usable ones.
     ///
     /// # Errors
     ///
-    /// Surprises: Juju's tools, files, what a certificate cannot say.
+    /// On unexpected failures of hook tools, files or certificate generation.
     pub fn reconcile(&mut self, unit: &Unit, facts: &Facts) -> Result<TlsOutcome, Error> {
         let Some(peer) = &facts.peer else { return Ok(TlsOutcome::default()) };
         let mut store = CredentialStore::read(&unit.paths.credential_store())?;
@@ -159,7 +158,7 @@ impl Certificates {
         })
     }
 
-    /// Notes that the member is ready in a phase.
+    /// Records that the member is ready in `phase`.
     ///
     /// # Errors
     ///
@@ -173,11 +172,11 @@ impl Certificates {
         Ok(())
     }
 
-    /// Puts what this unit has into its secret, where Juju has them: once, at the end of a hook.
+    /// Copies this unit's credentials into its secret, if Juju supports secrets. Called once at the end of a hook.
     ///
     /// # Errors
     ///
-    /// When Juju does not take it.
+    /// When Juju rejects the secret.
     pub fn save(&mut self, unit: &Unit, tls: &TlsOutcome) -> Result<(), Error> {
         if !has_secrets(unit) || !tls.is_concerned {
             return Ok(());
@@ -189,7 +188,7 @@ impl Certificates {
         }
     }
 
-    /// What the unit's secret has: the file may have gone with its disk.
+    /// Restores credentials from the unit's secret, in case the file was lost with its disk.
     fn restored(
         &mut self,
         context: &Context<'_>,
@@ -198,14 +197,13 @@ impl Certificates {
         if !context.has_secrets {
             return Ok(CredentialStore::default());
         }
-        // Whom to trust and how far the member is are not the secret's to say: both are this
-        // machine's.
+        // Trusted CAs and the phase describe this machine, so they are not restored from the secret.
         let content = self.secret.read(&context.unit.tools)?;
         let mut credentials = content.map(secret_values::credentials).unwrap_or_default();
         let is_trusted = |authority: &str| {
             app_databag.trust.iter().any(|pem| fingerprint(pem) == fingerprint(authority))
         };
-        // What is left from an earlier time of TLS is not the beginning of the next.
+        // Do not reuse leftovers from an earlier period with TLS on.
         for credential in credentials.values_mut() {
             credential.active =
                 credential.active.take().filter(|active| is_trusted(&active.authority));
@@ -213,7 +211,7 @@ impl Certificates {
         Ok(CredentialStore { credentials, ..CredentialStore::default() })
     }
 
-    /// The Juju leader's part: what it publishes next, and what the application's bag has beside it.
+    /// The Juju leader's step: computes the next TLS state and the other entries of the application databag.
     fn lead(
         &mut self,
         context: &Context<'_>,
@@ -245,7 +243,7 @@ impl Certificates {
         Ok((app_databag, entries))
     }
 
-    /// The own authority: the one there is, or its successor.
+    /// Returns the built-in CA, creating or replacing it when due.
     fn authority(
         &mut self,
         context: &Context<'_>,
@@ -261,14 +259,14 @@ impl Certificates {
             return Ok(found);
         }
         let authority = Authority::new(context.facts.unit.app(), context.now_s)?;
-        context.log(Level::Info, "made a new certificate authority");
+        context.log(Level::Info, "created a new CA");
         self.authority_store.write(tools, context.has_secrets, authority.clone())?;
         store.is_new_authority_asked = false;
         Ok(authority)
     }
 }
 
-/// What can be used, and why the rest cannot.
+/// Splits the provider's responses into offers and refusals.
 fn partitioned(answers: provider::Answers) -> (BTreeMap<String, Offer>, BTreeMap<String, Refusal>) {
     let (mut offers, mut refusals) = (BTreeMap::new(), BTreeMap::new());
     for (purpose, answer) in answers {
@@ -280,7 +278,7 @@ fn partitioned(answers: provider::Answers) -> (BTreeMap<String, Offer>, BTreeMap
     (offers, refusals)
 }
 
-/// A unit that leaves changes nothing about its certificates.
+/// A leaving unit does not change its certificates.
 fn unchanged(store: CredentialStore, app_databag: AppDatabag) -> TlsOutcome {
     let security = Security { phase: Some(store.phase), ..Security::default() };
     let is_leaving = store != CredentialStore::default() || app_databag != AppDatabag::default();

@@ -1,25 +1,25 @@
-//! New certificates because a person says so.
+//! Certificate renewal at the operator's request.
 
 use super::credentials::{CredentialStore, Issuer, MEMBER};
 use crate::error::Error;
 use crate::run::{Unit, reconcile};
 
-/// What came of it.
+/// The result of a renewal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Renewed {
-    /// They are in use.
+    /// The new certificates are in use.
     Done,
-    /// They are asked for; a later hook takes them.
+    /// The new certificates are requested, and a later hook installs them.
     Asked,
-    /// Nothing has changed; the line says why and what to do.
+    /// Nothing changed. The message gives the reason and the remedy.
     Refused(String),
 }
 
-/// Asks for new certificates for this unit, and, where told so, makes a new authority first.
+/// Requests new certificates for this unit. With `has_new_authority`, creates a new CA first.
 ///
 /// # Errors
 ///
-/// Surprises.
+/// Only on unexpected failures.
 pub fn renew(unit: &Unit, has_new_authority: bool) -> Result<Renewed, Error> {
     let path = unit.paths.credential_store();
     let mut store = CredentialStore::read(&path)?;
@@ -53,15 +53,13 @@ fn refusal(
         return Ok(None);
     }
     if request.issuer == Issuer::Provider {
-        let line = "the authority is the one of the application that is related at endpoint \
-                    certificates: renew it there";
+        let line = "the CA belongs to the application related at endpoint certificates: renew the CA there";
         return Ok(Some(line.to_owned()));
     }
     if !unit.tools.is_leader()? {
         let app = unit.environment.unit.app();
         let line = format!(
-            "only the Juju leader has the authority: juju run {app}/leader renew-certificates \
-             authority=true"
+            "only the Juju leader can replace the CA: juju run {app}/leader renew-certificates authority=true"
         );
         return Ok(Some(line));
     }

@@ -1,6 +1,7 @@
-//! The credentials of a unit as the values of its secret: one value each.
+//! Stores a unit's credentials in its secret, one value per credential.
 //!
-//! The file may go with its disk. Those of clients are in the peer relation, see [`super::app_databag`].
+//! The secret survives the loss of the disk. Client credentials are in the peer relation instead, see
+//! [`super::app_databag`].
 
 use std::collections::BTreeMap;
 
@@ -8,24 +9,24 @@ use juju::SecretContent;
 
 use super::credentials::{Credential, CredentialStore, MEMBER, OPERATOR};
 
-/// Longest value of a secret before Juju 3.6.9, in bytes. A longer credential, which has RSA keys and a
-/// long chain, goes on in further values.
+/// Maximum size of a secret value before Juju 3.6.9, in bytes. A longer credential, with RSA keys and a long chain, is
+/// split across several values.
 const VALUE_BYTES_MAX: usize = 8 * 1024;
 
-/// The one value of all of it, as the charm wrote it first.
+/// Key of the single value in which early charm revisions stored everything.
 const FIRST_FORM: &str = "certificates";
 
-/// The values of a unit's credentials; none when there is nothing to keep.
+/// Encodes a unit's credentials as secret values; empty if there is nothing to store.
 pub fn values(credentials: &BTreeMap<String, Credential>) -> BTreeMap<String, String> {
     let saved = [MEMBER, OPERATOR].into_iter().filter_map(|purpose| {
         let credential = credentials.get(purpose)?;
-        let text = serde_json::to_string(credential).expect("a credential is always JSON");
+        let text = serde_json::to_string(credential).expect("a credential always serializes to JSON");
         Some(parts(&text).into_iter().enumerate().map(|(index, part)| (key(purpose, index), part)))
     });
     saved.flatten().collect()
 }
 
-/// The credentials that a unit's secret has.
+/// Decodes the credentials in a unit's secret.
 pub fn credentials(content: &SecretContent) -> BTreeMap<String, Credential> {
     if let Some(text) = content.get(FIRST_FORM) {
         return CredentialStore::from_text(text).credentials;
@@ -42,14 +43,14 @@ fn key(purpose: &str, index: usize) -> String {
     if index == 0 { purpose.to_owned() } else { format!("{purpose}-part{}", index + 1) }
 }
 
-/// Names and PEM are ASCII; should a character have more bytes, it stays whole.
+/// Splits text at the size limit. Names and PEM are ASCII, but a multi-byte character is never split.
 fn parts(text: &str) -> Vec<String> {
     let mut parts = vec![String::new()];
     for character in text.chars() {
         if parts.last().is_some_and(|part| part.len() + character.len_utf8() > VALUE_BYTES_MAX) {
             parts.push(String::new());
         }
-        parts.last_mut().expect("there is always one").push(character);
+        parts.last_mut().expect("parts is never empty").push(character);
     }
     parts
 }
@@ -79,19 +80,19 @@ mod tests {
     }
 
     #[test]
-    fn each_credential_has_a_value_that_every_juju_takes() {
+    fn each_credential_fits_the_secret_size_limit_of_every_juju() {
         for (length, count) in [(10, 2), (20_000, 6)] {
             let both = of_purposes(&[MEMBER, OPERATOR], &"k".repeat(length));
             let values = values(&both);
             assert_eq!(values.len(), count, "{:?}", values.keys());
             assert!(values.values().all(|value| value.len() <= VALUE_BYTES_MAX));
-            let content = SecretContent::new(values).expect("keys are as Juju wants them");
+            let content = SecretContent::new(values).expect("the keys are valid Juju secret keys");
             assert_eq!(credentials(&content), both);
         }
     }
 
     #[test]
-    fn what_the_charm_wrote_first_is_read() {
+    fn original_single_value_format_is_read() {
         let credentials_then = of_purposes(&[MEMBER, "relation-4"], "k");
         let then =
             CredentialStore { credentials: credentials_then.clone(), ..CredentialStore::default() };
@@ -100,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn credentials_of_clients_are_elsewhere() {
+    fn client_credentials_are_not_stored_in_the_secret() {
         assert!(values(&of_purposes(&["relation-4"], "k")).is_empty());
     }
 }

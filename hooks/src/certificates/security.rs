@@ -1,4 +1,4 @@
-//! What certificates mean for the member's settings and for the unit's status.
+//! The effect of the TLS state on the member's settings and the unit's status.
 
 use std::collections::BTreeMap;
 
@@ -11,21 +11,20 @@ use super::provider::Refusal;
 use super::unit;
 use super::unit_databag::UnitDatabag;
 
-/// What the member's settings need to know.
+/// TLS inputs to the member's settings and the unit's status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Security {
     /// The phase to run in; `None` while there is no certificate to run with.
     pub phase: Option<Phase>,
-    /// The common name that every member's certificate has; `None` when one of them may have
-    /// another.
+    /// The common name shared by all member certificates; `None` if any of them may differ.
     pub member_name: Option<String>,
     /// What this unit waits for.
     pub waiting: Option<String>,
-    /// What a person has to see to.
+    /// A problem that the operator must fix.
     pub problem: Option<String>,
-    /// How far the application is with turning TLS on or off; the Juju leader's to show.
+    /// Progress of turning TLS on or off, shown by the Juju leader.
     pub progress: Option<String>,
-    /// The scheme that clients and proxies are told.
+    /// The URL scheme published to clients and proxies.
     pub scheme: &'static str,
 }
 
@@ -57,7 +56,7 @@ impl Context<'_> {
         let phase = match active {
             Some(_) => Some(app_databag.phase),
             None if app_databag.phase == Phase::Plain => Some(Phase::Plain),
-            // What runs without TLS goes on until there is a certificate.
+            // A member running without TLS keeps running until there is a certificate.
             None => running.filter(|one| is_plain(&one.member_env)).map(|_| Phase::Plain),
         };
         let is_served = active.is_some_and(|active| active.not_after_s > self.now_s);
@@ -87,12 +86,13 @@ impl Context<'_> {
         }
     }
 
-    /// What a provider does not sign, and whether that passes by itself; the member's request first.
+    /// Describes a CSR that the provider refused, and whether the error is transient. The member's CSR takes
+    /// precedence.
     fn unsigned(&self, refusals: &BTreeMap<String, Refusal>) -> Option<(String, bool)> {
         let first = refusals.get_key_value(MEMBER).or_else(|| refusals.first_key_value());
         let (purpose, refusal) = first?;
         let whom = if purpose == MEMBER { "this unit" } else { purpose.as_str() };
-        let line = format!("{} signs nothing for {whom}: {}", self.provider_name(), refusal.why);
+        let line = format!("{} refuses to sign a certificate for {whom}: {}", self.provider_name(), refusal.why);
         Some((line, refusal.is_passing))
     }
 
@@ -125,7 +125,7 @@ impl Context<'_> {
         let behind: Vec<String> = here.chain(&self.missing()).map(ToString::to_string).collect();
         Some(match (behind.is_empty(), app_databag.announced_since_s) {
             (false, _) => format!("{what}: waiting for {}", behind.join(", ")),
-            (true, Some(_)) => format!("{what}: clients get time to hear of it (tls-grace)"),
+            (true, Some(_)) => format!("{what}: waiting for clients to switch (tls-grace)"),
             (true, None) => what.to_owned(),
         })
     }

@@ -1,4 +1,4 @@
-//! What a unit does about its own certificates: pure decisions.
+//! Pure decisions about a unit's own certificates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -17,17 +17,17 @@ use crate::facts::Addresses;
 /// Longest common name, in characters (RFC 5280, appendix A.1).
 const COMMON_NAME_CHARS_MAX: usize = 64;
 
-/// Relations that get a credential of their own; those beyond it get none.
+/// Maximum number of relations that get a client certificate.
 pub const RELATIONS_MAX: usize = 64;
 
-/// A person is told of a certificate when it has less than this left, in seconds, or less
-/// than a tenth of its life.
+/// The status warns when a certificate has less than this many seconds and less than a tenth of its
+/// validity left.
 const EXPIRY_NOTICE_S: i64 = 7 * DAY_S;
 
 const DAY_S: i64 = 24 * 3600;
 
-/// The common name of members' certificates. No application has a dot in its name, so that a client cannot
-/// pass for a member.
+/// The common name of member certificates. It contains a dot, which no application name does, so a client cannot
+/// impersonate a member.
 pub fn member_name(app: &str) -> String {
     let ending = ".member";
     let app: String = app.chars().take(COMMON_NAME_CHARS_MAX - ending.len()).collect();
@@ -39,7 +39,7 @@ pub fn relation_purpose(relation: &RelationId) -> String {
     format!("relation-{}", relation.number())
 }
 
-/// Everything this unit needs a certificate for, and under which names.
+/// The certificates that this unit needs: their names by purpose.
 pub fn needs(
     app: &str,
     unit: &str,
@@ -71,8 +71,8 @@ pub fn needs(
         .collect()
 }
 
-/// True for an address or a host name; Juju has neither in some clouds, and one name that no
-/// certificate can have must not cost the others.
+/// True for an IP address or host name. In some clouds Juju reports other values, and one invalid SAN must not fail the
+/// whole CSR.
 fn is_nameable(name: &str) -> bool {
     let is_label = |label: &str| {
         !label.is_empty() && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
@@ -80,8 +80,8 @@ fn is_nameable(name: &str) -> bool {
     name.parse::<IpAddr>().is_ok() || name.split('.').all(is_label)
 }
 
-/// Purposes that need a new key and request: there is none, it is to somebody else or for other
-/// names, its certificate has a third of its life left, or a person asked.
+/// Purposes that need a new key and CSR: there is no CSR, the issuer or the names changed, a third of the certificate's
+/// validity is left, or the operator asked for renewal.
 pub fn due(
     store: &CredentialStore,
     needs: &BTreeMap<String, Names>,
@@ -94,7 +94,7 @@ pub fn due(
         let Some(request) = credential.and_then(|one| one.request.as_ref()) else {
             return active.is_none_or(|active| !is_good(store, active, names, issuer, now_s));
         };
-        // One that has not been answered is not asked again for the same.
+        // A pending CSR is not replaced by an identical one.
         let is_answered = active.is_some_and(|active| active.key == request.key);
         let is_spent = is_answered && active.is_some_and(|active| now_s >= active.renew_at_s())
             || store.is_renewal_asked;
@@ -106,8 +106,7 @@ pub fn due(
     chosen(needs, is_due)
 }
 
-/// Whether a certificate that was taken over from another Juju leader still does: its clients are
-/// disturbed by each new one.
+/// Whether a certificate inherited from another Juju leader is still usable. Every replacement disturbs its clients.
 fn is_good(
     store: &CredentialStore,
     active: &ActiveCertificate,
@@ -120,7 +119,7 @@ fn is_good(
     active.issuer == issuer && active.names == *names && is_of_members && is_young
 }
 
-/// Purposes that a provider is still to be asked for, which has not answered anybody.
+/// Purposes that still need a CSR to a provider that has issued nothing yet.
 pub fn not_requested(store: &CredentialStore, needs: &BTreeMap<String, Names>) -> Vec<String> {
     chosen(needs, |purpose, names| {
         let asked = store
@@ -139,7 +138,7 @@ fn chosen(
     chosen.map(|(purpose, _)| purpose.clone()).collect()
 }
 
-/// Takes up new requests to whoever makes certificates, and lets go of what is not needed any more.
+/// Stores new CSRs for the current issuer, and drops credentials that are no longer needed.
 pub fn request(
     store: &mut CredentialStore,
     needs: &BTreeMap<String, Names>,
@@ -153,7 +152,7 @@ pub fn request(
     store.is_renewal_asked = false;
 }
 
-/// Takes up requests to a provider that has not answered anybody.
+/// Stores CSRs for a provider that has issued nothing yet.
 pub fn ask(
     store: &mut CredentialStore,
     needs: &BTreeMap<String, Names>,
@@ -164,7 +163,7 @@ pub fn ask(
     }
 }
 
-/// The provider has answered: from now on it is the one that is asked.
+/// Makes the provider the issuer, once it has responded.
 pub fn switch_to_provider(store: &mut CredentialStore) {
     for credential in store.credentials.values_mut() {
         if let Some(asked) = credential.provider_request.take() {
@@ -185,7 +184,7 @@ fn requests<'a>(
     })
 }
 
-/// Takes up what the Juju leader before this one has for clients: all units give the same.
+/// Adopts the previous Juju leader's client certificates, so that all units keep publishing the same ones.
 pub fn adopt_client_certificates(
     store: &mut CredentialStore,
     clients: &BTreeMap<String, ActiveCertificate>,
@@ -195,10 +194,10 @@ pub fn adopt_client_certificates(
     }
 }
 
-/// An offer that may be used: its purpose, itself, and the key it must be for.
+/// An offer to verify: its purpose, the offer, the CSR, and the private key that it must match.
 pub type Candidate<'a> = (&'a String, &'a Offer, &'a Request, Private);
 
-/// Offers of something this unit does not have yet.
+/// Offers of certificates that this unit does not use yet.
 pub fn candidates<'a>(
     store: &'a CredentialStore,
     offers: &'a BTreeMap<String, Offer>,
@@ -218,7 +217,7 @@ pub fn candidates<'a>(
     offers.iter().filter_map(candidate).collect()
 }
 
-/// The question whether a candidate can be used.
+/// Builds the verification input for a candidate.
 pub fn certificate_check(candidate: &Candidate<'_>, now_s: i64) -> CertificateCheck {
     let (purpose, offer, _, key) = candidate;
     CertificateCheck {
@@ -230,19 +229,19 @@ pub fn certificate_check(candidate: &Candidate<'_>, now_s: i64) -> CertificateCh
     }
 }
 
-/// What comes of an offer.
+/// The decision about an offer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is used from now on.
+    /// Use the certificate from now on.
     Take(Box<ActiveCertificate>),
-    /// It will be, once everybody accepts its authority.
+    /// Use the certificate once its CA is trusted everywhere.
     Later,
-    /// It cannot be used; the line says why.
+    /// The certificate is unusable, for the given reason.
     Refuse(String),
 }
 
-/// Whether a candidate is taken. `is_trusted` tells whether everybody accepts an authority: members,
-/// and clients as far as they use one now. What has expired is not worth waiting with.
+/// Decides whether to use a candidate. `is_trusted` says whether all members, and all clients that already use TLS,
+/// trust a CA. An expired certificate is replaced without waiting.
 pub fn judge(
     candidate: &Candidate<'_>,
     active: Option<&ActiveCertificate>,
@@ -271,24 +270,22 @@ pub fn judge(
     }))
 }
 
-/// A line when the member's certificate has expired or soon will; `issuer` is who should have
-/// renewed it.
+/// Returns a message if the member's certificate has expired or soon will. `issuer` names who should have renewed it.
 pub fn expiry(credential: Option<&Credential>, issuer: &str, now_s: i64) -> Option<String> {
     let active = credential?.active.as_ref()?;
     let left_s = active.not_after_s.saturating_sub(now_s);
     let life_s = active.not_after_s.saturating_sub(active.not_before_s);
     if left_s <= 0 {
         return Some(format!(
-            "the certificate of this unit has expired and {issuer} has not renewed it: see its \
-             status"
+            "this unit's certificate has expired and {issuer} has not renewed it: check the issuer's status"
         ));
     }
     (left_s < EXPIRY_NOTICE_S.min(life_s / 10)).then(|| {
         let (days, hours) = (left_s / DAY_S, left_s / 3600);
         let left = if days > 0 { format!("{days} d") } else { format!("{hours} h") };
         format!(
-            "the certificate of this unit expires in {left} and {issuer} has not renewed it: see \
-             its status"
+            "this unit's certificate expires in {left} and {issuer} has not renewed it: check the issuer's \
+             status"
         )
     })
 }
@@ -353,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_is_named_by_every_address_and_a_client_by_its_application() {
+    fn member_sans_cover_every_address_and_client_is_named_after_its_application() {
         let needs = needed("10.0.0.1");
         assert_eq!(needs[MEMBER].common_name, "etcd.member");
         for san in ["10.0.0.1", "127.0.0.1", "localhost", "etcd-1"] {
@@ -374,7 +371,7 @@ mod tests {
         let needs = needed("10.0.0.1");
         assert_eq!(due(&store, &needs, Issuer::Own, NOW_S).len(), 3);
         requested(&mut store, &needs);
-        assert!(due(&store, &needs, Issuer::Own, NOW_S).is_empty(), "not in every hook");
+        assert!(due(&store, &needs, Issuer::Own, NOW_S).is_empty(), "the CSR is not recreated in every hook");
         assert_eq!(due(&store, &needs, Issuer::Provider, NOW_S).len(), 3);
         assert_eq!(due(&store, &needed("10.0.0.2"), Issuer::Own, NOW_S), [MEMBER]);
         store.is_renewal_asked = true;
@@ -395,13 +392,13 @@ mod tests {
         let new = KeyAndRequest { key, request: "new csr".to_owned() };
         request(&mut store, &needs, Issuer::Own, vec![(MEMBER.to_owned(), new)]);
         let still = due(&store, &needs, Issuer::Own, NOW_S + 899);
-        assert!(!still.contains(&MEMBER.to_owned()), "it was asked for already");
-        assert!(store.active(MEMBER).is_some(), "the old one serves until the new one is there");
+        assert!(!still.contains(&MEMBER.to_owned()), "the renewal was already requested");
+        assert!(store.active(MEMBER).is_some(), "the old certificate stays in use until the new one arrives");
     }
 
     /// Calico restarts its pods when the credential differs from the one before.
     #[test]
-    fn the_next_juju_leader_goes_on_with_the_clients_certificates() {
+    fn next_juju_leader_keeps_the_client_certificates() {
         let (needs, mut old) = (needed("10.0.0.1"), CredentialStore::default());
         requested(&mut old, &needs);
         take_all(&mut old, "A");
@@ -415,15 +412,15 @@ mod tests {
         take_all(&mut new, "A");
         adopt_client_certificates(&mut new, &clients);
         assert!(due(&new, &needs, Issuer::Own, NOW_S).is_empty());
-        assert_eq!(due(&new, &needs, Issuer::Own, NOW_S + 600).len(), 3, "as long as it lasts");
+        assert_eq!(due(&new, &needs, Issuer::Own, NOW_S + 600).len(), 3, "the certificate is kept while it is valid");
         assert!(due(&new, &needs, Issuer::Provider, NOW_S).contains(&"relation-4".to_owned()));
         new.credentials.get_mut(MEMBER).unwrap().active.as_mut().unwrap().authority =
             "B".to_owned();
-        assert_eq!(due(&new, &needs, Issuer::Own, NOW_S), ["relation-4"], "the authority is new");
+        assert_eq!(due(&new, &needs, Issuer::Own, NOW_S), ["relation-4"], "the CA is new");
     }
 
     #[test]
-    fn a_silent_provider_is_asked_beside_the_own_authority() {
+    fn unresponsive_provider_gets_csrs_while_the_built_in_ca_issues() {
         let (needs, mut store) = (needed("10.0.0.1"), CredentialStore::default());
         requested(&mut store, &needs);
         take_all(&mut store, "A");
@@ -434,15 +431,15 @@ mod tests {
         };
         let new = not_requested(&store, &needs).into_iter().map(asked).collect();
         ask(&mut store, &needs, new);
-        assert!(not_requested(&store, &needs).is_empty(), "not in every hook");
-        assert!(due(&store, &needs, Issuer::Own, NOW_S).is_empty(), "the own authority serves");
+        assert!(not_requested(&store, &needs).is_empty(), "the CSR is not recreated in every hook");
+        assert!(due(&store, &needs, Issuer::Own, NOW_S).is_empty(), "the built-in CA still issues the certificates");
         assert_eq!(store.credentials[MEMBER].to_provider().unwrap().text, "rsa csr of member");
         switch_to_provider(&mut store);
-        assert!(due(&store, &needs, Issuer::Provider, NOW_S).is_empty(), "it was asked already");
+        assert!(due(&store, &needs, Issuer::Provider, NOW_S).is_empty(), "the CSR was already sent");
         assert_eq!(store.credentials[MEMBER].to_provider().unwrap().text, "rsa csr of member");
     }
 
-    /// Such as one with an ECDSA key: Vault signs none unless it is told to.
+    /// For example a CSR with an ECDSA key, which Vault does not sign by default.
     #[test]
     fn a_request_that_the_provider_may_not_sign_is_replaced() {
         let (needs, mut store) = (needed("10.0.0.1"), CredentialStore::default());
@@ -457,11 +454,11 @@ mod tests {
         }
         assert_eq!(due(&store, &needs, Issuer::Provider, NOW_S).len(), 3);
         take_all(&mut store, "A");
-        assert!(due(&store, &needs, Issuer::Provider, NOW_S).is_empty(), "what was signed serves");
+        assert!(due(&store, &needs, Issuer::Provider, NOW_S).is_empty(), "a signed certificate stays in use");
     }
 
     #[test]
-    fn what_ended_is_let_go() {
+    fn credentials_no_longer_needed_are_dropped() {
         let mut store = CredentialStore::default();
         requested(&mut store, &needed("10.0.0.1"));
         let without = needs("etcd", "etcd-1", &addresses("10.0.0.1"), &BTreeMap::new());
@@ -470,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_new_is_looked_at() {
+    fn only_new_offers_are_checked() {
         let mut store = CredentialStore::default();
         requested(&mut store, &needed("10.0.0.1"));
         take_all(&mut store, "A");
@@ -481,7 +478,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_authority_waits_for_everybody_unless_the_old_certificate_is_spent() {
+    fn new_ca_waits_for_all_units_unless_the_old_certificate_has_expired() {
         let mut store = CredentialStore::default();
         requested(&mut store, &needed("10.0.0.1"));
         take_all(&mut store, "A");
@@ -501,7 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn a_person_hears_of_a_certificate_that_nobody_renews() {
+    fn unrenewed_certificate_is_reported_before_it_expires() {
         let mut store = CredentialStore::default();
         requested(&mut store, &needed("10.0.0.1"));
         take_all(&mut store, "A");

@@ -1,4 +1,4 @@
-//! What a unit publishes about its certificates, in its databag of the peer relation.
+//! The TLS state that a unit publishes in its peer databag.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,47 +8,47 @@ use super::phase::{Confirmed, Phase};
 use super::provider::Offer;
 use crate::databag::Entries;
 
-/// What a unit that has left the cluster has instead of a phase.
+/// Published in place of a phase by a unit that has left the cluster.
 const GONE: &str = "gone";
 
-/// The part of one unit's databag that is about certificates.
+/// The TLS part of one unit's databag.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct UnitDatabag {
-    /// Requests to the Juju leader, PEM, by purpose.
+    /// CSRs for the Juju leader, PEM, by purpose.
     pub requests: BTreeMap<String, String>,
-    /// Authorities whose certificates it uses, or would use once everybody accepts them, PEM.
+    /// CAs whose certificates the unit uses, or will use once all units trust them, PEM.
     pub authorities: Vec<String>,
-    /// Fingerprints of the authorities that its member accepts.
+    /// Fingerprints of the CAs that the unit's member trusts.
     pub trusts: BTreeSet<String>,
-    /// The phase its member is in.
+    /// The phase of the unit's member.
     pub phase: Phase,
-    /// True when it has no certificate for its member.
+    /// True if the unit has no member certificate.
     pub has_no_certificate: bool,
     /// True for a unit whose member has run.
     pub has_run: bool,
 }
 
 impl UnitDatabag {
-    /// For a unit that has left the cluster: nobody waits for it.
+    /// Entries for a unit that has left the cluster, so that no unit waits for it.
     pub fn gone() -> Entries {
         let mut entries = Self::default().entries();
         entries.insert("tls-phase", GONE.to_owned());
         entries
     }
 
-    /// Reads a unit's bag; any key may be missing. `None` for one that has left the cluster.
+    /// Parses a unit's databag. Any key may be missing. `None` for a unit that has left the cluster.
     pub fn of_member(bag: &BTreeMap<String, String>) -> Option<Self> {
         let is_gone = bag.get("tls-phase").is_some_and(|phase| phase == GONE);
         (!is_gone).then(|| Self::read(bag))
     }
 
-    /// Reads a unit's bag; any key may be missing.
+    /// Parses a unit's databag. Any key may be missing.
     pub fn read(bag: &BTreeMap<String, String>) -> Self {
         let text = |key: &str| bag.get(key).map(String::as_str).unwrap_or_default();
         let trusts = text("tls-trusts").split(',').filter(|name| !name.is_empty());
         Self {
             requests: serde_json::from_str(text("tls-requests")).unwrap_or_default(),
-            // A unit writes whole certificates; what is none of them is nobody's authority.
+            // Units write only complete certificates, so a damaged list is ignored.
             authorities: blocks(text("tls-authorities")).unwrap_or_default(),
             trusts: trusts.map(str::to_owned).collect(),
             phase: Phase::from_name(text("tls-phase")).unwrap_or_default(),
@@ -57,7 +57,7 @@ impl UnitDatabag {
         }
     }
 
-    /// This unit's own.
+    /// Builds this unit's databag from its stored state.
     pub fn own(store: &CredentialStore, offers: &BTreeMap<String, Offer>, has_run: bool) -> Self {
         let requests = store.credentials.iter().filter_map(|(purpose, credential)| {
             let request = credential.request.as_ref().filter(|one| one.issuer == Issuer::Own)?;
@@ -77,7 +77,7 @@ impl UnitDatabag {
         }
     }
 
-    /// For the choice of the next phase.
+    /// This unit's input to the choice of the next phase.
     pub fn confirmed(&self) -> Confirmed {
         Confirmed { phase: self.phase, has_no_certificate: self.has_no_certificate }
     }
@@ -87,11 +87,11 @@ impl UnitDatabag {
         self.authorities.iter().map(|pem| fingerprint(pem)).collect()
     }
 
-    /// As the bag has it; what is empty is absent.
+    /// Serializes to databag entries. An empty value removes the key.
     pub fn entries(&self) -> Entries {
         let requests = match self.requests.is_empty() {
             true => String::new(),
-            false => serde_json::to_string(&self.requests).expect("texts are always JSON"),
+            false => serde_json::to_string(&self.requests).expect("strings always serialize to JSON"),
         };
         let phase = if self.phase == Phase::Plain { "" } else { self.phase.as_str() };
         Entries::from([
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_is_read_as_it_was_written() {
+    fn unit_databag_round_trips() {
         let pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n".to_owned();
         let databag = UnitDatabag {
             requests: [("member".to_owned(), "csr\nof member".to_owned())].into(),
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_unit_without_tls_says_nothing_and_an_empty_bag_is_one() {
+    fn unit_without_tls_has_an_empty_databag() {
         assert!(UnitDatabag::default().entries().values().all(String::is_empty));
         assert_eq!(UnitDatabag::read(&BTreeMap::new()), UnitDatabag::default());
     }

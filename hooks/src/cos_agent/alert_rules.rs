@@ -1,4 +1,4 @@
-//! Alerts for one application: the same charm may be deployed more than once in what one Prometheus sees.
+//! Alert rules scoped to one application, because one Prometheus may monitor several deployments of this charm.
 
 use juju::Model;
 use serde_json::{Map, Value, json};
@@ -9,12 +9,12 @@ const ALERTS: &str = include_str!(concat!(env!("OUT_DIR"), "/alerts.json"));
 /// Name of the charm, for the label that all charms' alerts have.
 const CHARM: &str = "quorate";
 
-/// What the names of our metrics begin with, and of the one that Prometheus adds.
+/// Prefixes of our metric names, and the `up` metric that Prometheus adds.
 const METRICS: [&str; 3] = ["etcd_", "quorate_", "up"];
 
-/// The groups, each rule with the labels of the application and limited to its metrics.
+/// The rule groups. Each rule gets the application's labels and matches only its metrics.
 pub fn of(model: &Model, app: &str) -> Value {
-    let mut alerts: Value = serde_json::from_str(ALERTS).expect("made while the charm was built");
+    let mut alerts: Value = serde_json::from_str(ALERTS).expect("build.rs generates valid JSON");
     let labels = [
         ("juju_model", model.name.as_str()),
         ("juju_model_uuid", &model.uuid),
@@ -37,9 +37,9 @@ pub fn of(model: &Model, app: &str) -> Value {
     alerts
 }
 
-/// Not in docs/alerts.yml: without the labels of an application it would be about every target.
+/// This rule is not in docs/alerts.yml, because without application labels it would match every target.
 fn unreachable() -> Value {
-    let summary = "the metrics of {{ $labels.juju_unit }} cannot be read: its member is down";
+    let summary = "cannot scrape the metrics of {{ $labels.juju_unit }}: its member is down";
     let labels = Map::from_iter([("severity".to_owned(), json!("critical"))]);
     json!({
         "alert": "MemberUnreachable",
@@ -50,14 +50,14 @@ fn unreachable() -> Value {
     })
 }
 
-/// Unique in a Prometheus, with the characters that names of metrics have.
+/// A group name that is unique within a Prometheus and uses only characters valid in metric names.
 fn group_name(model: &Model, app: &str) -> String {
     let uuid = model.uuid.get(..8).unwrap_or(&model.uuid);
     let name = format!("{}_{uuid}_{app}_quorate_alerts", model.name);
     name.replace(|c: char| !c.is_ascii_alphanumeric(), "_")
 }
 
-/// The expression with `matchers` at each metric.
+/// Adds `matchers` to each metric in the expression.
 fn limited(expression: &str, matchers: &str) -> String {
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
     let mut limited = String::new();

@@ -1,15 +1,15 @@
-//! Relation `cos-agent`: what the collector of metrics on this machine is told, the charm `grafana-agent` or
-//! `opentelemetry-collector`.
+//! Relation `cos-agent`: the configuration published to the metrics collector on this machine, the charm
+//! `grafana-agent` or `opentelemetry-collector`.
 //!
-//! The interface cos_agent in version 0: one key, [`KEY`], in this unit's databag, a JSON object.
+//! Interface cos_agent version 0 has one key, [`KEY`], in this unit's databag. Its value is a JSON object:
 //!
-//! | key | here |
+//! | key | value |
 //! |---|---|
-//! | `metrics_scrape_jobs` | where this member shows its metrics ([`scrape_job`]) |
-//! | `metrics_alert_rules` | docs/alerts.yml, for this application alone ([`alert_rules`]) |
+//! | `metrics_scrape_jobs` | this member's metrics endpoint ([`scrape_job`]) |
+//! | `metrics_alert_rules` | docs/alerts.yml, scoped to this application ([`alert_rules`]) |
 //! | `dashboards` | docs/dashboard.json, as xz in base64 |
 //! | `log_alert_rules`, `log_slots` | empty: the log is in the journal, which the collector reads anyway |
-//! | `subordinate` | false; earlier collectors refuse the object without it |
+//! | `subordinate` | false; older collectors reject the object without it |
 
 mod alert_rules;
 mod scrape_job;
@@ -20,17 +20,17 @@ use crate::databag::Entries;
 use crate::facts::Facts;
 use crate::settings::Settings;
 
-/// The endpoint, and the name in the certificate that the collector gets.
+/// The endpoint's name, also used as the name in the collector's certificate.
 pub const ENDPOINT: &str = "cos-agent";
 
-/// The only key.
+/// The only key in the databag.
 pub const KEY: &str = "config";
 
-/// The dashboard, as it travels.
+/// The dashboard, encoded for the databag.
 const DASHBOARD: &str = include_str!(concat!(env!("OUT_DIR"), "/dashboard.txt"));
 
-/// This unit's databag. `trust` are the authorities of the members, PEM; `client` has the collector's
-/// certificate and key where certificates are demanded.
+/// Builds this unit's databag. `trust` has the members' CA certificates, PEM. `client` has the collector's certificate
+/// and key if client certificates are required.
 pub fn entries(facts: &Facts, settings: &Settings, trust: &str, client: &Entries) -> Entries {
     let config = json!({
         "metrics_scrape_jobs": [scrape_job::of(facts.unit.app(), settings, trust, client)],
@@ -52,7 +52,7 @@ mod tests {
     use std::io::Read;
 
     #[test]
-    fn the_dashboard_travels_whole() {
+    fn dashboard_survives_encoding() {
         let packed = STANDARD.decode(DASHBOARD).unwrap();
         let mut text = String::new();
         lzma_rust2::XzReader::new(&*packed, false).read_to_string(&mut text).unwrap();

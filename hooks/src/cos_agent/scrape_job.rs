@@ -1,18 +1,17 @@
-//! Where and how this member's metrics are read.
+//! The Prometheus scrape job for this member.
 
 use serde_json::{Value, json};
 
 use crate::databag::Entries;
 use crate::settings::Settings;
 
-/// The flag by which a person gives metrics an address of their own, in `extra-args`.
+/// The flag in `extra-args` that serves metrics on a separate URL.
 const FLAG: &str = "listen-metrics-urls";
 
-/// Hosts that are every address of the machine.
+/// Wildcard listen addresses.
 const ANY_HOST: [&str; 2] = ["0.0.0.0", "[::]"];
 
-/// One job of Prometheus. Certificates are in it as text: a collector that is confined reads no files of
-/// others.
+/// Builds the scrape job. Certificates are inlined, because a confined collector cannot read other programs' files.
 pub fn of(app: &str, settings: &Settings, trust: &str, client: &Entries) -> Value {
     let url = metrics_url(settings);
     let (scheme, target) = url.split_once("://").unwrap_or(("http", &url));
@@ -34,7 +33,7 @@ pub fn of(app: &str, settings: &Settings, trust: &str, client: &Entries) -> Valu
     job
 }
 
-/// The address for metrics alone, if there is one; else that for clients.
+/// The dedicated metrics URL if there is one, otherwise the client URL.
 fn metrics_url(settings: &Settings) -> String {
     let client_url = &settings.client_url;
     let Some(url) = own_url(&settings.options.extra_args) else { return client_url.clone() };
@@ -48,7 +47,7 @@ fn metrics_url(settings: &Settings) -> String {
     }
 }
 
-/// The first of the URLs; the flag may have its value behind `=` or in the next word.
+/// The first URL of the flag, whose value may follow `=` or be the next argument.
 fn own_url(arguments: &[String]) -> Option<&str> {
     let mut words = arguments.iter().map(String::as_str);
     let urls = loop {

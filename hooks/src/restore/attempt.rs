@@ -1,5 +1,5 @@
-//! The unit that restores: it builds the new data directory beside the running member, exchanges the
-//! two, and announces the new cluster once that serves.
+//! The restoring unit's part: builds the new data directory while the member runs, swaps the directories, and announces
+//! the new cluster once it serves.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -20,27 +20,27 @@ use crate::restart;
 use crate::run::Unit;
 use crate::stored_state::{StateFile, StoredState};
 
-/// How far revisions leap beyond the highest that is known: lost members may have had more.
+/// How far the revision jumps past the highest known one. Lost members may have had higher revisions.
 const REVISION_BUMP: u64 = 1_000_000_000;
 
 /// How long the restored member may take to load its database.
 const READY_MAX: Duration = Duration::from_secs(900);
 
-/// A restore of this unit's that Juju may not have committed.
+/// A restore by this unit that Juju may not have committed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attempt {
-    /// What it announces.
+    /// The announcement of the restore.
     pub restore: Restore,
-    /// Where the data from before it are.
+    /// Where the previous data is archived.
     pub archive: PathBuf,
 }
 
-/// Restores `point` on this unit and announces it; revisions go on above `revision_seen`. The unit has to
-/// be reconciled before and after, also after an error: that undoes what was begun.
+/// Restores `point` on this unit and announces it. Revisions continue above `revision_seen`. The caller must reconcile
+/// the unit before and after, even after an error, to undo a partial restore.
 ///
 /// # Errors
 ///
-/// When the unit has no member to replace, the backup cannot be read, or its member does not serve.
+/// When the unit has no member to replace, the backup cannot be read, or the restored member does not become ready.
 pub fn restore(
     unit: &Unit,
     quoratectl: &Quoratectl,
@@ -85,7 +85,7 @@ pub fn restore(
     Ok((backup, attempt))
 }
 
-/// Undoes an attempt that was not announced, and forgets one that was. True when it was undone.
+/// Undoes an attempt that was not announced, or clears the record of one that was. Returns true if it was undone.
 pub(super) fn conclude(
     unit: &Unit,
     peer: &PeerRelation,
@@ -104,7 +104,7 @@ pub(super) fn conclude(
     stop_member(unit)?;
     let data = DataDir::read(data_dir.to_owned())?;
     if data.cluster_id.as_ref() == Some(&attempt.restore.cluster_id) {
-        // Clients may have written to it.
+        // Archive the restored data instead of deleting it: clients may have written to it.
         let archive = unused_archive(&data, attempt.restore.at_s + 1);
         log_put_aside(unit, "undoing a restore that did not finish", &data, &archive);
         files::rename(data_dir, &archive)?;
@@ -117,18 +117,18 @@ pub(super) fn conclude(
     Ok(true)
 }
 
-/// Backups of every line count: a new application knows its predecessors only through them.
+/// Backups of every timeline count, because a new application knows its predecessors' revisions only from them.
 fn bump(point: &Point, revision_seen: u64, backups: &[Backup]) -> u64 {
     let highest = backups.iter().map(|backup| backup.revision).fold(revision_seen, u64::max);
     REVISION_BUMP + highest.saturating_sub(point.revision_min(backups))
 }
 
-/// True as well when a later restore has made it pointless to go back.
+/// Also true if a later restore has superseded this attempt.
 fn is_announced(attempt: &Attempt, peer: &PeerRelation) -> bool {
     Restore::newest(peer).is_some_and(|newest| newest >= attempt.restore)
 }
 
-/// The peer relation, the member's peer URL and its directory. The member need not work.
+/// Returns the peer relation and the member's peer URL and data directory. The member need not be running.
 fn member_to_replace(facts: &Facts) -> Result<(&PeerRelation, &str, DataDir), String> {
     let data = match decide(facts).member_plan {
         MemberPlan::Run(run) => run.claim.data,
@@ -147,7 +147,7 @@ fn member_to_replace(facts: &Facts) -> Result<(&PeerRelation, &str, DataDir), St
         .ok_or_else(|| "this unit is not set up yet: see juju status, and try again".to_owned())
 }
 
-/// Runs the member on `staged`; its revision once it is ready.
+/// Swaps in `staged` and starts the member. Returns its revision once it is ready.
 fn exchange(
     unit: &Unit,
     data: &DataDir,
@@ -155,7 +155,7 @@ fn exchange(
     archive: &Path,
 ) -> Result<Option<u64>, Error> {
     stop_member(unit)?;
-    // There is something to go back to even when the directory was lost.
+    // Create the directory if it was lost, so that an undo has something to restore.
     files::make_private_folder(&data.path)?;
     log_put_aside(unit, "restoring a backup", data, archive);
     files::rename(&data.path, archive)?;
@@ -167,7 +167,7 @@ fn exchange(
     Ok(status.filter(|status| restart::is_ready(Some(status))).map(|status| status.revision))
 }
 
-/// On the disk of the data directory, so that a rename puts it in place.
+/// The staging directory is on the data directory's disk, so that a rename can swap it in.
 fn staging(data_dir: &Path) -> PathBuf {
     data_dir::beside(data_dir, ".restoring")
 }
@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_restore_of_an_old_line_goes_on_above_every_backup() {
+    fn restore_from_an_old_timeline_continues_above_every_backup_revision() {
         let later = REVISION_BUMP + 500;
         let backups = [7, later, 1].map(|revision| Backup { revision, ..Backup::default() });
         let point = Point::Revision(7, Some(1));

@@ -1,12 +1,11 @@
-//! Restoring the whole application from a backup.
+//! Restores the whole application from a backup.
 //!
-//! One unit makes a new cluster of one member out of the backup ([`attempt`]) and announces it in its bag
-//! of the peer relation. Every other unit that reads the announcement puts its data aside, repeats it in
-//! its own bag, and joins those that have done so. The Juju leader records it in the application's bag.
+//! One unit restores the backup as a new single-member cluster ([`attempt`]) and announces it in its peer databag. Each
+//! other unit that reads the announcement archives its data, copies the announcement to its own databag, and joins the
+//! units that have done the same. The Juju leader records the announcement in the application databag.
 //!
-//! Juju's commit of the announcement is the commit of the restore. An attempt that was killed before is
-//! undone by the unit's next hook: finishing it instead would let a machine that returns after a week
-//! take the application back by a week.
+//! The restore commits when Juju commits the announcement. An attempt that was killed earlier is undone by the unit's
+//! next hook. Finishing it instead would let a machine that returns after a week roll the application back by a week.
 
 mod attempt;
 
@@ -26,46 +25,46 @@ use crate::stored_state::{StateFile, StoredState};
 
 pub use attempt::{Attempt, restore};
 
-/// The key of the announcement, in the bags of units and application.
+/// Key of the announcement in the unit and application databags.
 pub const KEY: &str = "restore";
 
-/// The announcement of a restore. Of two the greater one counts: fields compare in their order.
+/// The announcement of a restore. The greatest announcement wins; fields compare in declaration order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Restore {
-    /// One more than that of the restore before it.
+    /// One higher than the serial of the previous restore.
     pub serial: u64,
-    /// When it began, seconds since 1970.
+    /// Start time in Unix seconds.
     pub at_s: u64,
-    /// The cluster it made, as 16 hex digits.
+    /// ID of the new cluster, as 16 hex digits.
     pub cluster_id: String,
-    /// The revision that cluster began with.
+    /// The new cluster's first revision.
     pub revision: u64,
 }
 
 impl Restore {
-    /// The one in a bag.
+    /// Parses the announcement in a databag.
     pub fn of(bag: &BTreeMap<String, String>) -> Option<Self> {
         serde_json::from_str(bag.get(KEY)?).ok()
     }
 
-    /// The one that counts.
+    /// The winning announcement in the peer relation.
     pub fn newest(peer: &PeerRelation) -> Option<Self> {
         peer.units.values().chain([&peer.app, &peer.own]).filter_map(Self::of).max()
     }
 
-    /// The one that counts, unless `bag` has it: then the rest of that bag is about a replaced cluster.
+    /// The winning announcement if `bag` lacks it, which means that `bag` describes a replaced cluster.
     pub fn missing_in(peer: &PeerRelation, bag: &BTreeMap<String, String>) -> Option<Self> {
         Self::newest(peer).filter(|newest| Self::of(bag).as_ref() != Some(newest))
     }
 
-    /// As a bag has it.
+    /// Serializes the announcement for a databag.
     pub fn to_json(&self) -> String {
-        serde_json::to_string(self).expect("a restore is always JSON")
+        serde_json::to_string(self).expect("a restore always serializes to JSON")
     }
 }
 
-/// Brings the data directory in line with the restore that counts. True when the member was stopped
-/// for that: the facts are outdated then.
+/// Reconciles the data directory with the winning restore. Returns true if the member was stopped, which makes the
+/// facts stale.
 ///
 /// # Errors
 ///
@@ -88,7 +87,7 @@ pub(crate) fn reconcile(
     stored.seeds.clear();
     stored.is_proven = false;
     StateFile::new(&unit.paths.charm_state()).write(stored)?;
-    // Those of another application are put aside with their mark, when the directory is claimed.
+    // Another application's data is archived with its marker when the directory is claimed.
     if data.has_contents && !run.claim.is_foreign {
         let archive = unused_archive(&data, facts.now_s);
         log_put_aside(
@@ -102,7 +101,7 @@ pub(crate) fn reconcile(
     Ok(true)
 }
 
-/// A boot must not start it either, while its directory is exchanged.
+/// Also disables the service, so that a reboot cannot start the member during the swap.
 fn stop_member(unit: &Unit) -> Result<(), Error> {
     if unit.paths.unit_file().exists() {
         unit.service.disable()?;
@@ -113,12 +112,12 @@ fn stop_member(unit: &Unit) -> Result<(), Error> {
 
 fn unused_archive(data: &DataDir, now_s: u64) -> PathBuf {
     let mut archives = (now_s..u64::MAX).map(|time_s| data.archive(time_s));
-    archives.find(|archive| !archive.exists()).expect("a folder has fewer entries")
+    archives.find(|archive| !archive.exists()).expect("some archive name is unused")
 }
 
 fn log_put_aside(unit: &Unit, why: &str, data: &DataDir, archive: &Path) {
     let line = format!(
-        "{why}: the data of this unit ({}) are put aside in {}; delete that folder to have the room back",
+        "{why}: this unit's data ({}) is archived in {}; delete that directory to free disk space",
         data_dir::disk_usage(&data.path),
         archive.display()
     );

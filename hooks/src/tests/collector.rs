@@ -1,10 +1,10 @@
-//! What the collector of metrics on a unit's machine finds.
+//! Tests of the data published to the metrics collector.
 
 use serde_json::Value;
 
 use super::machine::Machine;
 
-/// Relates a collector; what is in the databag after the hook.
+/// Relates a collector and returns the databag's content after the hook.
 fn told(machine: &Machine) -> Value {
     machine.write("bag-cos-agent", "{}");
     machine.hook("cos-agent-relation-joined");
@@ -14,7 +14,7 @@ fn told(machine: &Machine) -> Value {
 }
 
 #[test]
-fn a_collector_is_told_once_where_the_metrics_are() {
+fn scrape_job_is_published_once() {
     let machine = Machine::running();
     let config = told(&machine);
     let jobs = &config["metrics_scrape_jobs"];
@@ -25,16 +25,16 @@ fn a_collector_is_told_once_where_the_metrics_are() {
     assert!(config["metrics_alert_rules"]["groups"][0]["rules"].is_array());
     assert_eq!(config["dashboards"].as_array().unwrap().len(), 1);
     for (key, empty) in [("log_alert_rules", "{}"), ("log_slots", "[]"), ("subordinate", "false")] {
-        assert_eq!(config[key].to_string(), empty, "collectors of all ages demand {key}");
+        assert_eq!(config[key].to_string(), empty, "every collector version requires {key}");
     }
     let written = || machine.count("relation-set -r cos-agent:7");
     let before = written();
     machine.hook("update-status");
-    assert_eq!((before, written()), (1, 1), "what is known is not written again");
+    assert_eq!((before, written()), (1, 1), "unchanged values are not written again");
 }
 
 #[test]
-fn an_address_for_metrics_alone_is_the_one_to_read() {
+fn dedicated_metrics_url_is_preferred() {
     for (flag, target) in [
         ("--listen-metrics-urls=http://0.0.0.0:2381", "10.0.0.1:2381"),
         ("--listen-metrics-urls http://127.0.0.1:2381,http://10.0.0.1:2381", "127.0.0.1:2381"),

@@ -1,4 +1,4 @@
-//! Whole hooks on machines and disks that had other data before.
+//! Complete hooks on machines and disks that hold earlier data.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,7 +8,7 @@ use crate::run::reconcile;
 
 const LOCAL: &str = "var/lib/quorate/etcd-0";
 
-/// A member's data below `folder`.
+/// Creates a member's data below `folder`.
 fn leave_data(machine: &Machine, folder: &str, cluster_id: &str) {
     fs::create_dir_all(machine.path(folder).join("member")).unwrap();
     let identity = format!("quorate identity 1\ncluster {cluster_id}\n");
@@ -24,7 +24,7 @@ fn archives(machine: &Machine, folder: &str) -> Vec<PathBuf> {
     entries.map(|entry| entry.path()).filter(is_one).collect()
 }
 
-/// A unit with storage `data/0`, which is there.
+/// A unit with storage `data/0` attached and present.
 fn on_storage() -> Machine {
     let machine = Machine::new();
     fs::create_dir_all(machine.path("disk")).unwrap();
@@ -42,11 +42,11 @@ fn found(machine: &Machine) {
 }
 
 #[test]
-fn data_of_a_removed_application_are_put_aside_before_the_member_starts() {
+fn data_of_a_removed_application_is_archived_before_the_member_starts() {
     let machine = Machine::new();
     leave_data(&machine, LOCAL, "ff");
     machine.hook("install");
-    assert!(archives(&machine, LOCAL).is_empty(), "nobody knows yet whose they are");
+    assert!(archives(&machine, LOCAL).is_empty(), "the owner of the data is not known yet");
     machine.hook("cluster-relation-created");
     let archives = archives(&machine, LOCAL);
     assert!(archives.len() == 1 && archives[0].join("member/identity").exists(), "{archives:?}");
@@ -59,10 +59,10 @@ fn data_of_a_removed_application_are_put_aside_before_the_member_starts() {
     assert!(named.is_some() && named < started, "{calls}");
     leave_data(&machine, LOCAL, "aa");
     machine.hook("update-status");
-    assert!(machine.path(LOCAL).join("member").exists(), "its own data stay");
+    assert!(machine.path(LOCAL).join("member").exists(), "the unit's own data is kept");
 }
 
-/// Earlier charms made no marks.
+/// Earlier charms wrote no owner markers.
 #[test]
 fn an_upgraded_charm_knows_the_data_of_its_running_unit() {
     let machine = Machine::running();
@@ -79,7 +79,7 @@ fn an_upgraded_charm_knows_the_data_of_its_running_unit() {
 }
 
 #[test]
-fn storage_of_another_application_is_put_aside_on_its_own_disk() {
+fn storage_of_another_application_is_archived_on_the_same_disk() {
     let machine = on_storage();
     leave_data(&machine, "disk/quorate", "ff");
     machine.write(
@@ -108,14 +108,14 @@ fn a_unit_that_gets_storage_waits_for_it_and_takes_no_other_disk() {
 }
 
 #[test]
-fn a_unit_without_the_data_of_its_cluster_names_what_was_put_aside() {
+fn unit_without_cluster_data_names_the_archive() {
     let machine = on_storage();
     leave_data(&machine, "disk/quorate", "ff");
     machine.write("bag-app", r#"{"token":"T","founder":"etcd/9","cluster-id":"aa"}"#);
     machine.write("agent", r#"{"state":"joining"}"#);
     machine.hook("config-changed");
     let expected = format!(
-        "blocked -- no unit has the data of this cluster, {} has data that were put aside: juju",
+        "blocked -- no unit has the data of this cluster, {} holds archived data: juju",
         archives(&machine, "disk/quorate")[0].display()
     );
     assert!(machine.status().starts_with(&expected), "{}", machine.status());

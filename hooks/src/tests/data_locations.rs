@@ -1,4 +1,4 @@
-//! Where data are and whose they are, as decisions of single units.
+//! Decisions about the location and owner of data.
 
 use std::path::Path;
 
@@ -12,7 +12,7 @@ use crate::stored_state::Generation;
 fn run(facts: &Facts) -> Run {
     match decide(facts).member_plan {
         MemberPlan::Run(run) => *run,
-        other => panic!("it does not run: {other:?}"),
+        other => panic!("expected a Run plan: {other:?}"),
     }
 }
 
@@ -37,7 +37,7 @@ fn with_data(data: &DataDir, owner: Option<Owner>, cluster_id: &str) -> DataDir 
     }
 }
 
-/// A member whose data are on storage 0, in which it has run.
+/// A member that has run with its data on storage 0.
 fn on_storage() -> Facts {
     let mut facts = member(0, &[1]);
     let mut disk = disk(0);
@@ -54,7 +54,7 @@ fn set_disk(facts: &mut Facts, change: impl FnOnce(&mut Disk)) {
     change(disk);
 }
 
-/// What is found where a storage is going to be mounted.
+/// Replaces the storage with its empty mount point.
 fn unmount(facts: &mut Facts) {
     set_disk(facts, |disk| {
         disk.is_mounted = false;
@@ -63,7 +63,7 @@ fn unmount(facts: &mut Facts) {
 }
 
 #[test]
-fn data_stay_where_they_are_when_storage_comes_later() {
+fn data_is_not_moved_when_storage_is_added_later() {
     let mut facts = member(0, &[]);
     facts.stored.data_dir = Some(facts.paths.data());
     facts.local.has_member = true;
@@ -77,40 +77,40 @@ fn data_stay_where_they_are_when_storage_comes_later() {
 }
 
 #[test]
-fn data_on_storage_that_is_not_there_are_not_replaced_by_an_empty_directory() {
+fn data_on_missing_storage_is_not_replaced_by_an_empty_directory() {
     let mut facts = member(0, &[]);
     facts.stored.data_dir = Some("/data/0/quorate".into());
-    let MemberPlan::Blocked(line) = decide(&facts).member_plan else { panic!("it goes on") };
+    let MemberPlan::Blocked(line) = decide(&facts).member_plan else { panic!("expected a Blocked plan") };
     assert!(line.contains("juju attach-storage etcd/0"), "{line}");
 }
 
-/// The root disk is no place for what was to be on storage.
+/// Data meant for attached storage must not end up on the root disk.
 #[test]
 fn storage_that_juju_is_about_to_attach_is_waited_for() {
     let mut facts = member(0, &[]);
     facts.storage = Storage::Coming("data/3".parse().unwrap());
-    let MemberPlan::Wait(line) = decide(&facts).member_plan else { panic!("it does not wait") };
+    let MemberPlan::Wait(line) = decide(&facts).member_plan else { panic!("expected a Wait plan") };
     assert!(line.contains("attach storage data/3"), "{line}");
 }
 
-/// On the empty folder below the mount point it would join as a new member, and lose its old data.
+/// Started on the empty mount point, the unit would join as a new member and lose its old data.
 #[test]
 fn a_member_waits_for_storage_that_is_mounted_late() {
     let mut facts = on_storage();
     assert!(!run(&facts).claim.is_foreign);
     unmount(&mut facts);
-    let MemberPlan::Wait(line) = decide(&facts).member_plan else { panic!("it does not wait") };
+    let MemberPlan::Wait(line) = decide(&facts).member_plan else { panic!("expected a Wait plan") };
     assert!(line.contains("storage data/0") && line.contains("/data/0"), "{line}");
-    // What a start on that folder left there once does not make it the storage.
+    // Files left under the mount point by an earlier start must not be mistaken for the storage.
     set_disk(&mut facts, |disk| disk.data.has_member = true);
     assert!(matches!(decide(&facts).member_plan, MemberPlan::Wait(_)));
-    // A container that cannot mount has the mark in the folder itself.
+    // In a container that cannot mount, the owner marker is in the directory itself.
     set_disk(&mut facts, |disk| disk.data.has_mark = true);
     run(&facts);
 }
 
 #[test]
-fn a_unit_of_a_release_without_marks_knows_its_storage_by_its_member() {
+fn unit_from_before_owner_markers_recognizes_its_storage_by_the_member_directory() {
     let mut facts = on_storage();
     facts.stored.is_marked = false;
     unmount(&mut facts);
@@ -120,10 +120,10 @@ fn a_unit_of_a_release_without_marks_knows_its_storage_by_its_member() {
 }
 
 #[test]
-fn what_an_earlier_application_left_on_the_machine_is_foreign() {
+fn data_left_by_an_earlier_application_is_foreign() {
     let mut facts = unit(0, &[1]);
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
-    assert!(!run(&facts).claim.is_foreign, "there is nothing");
+    assert!(!run(&facts).claim.is_foreign, "the directory is empty");
     let local = facts.local.clone();
     for (owner, cluster_id) in [
         (None, "ff"),
@@ -138,11 +138,11 @@ fn what_an_earlier_application_left_on_the_machine_is_foreign() {
 }
 
 #[test]
-fn what_a_unit_has_noted_is_its_own() {
+fn data_directory_in_the_stored_state_is_not_foreign() {
     let mut facts = member(0, &[1]);
     facts.stored.data_dir = Some(facts.paths.data());
     let local = facts.local.clone();
-    // A founder that went before it founded took the token along.
+    // The token changes when a bootstrap unit is removed before it has bootstrapped.
     for owner in [None, Some(owner(MODEL, "etcd", "T")), Some(owner(MODEL, "etcd", "BEFORE"))] {
         facts.local = with_data(&local, owner, "ff");
         assert!(!run(&facts).claim.is_foreign, "{:?}", facts.local);

@@ -14,7 +14,7 @@ use crate::stored_state::{Generation, Leaving};
 fn run(facts: &Facts) -> Run {
     match decide(facts).member_plan {
         MemberPlan::Run(run) => *run,
-        other => panic!("it does not run: {other:?}"),
+        other => panic!("expected a Run plan: {other:?}"),
     }
 }
 
@@ -28,22 +28,22 @@ fn generation(release: &str) -> Generation {
 }
 
 #[test]
-fn the_juju_leader_names_the_founder_and_starts_nothing_in_that_hook() {
+fn juju_leader_chooses_the_bootstrap_unit_and_starts_nothing_in_that_hook() {
     let plan = decide(&unit(0, &[]));
-    let genesis = plan.genesis.expect("it founds");
+    let genesis = plan.genesis.expect("the leader plans the bootstrap");
     assert_eq!((genesis.token.as_str(), genesis.founder.to_string()), ("FRESH", "etcd/0".into()));
     assert!(matches!(plan.member_plan, MemberPlan::Wait(_)), "{:?}", plan.member_plan);
 }
 
 #[test]
-fn a_unit_that_is_not_juju_leader_names_nobody() {
+fn only_the_juju_leader_chooses_the_bootstrap_unit() {
     let plan = decide(&unit(1, &[0]));
     assert_eq!(plan.genesis, None);
     assert!(matches!(plan.member_plan, MemberPlan::Wait(_)));
 }
 
 #[test]
-fn nobody_founds_before_the_peer_relation_exists() {
+fn no_unit_bootstraps_before_the_peer_relation_exists() {
     let mut facts = unit(0, &[]);
     facts.peer = None;
     let plan = decide(&facts);
@@ -52,7 +52,7 @@ fn nobody_founds_before_the_peer_relation_exists() {
 }
 
 #[test]
-fn the_founder_founds_in_a_later_hook_and_everybody_else_joins() {
+fn bootstrap_unit_bootstraps_in_a_later_hook_and_the_others_join() {
     for (number, others, expected) in [(0, [1, 2], "new"), (1, [0, 2], "existing")] {
         let mut facts = unit(number, &others);
         set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
@@ -62,7 +62,7 @@ fn the_founder_founds_in_a_later_hook_and_everybody_else_joins() {
 }
 
 #[test]
-fn once_formed_nobody_founds_again_not_even_the_founder() {
+fn no_unit_bootstraps_again_once_the_cluster_is_formed() {
     let mut facts = unit(0, &[1]);
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0"), ("cluster-id", CLUSTER)]);
     assert_eq!(state(&facts), "existing");
@@ -70,7 +70,7 @@ fn once_formed_nobody_founds_again_not_even_the_founder() {
 }
 
 #[test]
-fn a_new_juju_leader_keeps_the_founder_that_was_named() {
+fn new_juju_leader_keeps_the_chosen_bootstrap_unit() {
     let mut facts = unit(2, &[0, 1]);
     facts.is_juju_leader = true;
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
@@ -79,16 +79,16 @@ fn a_new_juju_leader_keeps_the_founder_that_was_named() {
 }
 
 #[test]
-fn a_founder_that_went_before_it_founded_is_replaced_under_another_token() {
+fn bootstrap_unit_removed_before_bootstrap_is_replaced_with_a_new_token() {
     let mut facts = unit(2, &[1]);
     facts.is_juju_leader = true;
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
-    let genesis = decide(&facts).genesis.expect("another founder");
+    let genesis = decide(&facts).genesis.expect("another bootstrap unit is chosen");
     assert_eq!((genesis.token.as_str(), genesis.founder.to_string()), ("FRESH", "etcd/2".into()));
 }
 
 #[test]
-fn a_founder_is_not_replaced_while_juju_does_not_tell_or_somebody_has_a_cluster() {
+fn bootstrap_unit_is_not_replaced_without_goal_state_or_when_a_cluster_exists() {
     let mut facts = unit(2, &[1]);
     facts.is_juju_leader = true;
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
@@ -102,7 +102,7 @@ fn a_founder_is_not_replaced_while_juju_does_not_tell_or_somebody_has_a_cluster(
 }
 
 #[test]
-fn only_the_founder_says_that_the_cluster_is_formed_while_it_is_there() {
+fn only_the_bootstrap_unit_reports_the_cluster_as_formed_while_it_exists() {
     let mut facts = unit(1, &[0, 2]);
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
     set_bag(&mut facts, "etcd/2", &[("cluster-id", "ff"), ("state", "member")]);
@@ -115,7 +115,7 @@ fn only_the_founder_says_that_the_cluster_is_formed_while_it_is_there() {
 }
 
 #[test]
-fn a_joiner_asks_the_others_and_remembers_them() {
+fn joining_unit_uses_the_other_units_as_seeds_and_stores_them() {
     let mut facts = member(1, &[0, 2]);
     set_bag(&mut facts, "etcd/0", &[("peer-url", "http://10.0.0.0:2380")]);
     let seeds = run(&facts).settings.seeds;
@@ -127,7 +127,7 @@ fn a_joiner_asks_the_others_and_remembers_them() {
 }
 
 #[test]
-fn a_joiner_knows_members_by_the_published_string_and_by_the_databags_of_those_that_went() {
+fn joining_unit_takes_seeds_from_the_cluster_string_and_departed_databags() {
     let mut facts = unit(1, &[2]);
     let cluster = "etcd-0=http://10.0.0.0:2380,etcd-1=http://10.0.0.1:2380";
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0"), ("cluster", cluster)]);
@@ -139,12 +139,12 @@ fn a_joiner_knows_members_by_the_published_string_and_by_the_databags_of_those_t
     assert_eq!(seeds, ["http://10.0.0.0:2380", "http://10.0.0.3:2380", "http://10.9.9.9:2380"]);
     facts.agent = Some(agent(1, &[0]));
     let seeds: Vec<_> = run(&facts).settings.seeds.into_iter().collect();
-    assert_eq!(seeds, ["http://10.0.0.0:2380"], "it has its place");
+    assert_eq!(seeds, ["http://10.0.0.0:2380"], "the unit is already a member");
 }
 
-/// There would be two clusters.
+/// A second bootstrap would create two clusters.
 #[test]
-fn the_last_databag_of_a_founder_that_went_keeps_others_from_founding_again() {
+fn last_databag_of_a_departed_bootstrap_unit_prevents_a_second_bootstrap() {
     let mut facts = unit(2, &[1]);
     facts.is_juju_leader = true;
     facts.hook = Hook::relation("cluster", RelationEvent::Departed);
@@ -158,11 +158,11 @@ fn the_last_databag_of_a_founder_that_went_keeps_others_from_founding_again() {
     assert_eq!(formed(&facts, &peer, None).as_deref(), Some(CLUSTER));
     let starting = entries(&[("state", "starting"), ("cluster-id", CLUSTER)]);
     facts.peer.as_mut().unwrap().departed.insert("etcd/0".parse().unwrap(), starting);
-    assert!(decide(&facts).genesis.is_some(), "it had founded nothing yet");
+    assert!(decide(&facts).genesis.is_some(), "the departed unit had not bootstrapped a cluster");
 }
 
 #[test]
-fn a_unit_leaves_when_it_goes_and_not_when_another_one_does() {
+fn unit_leaves_only_on_its_own_departure() {
     let departed = |number: u32, gone: &str| {
         let mut facts = member(number, &[0, 2]);
         facts.hook = Hook::relation("cluster", RelationEvent::Departed);
@@ -191,7 +191,7 @@ fn a_unit_that_is_being_removed_never_starts_again() {
 }
 
 #[test]
-fn storage_that_goes_takes_the_member_along_and_brings_it_back() {
+fn member_leaves_when_storage_detaches_and_rejoins_when_it_returns() {
     let mut facts = member(1, &[0]);
     facts.storage = Storage::Attached(disk(1));
     facts.stored.data_dir = Some("/data/1/quorate".into());
@@ -209,7 +209,7 @@ fn storage_that_goes_takes_the_member_along_and_brings_it_back() {
 }
 
 #[test]
-fn a_directory_that_was_left_is_put_aside_when_the_unit_stays() {
+fn directory_of_a_member_that_left_is_archived_when_the_unit_stays() {
     let mut facts = member(3, &[0]);
     assert!(!run(&facts).is_to_rejoin);
     facts.agent.as_mut().unwrap().state = State::Left;
@@ -254,7 +254,7 @@ fn an_orphaned_member_that_may_be_alive_has_time_to_leave_by_itself() {
         assert_eq!((orphans.remove, orphans.since_s["etcd-1"]), (None, 1000));
         let mut later = facts.clone();
         later.stored.gone_since_s = orphans.since_s;
-        // The goal of a departed unit is gone by then, and the hook is another one.
+        // A later hook, by which time the departed unit's goal has changed.
         later.goal.as_mut().unwrap().insert("etcd/1".parse().unwrap(), true);
         later.now_s += 60;
         assert_eq!(decide(&later).orphans.remove.as_deref(), Some("etcd-1"));
@@ -262,7 +262,7 @@ fn an_orphaned_member_that_may_be_alive_has_time_to_leave_by_itself() {
 }
 
 #[test]
-fn nobody_is_removed_when_it_is_not_known_who_is_missing() {
+fn no_member_is_removed_while_the_expected_units_are_unknown() {
     let mut facts = member(0, &[]);
     facts.agent = Some(agent(0, &[1]));
     facts.agent.as_mut().unwrap().members[1].is_alive = Some(false);
@@ -284,34 +284,34 @@ fn nobody_is_removed_when_it_is_not_known_who_is_missing() {
 }
 
 #[test]
-fn a_restart_has_a_reason_and_takes_turns_among_members() {
+fn restart_needs_a_change_and_members_restart_one_at_a_time() {
     let mut facts = member(1, &[0]);
     facts.stored.running = Some(generation("a"));
     assert_eq!(step(&facts, &generation("a"), false), Step::Nothing);
-    assert_eq!(step(&facts, &generation("a"), true), Step::Nothing, "it has its place");
+    assert_eq!(step(&facts, &generation("a"), true), Step::Nothing, "the unit is already a member");
     assert_eq!(step(&facts, &generation("b"), false), Step::RestartInTurn);
     facts.agent = Some(agent(1, &[]));
     assert_eq!(step(&facts, &generation("b"), false), Step::Restart);
     facts.agent.as_mut().unwrap().cluster_id = None;
     facts.agent.as_mut().unwrap().state = State::Joining;
-    assert_eq!(step(&facts, &generation("a"), true), Step::Restart, "it founds now");
+    assert_eq!(step(&facts, &generation("a"), true), Step::Restart, "the unit now bootstraps the cluster");
     facts.service = Service::Down;
     assert_eq!(step(&facts, &generation("a"), false), Step::Start);
 }
 
 #[test]
-fn only_a_change_that_can_be_the_reason_is_taken_back() {
+fn only_a_change_that_can_have_caused_the_failure_is_rolled_back() {
     let mut facts = member(1, &[0]);
     facts.stored.running = Some(generation("a"));
-    assert!(!can_roll_back(&facts, &generation("b")), "never seen to work");
+    assert!(!can_roll_back(&facts, &generation("b")), "the running generation was never ready");
     facts.stored.is_proven = true;
     assert!(can_roll_back(&facts, &generation("b")));
     assert!(!can_roll_back(&facts, &generation("a")), "nothing changed");
     let mut moved = generation("a");
     moved.member_env = moved.member_env.replace("10.0.0.1", "10.0.0.9");
-    assert!(!can_roll_back(&facts, &moved), "an address cannot be taken back");
+    assert!(!can_roll_back(&facts, &moved), "an address change cannot be rolled back");
     facts.agent.as_mut().unwrap().is_ready = false;
-    assert!(!can_roll_back(&facts, &generation("b")), "there was no majority before");
+    assert!(!can_roll_back(&facts, &generation("b")), "there was no quorum before the change");
     facts.agent = None;
     assert!(can_roll_back(&facts, &generation("b")), "a hook that was killed in between");
 }

@@ -1,4 +1,4 @@
-//! Facts to start from.
+//! Baseline facts for tests.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -72,7 +72,7 @@ pub(super) fn unit(number: u32, others: &[u32]) -> Facts {
     }
 }
 
-/// A unit whose cluster is formed by `etcd/0` and whose agent is a ready member beside `others`.
+/// A ready member, together with `others`, of a cluster bootstrapped by `etcd/0`.
 pub(super) fn member(number: u32, others: &[u32]) -> Facts {
     let mut facts = unit(number, others);
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0"), ("cluster-id", CLUSTER)]);

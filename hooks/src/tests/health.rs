@@ -1,4 +1,4 @@
-//! What a member's view of the cluster comes to.
+//! Tests of the health assessment.
 
 use super::fixture::agent;
 use crate::agent::{AgentStatus, Alarm};
@@ -10,42 +10,42 @@ fn told(status: &AgentStatus) -> (Health, String) {
 }
 
 #[test]
-fn a_member_that_is_missed_degrades_and_a_majority_of_them_takes_down() {
+fn unreachable_member_means_degraded_and_quorum_loss_means_down() {
     let mut view = agent(0, &[1, 2]);
     assert_eq!(told(&view), (Health::Healthy, String::new()));
     view.members[1].is_alive = None;
-    assert_eq!(judge(&view, None).0, Health::Healthy, "not to know is not to miss");
+    assert_eq!(judge(&view, None).0, Health::Healthy, "unknown liveness does not count as unreachable");
     view.members[2].is_alive = Some(false);
-    let line = "etcd/2 does not answer: bring it back, or juju remove-unit --force";
+    let line = "etcd/2 is unreachable: start it, or juju remove-unit --force";
     assert_eq!(told(&view), (Health::Degraded, line.to_owned()));
     view.members[1].is_alive = Some(false);
     view.is_ready = false;
-    let line = "no majority, etcd/1, etcd/2 do not answer: bring them back";
+    let line = "no quorum, etcd/1, etcd/2 are unreachable: start them";
     assert_eq!(told(&view), (Health::Down, line.to_owned()));
 }
 
 #[test]
-fn one_that_has_no_vote_yet_is_not_missed() {
+fn unreachable_learner_does_not_degrade_the_cluster() {
     let mut view = agent(0, &[1]);
     (view.members[1].is_alive, view.members[1].is_learner) = (Some(false), true);
     assert_eq!(judge(&view, None).0, Health::Healthy);
 }
 
 #[test]
-fn an_alarm_names_the_unit_or_the_option_and_nobody_is_called_dead() {
+fn alarm_names_the_unit_or_option_and_reports_no_unit_as_unreachable() {
     let mut view = agent(0, &[1, 2]);
     let alarm = |kind: &str| Alarm { member: format!("{:016x}", 1), alarm: kind.to_owned() };
     view.alarms = vec![alarm("NOSPACE")];
     let (health, line) = told(&view);
     assert_eq!(health, Health::Degraded);
     assert!(line.contains("NOSPACE") && line.contains("quota-backend-bytes"), "{line}");
-    assert!(!line.contains("not answer"), "{line}");
+    assert!(!line.contains("unreachable"), "{line}");
     view.alarms = vec![alarm("CORRUPT")];
-    assert!(told(&view).1.contains("the data of etcd/1 differ"));
+    assert!(told(&view).1.contains("the data of etcd/1 differs"));
 }
 
 #[test]
-fn a_quota_that_is_used_up_is_told_before_the_first_write_is_refused() {
+fn exceeded_quota_is_reported_before_the_first_write_is_rejected() {
     let mut view = agent(0, &[]);
     (view.in_use_bytes, view.quota_bytes) = (7, 8);
     assert_eq!(judge(&view, None).0, Health::Healthy);

@@ -1,4 +1,4 @@
-//! Whole hooks against a machine of scripts.
+//! Complete hooks, run against a machine simulated by scripts.
 
 use std::fs;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use crate::rollback::{RolledBack, roll_back_release};
 use crate::run::reconcile;
 
 #[test]
-fn a_cluster_is_founded_in_the_hook_after_the_one_that_names_the_founder() {
+fn cluster_is_bootstrapped_in_the_hook_after_the_bootstrap_unit_is_chosen() {
     let machine = Machine::new();
     machine.hook("cluster-relation-created");
     assert_eq!(machine.bag("app")["founder"], "etcd/0");
@@ -30,8 +30,8 @@ fn a_cluster_is_founded_in_the_hook_after_the_one_that_names_the_founder() {
     machine.hook("config-changed");
     assert!(machine.read("etc/quorate/etcd-0/bootstrap.env").contains("STATE=\"existing\""));
     machine.hook("update-status");
-    assert_eq!(machine.count("systemctl st"), 0, "nothing it reads has changed");
-    assert_eq!(machine.count("relation-set"), 0, "nor anything it publishes");
+    assert_eq!(machine.count("systemctl st"), 0, "the member's settings are unchanged");
+    assert_eq!(machine.count("relation-set"), 0, "the published values are unchanged");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_release_that_never_becomes_ready_is_rolled_back_and_not_tried_again() {
 }
 
 #[test]
-fn a_release_whose_process_ends_again_and_again_is_not_waited_for() {
+fn crash_looping_release_is_not_waited_for() {
     let machine = Machine::running();
     let sum = "b".repeat(64);
     machine.write("config", &format!(r#"{{"bin-source":"http://x/y","source-sum":"{sum}"}}"#));
@@ -93,12 +93,12 @@ fn a_release_whose_process_ends_again_and_again_is_not_waited_for() {
     unit.limits.ready_max = Duration::from_secs(300);
     let began = std::time::Instant::now();
     reconcile(&unit).unwrap();
-    assert!(began.elapsed() < Duration::from_secs(60), "it was waited for");
+    assert!(began.elapsed() < Duration::from_secs(60), "the hook waited for a crash-looping release");
     assert!(machine.status().contains("rolled back to charm-"), "{}", machine.status());
 }
 
 #[test]
-fn a_release_that_was_half_taken_when_the_hook_was_killed_is_rolled_back_too() {
+fn release_half_installed_by_a_killed_hook_is_rolled_back() {
     let machine = Machine::running();
     let sum = "b".repeat(64);
     machine.write("config", &format!(r#"{{"bin-source":"http://x/y","source-sum":"{sum}"}}"#));
@@ -112,25 +112,25 @@ fn a_release_that_was_half_taken_when_the_hook_was_killed_is_rolled_back_too() {
 }
 
 #[test]
-fn a_wrong_sum_blocks_and_changes_nothing() {
+fn wrong_checksum_blocks_and_changes_nothing() {
     let machine = Machine::running();
     let sum = "4".repeat(40);
     machine.write("config", &format!(r#"{{"bin-source":"file:///x","source-sum":"{sum}"}}"#));
     machine.hook("config-changed");
     machine.hook("update-status");
     let status = machine.status();
-    assert_eq!(status, "blocked -- release not taken: the sum is 5, expected 4");
+    assert_eq!(status, "blocked -- cannot install release: the sum is 5, expected 4");
     assert_eq!((machine.count("fetch"), machine.count("systemctl start")), (1, 0));
 }
 
 #[test]
-fn a_source_that_does_not_answer_does_not_hold_up_every_hook() {
+fn unreachable_source_does_not_delay_every_hook() {
     let machine = Machine::running();
     let sum = "3".repeat(40);
     machine.write("config", &format!(r#"{{"bin-source":"http://x/y","source-sum":"{sum}"}}"#));
     for hook in ["config-changed", "update-status", "start"] {
         machine.hook(hook);
-        let expected = "blocked -- release not taken: cannot fetch http://x/y: no route";
+        let expected = "blocked -- cannot install release: cannot fetch http://x/y: no route";
         assert_eq!(machine.status(), expected);
     }
     assert_eq!(machine.count("fetch"), 1);
@@ -143,7 +143,7 @@ fn a_source_that_does_not_answer_does_not_hold_up_every_hook() {
 }
 
 #[test]
-fn addresses_that_were_left_behind_are_asked_and_not_waited_for() {
+fn stale_seed_addresses_are_tried_but_not_waited_for() {
     let machine = Machine::new();
     let app = r#"{"token":"T","founder":"etcd/9","cluster-id":"aa","cluster":"etcd-9=http://10.0.0.9:2380"}"#;
     machine.write("bag-app", app);
@@ -152,13 +152,13 @@ fn addresses_that_were_left_behind_are_asked_and_not_waited_for() {
     unit.limits.join_max = Duration::from_secs(300);
     let began = std::time::Instant::now();
     reconcile(&unit).unwrap();
-    assert!(began.elapsed() < Duration::from_secs(60), "the hook waited for nobody");
+    assert!(began.elapsed() < Duration::from_secs(60), "the hook waited for stale addresses");
     assert!(machine.read("etc/quorate/etcd-0/seeds").contains("10.0.0.9"));
     assert_eq!(machine.read("service").trim(), "active");
 }
 
 #[test]
-fn an_alarm_that_keeps_turns_from_being_given_does_not_let_members_restart_together() {
+fn alarm_that_blocks_the_restart_lock_does_not_let_members_restart_together() {
     let machine = Machine::running();
     let two = MEMBER.replace(r#""members":["#, r#""members":[{"id":"02","name":"etcd-1"},"#);
     machine.write("agent", &two);
@@ -194,14 +194,14 @@ fn a_unit_that_stops_leaves_first_and_stays_down() {
         );
         fs::create_dir_all(machine.path("var/lib/quorate/etcd-0/member")).unwrap();
         machine.hook("remove");
-        assert!(machine.path("var/lib/quorate/etcd-0/member").exists(), "data stay");
+        assert!(machine.path("var/lib/quorate/etcd-0/member").exists(), "the data is kept");
         assert!(!machine.path("opt/quorate/etcd-0").exists());
         assert!(!machine.path("etc/systemd/system/quorate-etcd-0.service").exists());
     }
 }
 
 #[test]
-fn the_last_member_waits_for_those_that_are_joining_before_it_goes() {
+fn last_member_waits_for_joining_members_before_it_leaves() {
     for (do_join, leave_max) in [(true, Duration::from_secs(60)), (false, Duration::ZERO)] {
         let machine = Machine::running();
         machine.write("leave", r#"{"error":"only voter","code":"last-voter"}"#);
@@ -215,7 +215,7 @@ fn the_last_member_waits_for_those_that_are_joining_before_it_goes() {
             ("active", 0)
         );
         let status = machine.status();
-        assert!(status.contains("waiting for another unit to have the data"), "{status}");
+        assert!(status.contains("waiting for another unit to replicate the data"), "{status}");
         if do_join {
             machine.write("leave-after", "3");
         }
@@ -231,7 +231,7 @@ fn the_last_member_waits_for_those_that_are_joining_before_it_goes() {
 }
 
 #[test]
-fn a_member_that_left_is_put_aside_when_its_unit_stays() {
+fn data_of_a_member_that_left_is_archived_when_its_unit_stays() {
     let machine = Machine::running();
     fs::create_dir_all(machine.path("var/lib/quorate/etcd-0/member")).unwrap();
     machine.write("agent", LEFT);
@@ -257,7 +257,7 @@ fn a_hook_that_failed_in_the_middle_is_finished_by_the_next_run() {
 }
 
 #[test]
-fn a_person_can_go_back_to_the_previous_release_and_stay_there() {
+fn operator_can_roll_back_to_the_previous_release_and_stay_on_it() {
     let machine = Machine::running();
     let line = |outcome| match outcome {
         RolledBack::Refused(line) => line,
@@ -273,7 +273,7 @@ fn a_person_can_go_back_to_the_previous_release_and_stay_there() {
     assert!(matches!(done, RolledBack::Done { .. }), "{done:?}");
     let starts = machine.count("systemctl start");
     machine.hook("update-status");
-    assert_eq!(machine.count("systemctl start"), starts, "it is not taken again");
+    assert_eq!(machine.count("systemctl start"), starts, "the release is not installed again");
 }
 
 #[test]
@@ -293,7 +293,7 @@ fn a_unit_that_never_joined_is_not_kept_for_long() {
     last.limits.leave_max = Duration::from_secs(40);
     let began = std::time::Instant::now();
     reconcile(&last).unwrap();
-    assert!(began.elapsed() < Duration::from_secs(20), "it was waited for");
+    assert!(began.elapsed() < Duration::from_secs(20), "the hook waited for a crash-looping release");
     assert_eq!(machine.read("service").trim(), "inactive");
 }
 

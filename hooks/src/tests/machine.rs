@@ -1,5 +1,5 @@
-//! A machine whose programs, hook tools and agent are scripts, for tests of whole hooks. What a hook
-//! wrote to a databag is seen after [`Machine::flush`], as with Juju.
+//! A fake machine whose programs, hook tools and agent are scripts, for tests of complete hooks. As with Juju, databag
+//! writes become visible only after [`Machine::flush`].
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,7 +15,7 @@ use crate::paths::Paths;
 use crate::run::{Unit, reconcile};
 use crate::service::Service;
 
-/// All hook tools; what it answers lies in files beside it.
+/// Fake for all hook tools. Its responses come from files next to it.
 const TOOL: &str = r#"#!/bin/sh
 d=${0%/*}/..; t=${0##*/}
 echo "$t $*" >> "$d/calls"
@@ -42,7 +42,7 @@ case "$t" in
 esac
 "#;
 
-/// The service manager: a start is noted with what it starts.
+/// Fake systemctl, which records each start and the release started.
 const SYSTEMCTL: &str = r#"#!/bin/sh
 d=${0%/*}/..
 echo "systemctl $*" >> "$d/calls"
@@ -54,12 +54,12 @@ case "$1" in
 esac
 "#;
 
-/// Removes an account from the machine's own list.
+/// Fake userdel, which edits the fake machine's account list.
 const USERDEL: &str = r#"#!/bin/sh
 sed -i "/^$1:/d" @D@/etc/passwd
 "#;
 
-/// The agent, and the program that asks it. A release that says BROKEN is never ready.
+/// Fake agent and `quorate admin`. A release marked BROKEN never becomes ready.
 const AGENT: &str = r#"#!/bin/sh
 d=@D@
 if [ "$1" = check ]; then
@@ -80,8 +80,8 @@ case "$1" in
 esac
 "#;
 
-/// The fetcher: nobody has the sum 3..., 4... differs, 7... is etcd's; 5... gives a release that works, any
-/// other one that never becomes ready.
+/// Fake fetcher. The checksum's digit selects the result: 3 is unreachable, 4 a mismatch, 7 a release of etcd, 5 a
+/// working release, and any other a release that never becomes ready.
 const FETCHER: &str = r#"#!/bin/sh
 d=@D@
 echo "fetch $*" >> "$d/calls"
@@ -163,7 +163,7 @@ impl Machine {
         machine
     }
 
-    /// One whose cluster is formed and whose member runs.
+    /// A machine whose cluster is formed and whose member is running.
     pub(super) fn running() -> Self {
         let machine = Self::new();
         for hook in ["cluster-relation-created", "leader-elected", "config-changed"] {
@@ -245,13 +245,13 @@ impl Machine {
         Unit { environment, tools, paths, service, limits }
     }
 
-    /// Runs a hook to success.
+    /// Runs a hook and asserts that it succeeds.
     pub(super) fn hook(&self, hook: &str) {
         reconcile(&self.unit(hook)).unwrap();
         self.flush();
     }
 
-    /// What was written becomes what is read.
+    /// Commits pending databag writes.
     pub(super) fn flush(&self) {
         for bag in ["app", "cluster", "cos-agent", "proxy"] {
             if bag == "cos-agent" && !self.path("bag-cos-agent").exists() {

@@ -1,4 +1,4 @@
-//! Decisions as tables, and whole hooks against a machine of scripts.
+//! Tests of decisions, and of complete hooks on a machine simulated by scripts.
 
 mod collector;
 mod data;

@@ -1,4 +1,4 @@
-//! Which release a unit runs, in whole hooks.
+//! Release selection, tested with complete hooks.
 
 use std::fs;
 
@@ -7,7 +7,7 @@ use crate::options::Options;
 use crate::rollback::roll_back_release;
 use crate::trial;
 
-/// A sum whose release works, and one whose release never becomes ready.
+/// Checksum digits for a working release and for one that never becomes ready.
 const GOOD: char = '5';
 const BAD: char = 'b';
 
@@ -16,7 +16,7 @@ const WORKING: &str = "555555555555";
 const BROKEN: &str = "abcdefabcdef";
 
 const HINT: &str =
-    "the resource release waits for its sum: juju config etcd source-sum=\"$(sha256sum FILE)\"";
+    "the resource release needs its checksum: juju config etcd source-sum=\"$(sha256sum FILE)\"";
 
 fn of_resource(sum: char) -> String {
     format!(r#"{{"source-sum":"{}"}}"#, sum.to_string().repeat(64))
@@ -31,7 +31,7 @@ fn current(machine: &Machine) -> String {
     link.file_name().unwrap().to_str().unwrap().to_owned()
 }
 
-/// Changes what the charm remembers.
+/// Edits the charm's stored state.
 fn edit_state(machine: &Machine, edit: impl FnOnce(&mut serde_json::Value)) {
     let file = "var/lib/quorate-charm/etcd-0/state.json";
     let mut state = serde_json::from_str(&machine.read(file)).unwrap();
@@ -40,7 +40,7 @@ fn edit_state(machine: &Machine, edit: impl FnOnce(&mut serde_json::Value)) {
 }
 
 #[test]
-fn an_attached_release_is_run_once_its_sum_is_given_and_for_as_long() {
+fn attached_release_runs_only_while_its_checksum_is_set() {
     let machine = Machine::running();
     let carried = current(&machine);
     machine.write("resource", "an archive");
@@ -58,9 +58,9 @@ fn an_attached_release_is_run_once_its_sum_is_given_and_for_as_long() {
     assert_eq!((machine.status(), current(&machine)), (waiting, carried));
 }
 
-/// Earlier charms took a resource without a sum.
+/// Earlier charms accepted a resource without a checksum.
 #[test]
-fn a_release_that_runs_unverified_since_an_earlier_charm_goes_on_and_says_so() {
+fn unverified_release_from_an_earlier_charm_keeps_running_with_a_hint() {
     let machine = Machine::running();
     let carried = current(&machine);
     machine.write("resource", "an archive");
@@ -76,7 +76,7 @@ fn a_release_that_runs_unverified_since_an_earlier_charm_goes_on_and_says_so() {
         machine.hook(hook);
         let status = machine.status();
         assert!(
-            status.contains("runs the resource release, whose sum nobody has given"),
+            status.contains("running the resource release without a checksum"),
             "{status}"
         );
     }
@@ -85,10 +85,10 @@ fn a_release_that_runs_unverified_since_an_earlier_charm_goes_on_and_says_so() {
     machine.write("config", &of_resource('4'));
     machine.hook("config-changed");
     assert!(machine.status().contains("the sum is 5, expected 4"), "{}", machine.status());
-    assert_eq!(current(&machine), WORKING, "what runs goes on");
+    assert_eq!(current(&machine), WORKING, "the running release is kept");
     machine.write("config", "{}");
     machine.hook("config-changed");
-    assert_eq!(current(&machine), carried, "somebody has decided");
+    assert_eq!(current(&machine), carried, "the operator has changed the options");
 }
 
 /// Each call of resource-get leaves a warning on the controller.
@@ -124,7 +124,7 @@ fn juju_is_asked_for_the_resource_when_something_changed() {
 }
 
 #[test]
-fn a_release_that_a_person_rolled_back_from_is_named_until_another_is_wanted() {
+fn rolled_back_release_is_shown_until_another_is_configured() {
     let machine = Machine::running();
     let next = machine.read("charm/bin/quorate") + "# another build\n";
     machine.script("charm/bin/quorate", &next);
@@ -133,8 +133,8 @@ fn a_release_that_a_person_rolled_back_from_is_named_until_another_is_wanted() {
     roll_back_release(&machine.unit("update-status")).unwrap();
     machine.hook("update-status");
     let expected = format!(
-        "active -- Healthy with 1 known peer; rollback-release holds {left} back until another \
-         release is wanted"
+        "active -- Healthy with 1 known peer; rollback-release holds {left} back until another release is \
+         configured"
     );
     assert_eq!(machine.status(), expected);
     machine.write("config", &of_url("http://x/y", GOOD));
@@ -142,7 +142,7 @@ fn a_release_that_a_person_rolled_back_from_is_named_until_another_is_wanted() {
     assert_eq!(machine.status(), "active -- Healthy with 1 known peer");
 }
 
-/// Two members and a release that never becomes ready, wanted by the options.
+/// Two members, with options that select a release that never becomes ready.
 fn beside_another() -> Machine {
     let machine = Machine::running();
     machine.joined_by_another();
@@ -153,7 +153,7 @@ fn beside_another() -> Machine {
     machine
 }
 
-/// How another unit calls the broken release with the options of these tests.
+/// The change name that another unit publishes for the broken release with these tests' options.
 fn failed_change() -> String {
     let options = Options::read(&juju::Config::from_config(serde_json::Map::new())).unwrap();
     trial::name(BROKEN, &options)
@@ -167,12 +167,12 @@ fn a_release_that_failed_on_another_unit_is_not_tried() {
     let carried = current(&machine);
     machine.hook("config-changed");
     let expected = format!(
-        "blocked -- release {BROKEN} did not become ready on etcd/1, {carried} goes on here: give \
-         another bin-source and source-sum"
+        "blocked -- release {BROKEN} did not become ready on etcd/1, this unit keeps {carried}: set another \
+         bin-source and source-sum"
     );
     assert_eq!(machine.status(), expected);
     assert_eq!((machine.count("systemctl stop"), machine.count("agent turn")), (0, 0));
-    assert_eq!(machine.bag("cluster").get(trial::FAILED), None, "it has not failed here");
+    assert_eq!(machine.bag("cluster").get(trial::FAILED), None, "the change has not failed on this unit");
 
     machine.write("config", "{}");
     machine.hook("config-changed");
@@ -180,7 +180,7 @@ fn a_release_that_failed_on_another_unit_is_not_tried() {
 }
 
 #[test]
-fn a_new_unit_begins_with_the_carried_release_when_the_wanted_one_has_failed() {
+fn new_unit_starts_with_the_bundled_release_when_the_configured_one_has_failed() {
     let machine = Machine::new();
     machine.joined_by_another();
     let app = r#"{"token":"T","founder":"etcd/1","cluster-id":"aa","cluster-state":"existing"}"#;
@@ -195,9 +195,9 @@ fn a_new_unit_begins_with_the_carried_release_when_the_wanted_one_has_failed() {
     assert_eq!(machine.count("systemctl start"), 1);
 }
 
-/// The other unit's databag was read before it failed there: the lock of the trial tells.
+/// The other unit's databag was read before the release failed there, so only the trial lock reveals the failure.
 #[test]
-fn a_release_that_failed_while_this_unit_waited_for_its_turn_is_not_tried() {
+fn release_that_failed_while_this_unit_waited_for_the_lock_is_not_tried() {
     let machine = beside_another();
     machine.write(
         "trial",
@@ -211,7 +211,7 @@ fn a_release_that_failed_while_this_unit_waited_for_its_turn_is_not_tried() {
 }
 
 #[test]
-fn a_release_that_fails_here_is_told_to_the_others_until_the_options_change() {
+fn failed_release_is_published_to_other_units_until_the_options_change() {
     let machine = beside_another();
     machine.hook("config-changed");
     assert!(machine.status().contains("rolled back to charm-"), "{}", machine.status());
@@ -230,7 +230,7 @@ fn a_release_that_fails_here_is_told_to_the_others_until_the_options_change() {
 }
 
 #[test]
-fn a_source_whose_release_was_not_taken_is_looked_at_again_later() {
+fn rejected_source_is_retried_later() {
     let machine = Machine::running();
     machine.write("config", &of_url("http://x/y", '4'));
     machine.hook("config-changed");
@@ -243,7 +243,7 @@ fn a_source_whose_release_was_not_taken_is_looked_at_again_later() {
     machine.hook("config-changed");
     machine.write("config", &of_url("http://x/y", '4'));
     machine.hook("config-changed");
-    assert_eq!(machine.count("fetch"), 3, "whoever asks again wants it tried again");
+    assert_eq!(machine.count("fetch"), 3, "setting the option again retries the fetch");
 }
 
 /// Bundles of the earlier charm name archives of etcd.

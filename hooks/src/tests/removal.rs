@@ -1,4 +1,4 @@
-//! What is left of a unit on its machine.
+//! What a removed unit leaves on its machine.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,10 +9,10 @@ use crate::certificates::credentials::{
     ActiveCertificate, Credential, CredentialStore, Issuer, Names, OPERATOR, Private,
 };
 
-/// Where the charm puts things.
+/// Top-level directories that the charm writes to.
 const PLACES: [&str; 6] = ["etc", "home", "opt", "usr", "var", "run"];
 
-/// Everything below the places, folders included.
+/// All files and directories below `PLACES`.
 fn left(machine: &Machine) -> BTreeSet<String> {
     fn walk(root: &Path, folder: &Path, found: &mut BTreeSet<String>) {
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
@@ -73,12 +73,12 @@ fn removal_leaves_nothing_but_data() {
     assert_eq!(left(&machine), data.chain(machines_own).chain(folders).collect());
     assert_eq!(machine.read("etc/passwd"), "root:x:0:0\n");
     let calls = machine.read("calls");
-    assert!(calls.contains("data stay in") && calls.contains(" MiB)"), "{calls}");
+    assert!(calls.contains("data is kept in") && calls.contains(" MiB)"), "{calls}");
     machine.hook("remove");
 }
 
 #[test]
-fn a_unit_without_data_leaves_no_folder_for_them() {
+fn unit_without_data_leaves_no_data_directory() {
     let machine = with_client_archive();
     machine.hook("remove");
     assert!(!machine.path("var/lib/quorate").exists(), "{:?}", left(&machine));
@@ -95,7 +95,7 @@ fn the_account_stays_while_another_unit_of_the_machine_runs_under_it() {
 
 /// No hook runs on a unit that is removed by force, and the next one may have its name.
 #[test]
-fn a_new_unit_clears_what_one_of_its_name_left_without_hooks() {
+fn new_unit_cleans_up_after_a_force_removed_unit_of_the_same_name() {
     let machine = with_client_archive();
     fs::create_dir_all(machine.path("var/lib/quorate/etcd-0/member")).unwrap();
     for bag in ["bag-app", "bag-cluster"] {
@@ -109,5 +109,5 @@ fn a_new_unit_clears_what_one_of_its_name_left_without_hooks() {
     assert!(!machine.path("home/ubuntu/etcd_credentials.tar.gz").exists());
     machine.hook("leader-elected");
     assert_eq!(machine.read("service").trim(), "active");
-    assert!(!machine.path("var/lib/quorate/etcd-0/member").exists(), "its data are put aside");
+    assert!(!machine.path("var/lib/quorate/etcd-0/member").exists(), "its data is archived");
 }

@@ -1,5 +1,5 @@
-//! Units that Juju goes on listing in the peer relation after they were removed. It names them in no
-//! departed hook; only its goal tells.
+//! Removed units that Juju keeps listing in the peer relation. No departed hook names them; only `goal-state` shows the
+//! removal.
 
 use std::fs;
 use std::time::Duration;
@@ -15,7 +15,7 @@ fn beside_a_removed_unit(last_databag: &str) -> Machine {
     machine
 }
 
-/// With its vote the next restart could cost the majority.
+/// If the dead member stayed a voter, the next restart could cause quorum loss.
 #[test]
 fn the_member_of_a_dead_machine_that_is_still_listed_is_removed() {
     let machine = beside_a_removed_unit(r#"{"state":"member","cluster-id":"aa"}"#);
@@ -34,13 +34,13 @@ fn the_status_does_not_advise_a_removal_that_was_made() {
     let dead = r#""members":[{"id":"02","name":"etcd-1","is_alive":false},"#;
     machine.write("agent", &MEMBER.replace(r#""members":["#, dead));
     machine.hook("update-status");
-    let line = "etcd/1 was removed, its member is being taken out";
+    let line = "etcd/1 was removed, its member is being removed";
     assert_eq!(machine.status(), format!("active -- Degraded with 2 known peers: {line}"));
 }
 
-/// An answer that does not even name the unit that asked is no reason to remove anybody.
+/// A `goal-state` that lacks even the calling unit is no reason to remove a member.
 #[test]
-fn nobody_is_gone_when_juju_does_not_tell_who_is_expected() {
+fn no_member_is_removed_without_a_valid_goal_state() {
     for goal in ["null", r#"{"units":{}}"#, r#"{"units":{"etcd/7":{"status":"active"}}}"#] {
         let machine = beside_a_removed_unit("{}");
         let dead = r#""members":[{"id":"02","name":"etcd-1","is_alive":false},"#;
@@ -51,7 +51,7 @@ fn nobody_is_gone_when_juju_does_not_tell_who_is_expected() {
     }
 }
 
-/// The hook that its databag brings may be the only one about it.
+/// The hook triggered by the leaving unit's databag may be the only one for that event.
 #[test]
 fn a_unit_that_stays_alone_does_not_publish_the_address_of_the_one_that_leaves() {
     let machine = beside_a_removed_unit(r#"{"state":"member","member-id":"02"}"#);

@@ -1,7 +1,7 @@
-//! Units of one application under TLS, their hooks in any order: what they decide, without machines.
+//! Simulates the TLS decisions of an application's units, with hooks in random order and no machines.
 //!
-//! After every hook, whoever runs must reach everybody who runs. Hooks that fail commit nothing and
-//! keep what they have done on their machine; the lease moves at any time.
+//! After every hook, all running members must be able to reach each other. A failed hook commits nothing to Juju but
+//! keeps its changes on the machine. Juju leadership can move at any time.
 
 use std::collections::BTreeMap;
 
@@ -18,19 +18,19 @@ use crate::facts::Addresses;
 
 type Bag = BTreeMap<String, String>;
 
-/// How long clients get, in the seconds of this game: one per hook.
+/// Grace period for clients in simulated seconds. Each hook takes one second.
 const GRACE_S: u64 = 20;
 
-/// Games; each takes a tenth of a second.
+/// Number of simulation runs. Each takes a tenth of a second.
 const SEEDS: u64 = 20;
 
-/// Hooks of one game, and after the last change.
+/// Number of hooks in a run, and again after the last change.
 const HOOKS: u32 = 400;
 
 /// The credential of the one relation with clients.
 const CLIENT: &str = "relation-1";
 
-/// A unit: what is on its machine, and what it has committed.
+/// A unit's local state and committed databag.
 #[derive(Default)]
 struct SimulatedUnit {
     store: CredentialStore,
@@ -39,7 +39,7 @@ struct SimulatedUnit {
     bag: Bag,
 }
 
-/// An application.
+/// A simulated application.
 struct Simulation {
     random: Random,
     units: BTreeMap<u32, SimulatedUnit>,
@@ -50,7 +50,7 @@ struct Simulation {
     serial: u64,
     is_wanted: bool,
     authority: String,
-    /// The authority of a provider, and what it has answered: certificates by request.
+    /// The provider's CA, and the certificates that it has issued, by CSR.
     provider: Option<String>,
     answers: BTreeMap<String, (String, String)>,
 }
@@ -97,7 +97,7 @@ impl Simulation {
         *self.units.keys().nth(index).unwrap()
     }
 
-    /// Something a person, Juju or a provider does.
+    /// Applies a random event from the operator, Juju or the provider.
     fn event(&mut self) {
         match self.random.below(8) {
             0 => self.is_wanted = !self.is_wanted,
@@ -118,7 +118,7 @@ impl Simulation {
             }
             6 if self.provider.is_some() => {
                 self.provider = Some(pem(&self.fresh("PROVIDER")));
-                // It issues everything anew, whatever its clients think of the new authority.
+                // The provider reissues everything, whether or not clients trust the new CA.
                 self.answers.clear();
             }
             7 => {
@@ -129,7 +129,7 @@ impl Simulation {
         }
     }
 
-    /// How far the provider is, as a unit sees it.
+    /// The provider's state as a unit sees it.
     fn provider_state(&self, store: &CredentialStore) -> ProviderState {
         match &self.provider {
             Some(_) if store.is_provided() || !self.answers.is_empty() => ProviderState::Answering,
@@ -138,7 +138,7 @@ impl Simulation {
         }
     }
 
-    /// Certificates of the provider for a unit's requests: it answers some of them now.
+    /// The provider's certificates for a unit's CSRs. It signs some pending CSRs in each call.
     fn provided(&mut self, store: &CredentialStore) -> BTreeMap<String, Offer> {
         let Some(authority) = self.provider.clone() else { return BTreeMap::new() };
         let mut offers = BTreeMap::new();
@@ -156,7 +156,7 @@ impl Simulation {
         offers
     }
 
-    /// One hook of a unit, in the order of the real one.
+    /// Runs one hook on a unit, with the steps in the same order as the real hook.
     fn hook(&mut self, number: u32) {
         self.now_s += 1;
         let mut unit = self.units.remove(&number).unwrap();
@@ -208,7 +208,7 @@ impl Simulation {
                 unit.store.active(CLIENT).map(|active| (CLIENT.to_owned(), active.clone()));
             app_databag.clients = (!is_off).then(|| client.into_iter().collect());
         }
-        // The last thing that can go wrong: nothing is committed. Juju tries again soon.
+        // The hook may fail at the very end and commit nothing. Juju retries it soon.
         let is_committed = self.random.below(8) != 0;
         if is_committed {
             self.commit(number, &mut unit, &offers, &app_databag);
@@ -313,7 +313,7 @@ impl Simulation {
         }
     }
 
-    /// Everybody who runs reaches everybody who runs.
+    /// Asserts that all running members can reach each other.
     fn check(&self, seed: u64) {
         let running = || self.units.iter().filter(|(_, unit)| unit.has_run);
         for (from_number, from) in running() {
@@ -335,7 +335,7 @@ impl Simulation {
                         active.authority
                     );
                 }
-                // Clients get one certificate from all units, and each unit takes it.
+                // All units publish the same client certificate, and each unit accepts it.
                 let clients = AppDatabag::read(&self.app).clients.unwrap_or_default();
                 for active in clients.values() {
                     assert!(
@@ -357,7 +357,7 @@ impl Simulation {
         format!("{} {:?} {:?}\n{units}", self.is_wanted, self.provider, AppDatabag::read(&self.app))
     }
 
-    /// True when everything is as it was wanted.
+    /// True once the application has reached the target state.
     fn has_settled(&self) -> bool {
         let own = self.is_wanted.then(|| self.authority.clone());
         let authority = self.provider.clone().or(own);
@@ -409,7 +409,7 @@ fn take(
 }
 
 #[test]
-fn whoever_runs_reaches_everybody_in_every_order_of_hooks() {
+fn running_members_reach_each_other_in_every_order_of_hooks() {
     for seed in 0..SEEDS {
         let mut simulation = Simulation::new(seed);
         for _ in 0..HOOKS {
@@ -423,7 +423,7 @@ fn whoever_runs_reaches_everybody_in_every_order_of_hooks() {
         for round in 0.. {
             assert!(
                 round < HOOKS,
-                "seed {seed}: it does not come to rest: {}",
+                "seed {seed}: the application does not converge: {}",
                 simulation.summary()
             );
             let numbers: Vec<u32> = simulation.units.keys().copied().collect();

@@ -1,4 +1,4 @@
-//! What a hook waits for at its end, and for how long, and what it asks of the others.
+//! Tests of the wait at the end of a hook, and of hook requests to other units.
 
 use std::time::Duration;
 
@@ -13,14 +13,14 @@ use crate::peer_hooks;
 use crate::report::{Outcome, unit_status};
 use crate::settle::settle_time_max;
 
-/// Of a hook of `cluster`, whose unit was `status` after the last one.
+/// Sets up a `cluster` hook on a unit whose previous hook ended in `status`.
 fn in_hook(facts: &mut Facts, status: &str) {
     facts.hook = Hook::relation("cluster", RelationEvent::Changed);
     let own = &mut facts.peer.as_mut().unwrap().own;
     own.insert("status".to_owned(), status.to_owned());
 }
 
-/// Unit 1, which is `state` beside member 0.
+/// Unit 1 in `state`, next to member 0.
 fn beside_a_member(state: State, is_learner: bool) -> Facts {
     let mut facts = member(1, &[0]);
     in_hook(&mut facts, "waiting");
@@ -35,7 +35,7 @@ fn waits(facts: &Facts) -> Duration {
     settle_time_max(facts, &Limits::default(), facts.agent.as_ref())
 }
 
-/// How far this unit counts in a hook that ends like this.
+/// This unit's `look` counter after a hook with these facts.
 fn hook_request(facts: &Facts) -> String {
     let outcome = Outcome { agent: facts.agent.clone(), ..Outcome::default() };
     let member_plan = decide(facts).member_plan;
@@ -44,7 +44,7 @@ fn hook_request(facts: &Facts) -> String {
 }
 
 #[test]
-fn a_joiner_is_watched_until_it_votes_and_asks_for_another_hook() {
+fn joining_member_is_watched_until_it_votes_and_requests_another_hook() {
     let limits = Limits::default();
     for (state, is_learner, limit, asks) in [
         (State::Joining, false, limits.join_max, "1"),
@@ -62,7 +62,7 @@ fn a_joiner_is_watched_until_it_votes_and_asks_for_another_hook() {
 }
 
 #[test]
-fn a_member_answers_who_waits_for_another_hook() {
+fn member_responds_to_a_hook_request_from_another_unit() {
     let mut facts = member(0, &[1]);
     in_hook(&mut facts, "active");
     for (status, request_of_other, answer) in
@@ -74,7 +74,7 @@ fn a_member_answers_who_waits_for_another_hook() {
 }
 
 #[test]
-fn what_passes_is_waited_for_once_and_not_shown() {
+fn transient_state_is_waited_for_once_and_not_shown() {
     let mut facts = member(1, &[0, 2]);
     facts.agent.as_mut().unwrap().is_ready = false;
     in_hook(&mut facts, "active");
@@ -100,9 +100,9 @@ fn a_member_that_others_know_of_is_waited_for() {
     assert_eq!(waits(&facts), Duration::ZERO, "this hook is not about it");
 }
 
-/// The others hear of a removal before the unit has left the cluster.
+/// Other units learn of a removal before the unit has left the cluster.
 #[test]
-fn who_sees_a_removed_unit_go_asks_for_another_hook_and_alone_waits_for_it() {
+fn unit_that_sees_a_removal_requests_another_hook_or_waits_if_alone() {
     let mut facts = member(1, &[0, 2]);
     in_hook(&mut facts, "active");
     facts.goal.as_mut().unwrap().insert("etcd/2".parse().unwrap(), true);
@@ -120,7 +120,7 @@ fn who_sees_a_removed_unit_go_asks_for_another_hook_and_alone_waits_for_it() {
     assert_eq!(waits(&facts), Duration::ZERO);
 }
 
-/// Peers of a removed unit get no hook for that from Juju 4.0: they hear of it by its databag.
+/// Juju 4.0 runs no hook on the peers of a removed unit, so they learn of the removal from its databag.
 #[test]
 fn a_leaving_unit_changes_its_bag_in_the_hook_in_which_it_leaves() {
     let mut facts = member(1, &[0]);

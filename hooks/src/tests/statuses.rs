@@ -53,7 +53,7 @@ fn an_agent_that_does_not_answer_starts_or_is_down() {
 }
 
 #[test]
-fn alarms_and_another_clusters_disk_need_a_person() {
+fn alarms_and_data_of_another_cluster_block_the_unit() {
     let mut facts = member(0, &[1]);
     let alarm = Alarm { member: format!("{:016x}", 1), alarm: "CORRUPT".to_owned() };
     facts.agent.as_mut().unwrap().alarms = vec![alarm];
@@ -66,13 +66,13 @@ fn alarms_and_another_clusters_disk_need_a_person() {
 }
 
 #[test]
-fn certificates_are_told_of_a_member_that_is_well_and_the_worst_first() {
+fn healthy_member_reports_its_worst_certificate_problem() {
     let mut facts = member(0, &[1]);
     let lines = [
         (Status::Maintenance, "turning TLS on"),
         (Status::Waiting, "waiting for a certificate"),
         (Status::Blocked, "has expired"),
-        (Status::Blocked, "cannot read what it needs for TLS: half a file"),
+        (Status::Blocked, "cannot load its TLS files: half a file"),
     ];
     for (step, (expected, text)) in lines.into_iter().enumerate() {
         match step {
@@ -88,11 +88,11 @@ fn certificates_are_told_of_a_member_that_is_well_and_the_worst_first() {
         assert!(status == expected && message.contains(text), "{status:?} {message}");
     }
     facts.agent.as_mut().unwrap().is_ready = false;
-    assert_eq!(shown(&facts).0, Status::Waiting, "what keeps it from serving comes before");
+    assert_eq!(shown(&facts).0, Status::Waiting, "a problem that stops serving takes precedence");
 }
 
 #[test]
-fn a_unit_without_a_certificate_waits_and_says_for_whom() {
+fn unit_without_a_certificate_waits_and_names_the_issuer() {
     let mut facts = member(0, &[1]);
     facts.security.phase = None;
     facts.security.waiting = Some("waiting for a certificate from application ca".to_owned());
@@ -121,7 +121,7 @@ fn new_units_of_a_cluster_that_is_gone_say_so() {
     let mut joining = agent(5, &[]);
     (joining.state, joining.cluster_id, joining.is_ready) = (State::Joining, None, false);
     facts.agent = Some(joining);
-    assert_eq!(shown(&facts).0, Status::Waiting, "the other one has not said anything yet");
+    assert_eq!(shown(&facts).0, Status::Waiting, "the other unit has not published anything yet");
     set_bag(&mut facts, "etcd/6", &[("state", "joining"), ("cluster-id", "")]);
     let (status, message) = shown(&facts);
     assert!(status == Status::Blocked && message.contains("--attach-storage"), "{message}");
@@ -131,7 +131,7 @@ fn new_units_of_a_cluster_that_is_gone_say_so() {
 
 /// `juju status` cuts a message after 120 characters.
 #[test]
-fn what_is_wrong_with_the_cluster_fits_into_the_table_with_what_to_do() {
+fn cluster_problem_and_remedy_fit_into_juju_status() {
     let mut facts = member(0, &[1, 2, 3, 14]);
     let alarm = |kind: &str| Alarm { member: format!("{:016x}", 1), alarm: kind.to_owned() };
     let check = |facts: &Facts, expected: Status, entries: &[&str]| {
@@ -151,7 +151,7 @@ fn what_is_wrong_with_the_cluster_fits_into_the_table_with_what_to_do() {
     check(
         &facts,
         Status::Active,
-        &["Degraded with 5 known peers: etcd/3, etcd/14 do not", "--force"],
+        &["Degraded with 5 known peers: etcd/3, etcd/14 are unreachable", "--force"],
     );
     let agent = facts.agent.as_mut().unwrap();
     agent.members[2].is_alive = Some(false);
@@ -159,12 +159,12 @@ fn what_is_wrong_with_the_cluster_fits_into_the_table_with_what_to_do() {
     check(
         &facts,
         Status::Waiting,
-        &["Down with 5 known peers: no majority, etcd/2, ", "bring them"],
+        &["Down with 5 known peers: no quorum, etcd/2, ", "start them"],
     );
 }
 
 #[test]
-fn the_application_is_as_well_as_its_worst_unit() {
+fn application_status_is_that_of_its_worst_unit() {
     let own = "etcd/0".parse().unwrap();
     let well = (Status::Active, "Healthy with 2 known peers".to_owned());
     let with = |status: &str, ended: Option<Status>| {
@@ -191,12 +191,12 @@ fn without_quorum() -> Facts {
 }
 
 #[test]
-fn removed_units_are_never_asked_back_and_a_lost_quorum_blocks() {
+fn removed_units_are_not_reported_as_unreachable_and_quorum_loss_blocks() {
     let mut facts = without_quorum();
     facts.goal.as_mut().unwrap().remove(&"etcd/1".parse().unwrap());
     let (status, message) = shown(&facts);
     assert_eq!(status, Status::Waiting);
-    assert!(message.ends_with("no majority, etcd/2 does not answer: bring it back"), "{message}");
+    assert!(message.ends_with("no quorum, etcd/2 is unreachable: start it"), "{message}");
     facts.goal.as_mut().unwrap().remove(&"etcd/2".parse().unwrap());
     let (status, message) = shown(&facts);
     assert_eq!(status, Status::Blocked);
