@@ -190,7 +190,7 @@ async fn only_status_is_served_before_the_member_starts() {
         assert_eq!((status, &answer["code"]), (503, &json!("no-member")), "{path}: {answer}");
     }
     let (_, answer) = socket.post("/v1/compact", json!({})).await;
-    let line = "there is no member to ask: the state is joining (no seed answers)";
+    let line = "no member is running in this process: the state is joining (no seed answers)";
     assert_eq!(answer["error"], line);
 }
 

@@ -23,7 +23,7 @@ const DENIALS: [&str; 5] = [
     "permission denied",
     "user name is empty",
     "invalid auth token",
-    "not made in the name of a certificate",
+    "does not authenticate clients by certificate",
     "user name not found",
 ];
 

@@ -81,7 +81,7 @@ async fn another_user_is_refused(server: Server) {
 
     let denied = as_other(&other, &socket).await;
     assert_eq!(denied.code, Some(1), "the socket's file mode denies other users: {denied:?}");
-    assert!(denied.stderr.contains("only root and the member's own user may"), "{denied:?}");
+    assert!(denied.stderr.contains("run as root or as the member's user"), "{denied:?}");
 
     // Even with wide-open file permissions, the member checks the caller's UID.
     for directory in [cluster.directory(), socket.parent().unwrap()] {
@@ -90,10 +90,10 @@ async fn another_user_is_refused(server: Server) {
     fs::set_permissions(&socket, Permissions::from_mode(0o666)).unwrap();
     let refused = as_other(&other, &socket).await;
     assert_eq!(refused.code, Some(1), "{refused:?}");
-    assert!(refused.stderr.starts_with("quorate: no whole answer on "), "{refused:?}");
+    assert!(refused.stderr.starts_with("quorate: incomplete response on "), "{refused:?}");
     assert_eq!(admin(&server, &cluster.members[0], "status").await.code, Some(0));
     let log = cluster.members[0].log();
-    assert!(log.contains("refused another user on the admin socket"), "{log}");
+    assert!(log.contains("rejected an admin socket connection from another user"), "{log}");
 }
 
 async fn as_other(server: &Server, socket: &Path) -> crate::ask::Answer {

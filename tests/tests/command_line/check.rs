@@ -41,7 +41,7 @@ async fn refuses_the_same(server: Server) {
         ("--initial-cluster=b=http://127.0.0.1:1".to_owned(), "couldn't find local name"),
         ("--data-dir=file".to_owned(), "ot a directory"),
         ("--data-dir=nowhere".to_owned(), "nowhere"),
-        ("--data-dir=etcd".to_owned(), "cannot import the data of etcd: "),
+        ("--data-dir=etcd".to_owned(), "cannot import the etcd data: "),
         ("--log-outputs=none/log".to_owned(), "--log-outputs: cannot open none/log"),
         ("--admin-socket=none/socket".to_owned(), "cannot open the admin socket none/socket"),
         ("--auth-token=jwt,sign-method=HS256,priv-key=none".to_owned(), "--auth-token: "),
@@ -105,7 +105,7 @@ async fn accepts_while_running(server: Server) {
     words.insert(0, "check".to_owned());
     let (code, text) = said(place.command(&server, &words)).await;
     assert_eq!(code, Some(0), "{text}");
-    assert!(text.contains("a member runs in "), "{text}");
+    assert!(text.contains("a member is running in "), "{text}");
     assert!(place.path("admin.sock").exists(), "its socket is left alone");
     // While a member runs, the check still detects settings that would make the next start fail.
     words.push("--listen-client-http-urls=unix://none/socket".to_owned());

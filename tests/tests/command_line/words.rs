@@ -15,7 +15,7 @@ async fn obeyed_or_answered(server: Server) {
     let (code, help) = said(place.command(&server, &["help"])).await;
     assert!(code == Some(0) && help.contains("--listen-client-urls"), "{help}");
     let (code, line) = said(place.command(&server, &["etcdctl", "get", "a"])).await;
-    let expected = "quorate: \"etcdctl\" is not a flag; etcdctl is a program of its own: type \
+    let expected = "quorate: \"etcdctl\" is not a flag; etcdctl is a separate program: run \
                     etcdctl get; quorate --help lists the flags\n";
     assert_eq!((code, line.as_str()), (Some(1), expected));
 }

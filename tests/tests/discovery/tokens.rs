@@ -49,7 +49,7 @@ async fn as_witness(server: Server) {
     cluster.members[0].start_as("boot");
     start(&mut cluster);
     let says_why =
-        async || cluster.members[0].log().contains("nobody knows the token").then_some(());
+        async || cluster.members[0].log().contains("unknown discovery token").then_some(());
     eventually("the member waits for its token", says_why).await;
     ask(&service, Method::PUT, &format!("{token}/_config/size?value=1")).await;
     cluster.all_ready().await;
@@ -123,7 +123,7 @@ async fn one_cluster(server: Server) {
     late.start();
     assert!(!late.ends_within(ENDS_WITHIN).await.success());
     let log = late.log();
-    assert!(log.contains("is complete with m1=") && log.contains("--join-seeds="), "{log}");
+    assert!(log.contains("initial members (m1=") && log.contains("--join-seeds="), "{log}");
     // Fall back to proxy mode, as etcd 2 did.
     late.flags_mut().extra.push("--discovery-fallback=proxy".to_owned());
     late.start();
@@ -173,7 +173,7 @@ async fn unknown(server: Server) {
     cluster.members[0].start();
     assert!(!cluster.members[0].ends_within(ENDS_WITHIN).await.success());
     let log = cluster.members[0].log();
-    assert!(log.contains("nobody knows the token") && log.contains("/new?size=N"), "{log}");
+    assert!(log.contains("unknown discovery token") && log.contains("/new?size=N"), "{log}");
     let wrong = ask(&service, Method::GET, "/new?size=none").await;
     assert_eq!(wrong.status, StatusCode::BAD_REQUEST);
 }

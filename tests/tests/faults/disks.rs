@@ -196,7 +196,7 @@ pub async fn backup_without_room(server: Server) {
     }
     let refusal = backup(&client).await.unwrap_err();
     assert_eq!(refusal.code(), tonic::Code::ResourceExhausted, "{refusal}");
-    assert!(refusal.message().contains("not enough room on the disk"), "{refusal}");
+    assert!(refusal.message().contains("not enough disk space"), "{refusal}");
     fill(&client, 100).await;
     assert!(!member.log().contains("the disk is full"), "{}", member.log());
     drop(file);

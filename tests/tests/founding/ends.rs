@@ -30,7 +30,7 @@ async fn wrong_directory(server: Server) {
     let ended = cluster.members[1].ends_within(END_MAX).await;
     let log = cluster.members[1].log();
     assert!(!ended.success(), "{log}");
-    assert!(log.contains("belongs to member m1, and this is to be member m2"), "{log}");
+    assert!(log.contains("belongs to member m1, but this member is named m2"), "{log}");
     // The data directory is unchanged.
     cluster.members[0].start();
     cluster.members[0].ready().await;

@@ -52,7 +52,7 @@ async fn another_list(server: Server) {
     let url = cluster.members[2].peer_url();
     eventually("the other members log the mismatch", async || {
         let log = cluster.members[0].log();
-        log.contains(&format!("m3 at {url} is to be in another cluster")).then_some(())
+        log.contains(&format!("m3 at {url} is configured for another cluster")).then_some(())
     })
     .await;
     // Restarted with the same flags as the others, the member bootstraps with them.
@@ -68,7 +68,7 @@ async fn stopped(server: Server) {
     let mut cluster = Cluster::prepare(&server, Shape::of(3));
     let member = &mut cluster.members[0];
     member.start();
-    eventually("the member waits for the other initial members", async || member.log().contains("waits for all founders").then_some(()))
+    eventually("the member waits for the other initial members", async || member.log().contains("waiting for all initial members").then_some(()))
         .await;
     member.terminate();
     let ended = member.ends_within(Duration::from_secs(30)).await;

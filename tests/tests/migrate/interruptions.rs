@@ -21,10 +21,10 @@ pub async fn killed(ours: Server) {
     churn(&client).await;
     target.members.iter_mut().for_each(|member| member.kill());
     churn(&client).await;
-    run.says("waiting: the target (--to) does not answer").await;
+    run.says("waiting: the target (--to) is unreachable").await;
     source.members[0].kill();
     target.members.iter_mut().for_each(|member| member.start());
-    run.says("waiting: the source (--from) does not answer").await;
+    run.says("waiting: the source (--from) is unreachable").await;
     start(&mut source).await;
     churn(&source.client()).await;
     reaches(&target, revision(&source).await).await;
@@ -45,7 +45,7 @@ pub async fn leases(ours: Server) {
     // The tool has never connected to the target, so only the snapshot can have suspended lease expiry.
     let id = grant(&target.client(), 2).await;
     let member = &target.members[0];
-    eventually("the lease's TTL has passed", async || member.log().find("no lease expires")).await;
+    eventually("the lease's TTL has passed", async || member.log().find("leases do not expire")).await;
     let lease =
         member.client().lease_time_to_live(pb::LeaseTimeToLiveRequest { id, keys: false }).await;
     assert_eq!(lease.unwrap().granted_ttl, 2);

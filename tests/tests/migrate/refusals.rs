@@ -17,7 +17,7 @@ pub async fn targets(ours: Server) {
     run.says("caught up").await;
     Run::migrate(&target, &source, "").fails("an unfinished migration").await;
     ctl(&target, "put c foreign").await;
-    run.fails("it is at revision 4, the source at 3").await;
+    run.fails("the target is at revision 4, the source at 3").await;
     ctl(&source, "put c 3; put d 4; compaction 3").await;
     Run::migrate(&source, &target, "--finish").fails("key \"c\" differs at revision 4").await;
     assert_eq!(revision(&target).await, 4);
@@ -31,7 +31,7 @@ pub async fn files(ours: Server) {
     let target = Cluster::prepare(&ours, single());
     let file = |name| target.directory().join(name);
     fs::write(file("seed.db.source.tmp.part"), "what a killed run left").unwrap();
-    Run::migrate(&source, &target, "--retry-timeout 0s").fails("--retry-timeout is over").await;
+    Run::migrate(&source, &target, "--retry-timeout 0s").fails("--retry-timeout exceeded").await;
     assert!(!file("seed.db.source.tmp.part").exists());
 
     let mut snapshot = fs::read(file("seed.db")).unwrap();

@@ -33,7 +33,7 @@ pub async fn users(server: Server) {
         finish("root:two").succeeds().await;
         "--user root:one"
     } else {
-        finish("root:two").fails("the new passwords of ann, root").await;
+        finish("root:two").fails("the changed passwords of ann, root").await;
         ctl(&target, "--user root:two user add ann:secret").await;
         finish("root:two --keep-passwords").succeeds().await;
         "--user root:two"

@@ -15,14 +15,14 @@ pub async fn up_and_down(server: Server) {
         )
     };
     if server.kind == Kind::Ours {
-        set(&cluster, "3.6.1").fails("is X.Y").await;
-        return set(&cluster, "3.6").fails("a directory of Quorate").await;
+        set(&cluster, "3.6.1").fails("must be X.Y").await;
+        return set(&cluster, "3.6").fails("a Quorate data directory").await;
     }
     set(&cluster, "3.6").fails("in use").await;
     cluster.members[0].terminate();
     eventually("the member exits", async || cluster.members[0].exited()).await;
     if !server.at_least(3, 5) {
-        return set(&cluster, "3.6").fails("no known storage version").await;
+        return set(&cluster, "3.6").fails("cannot determine the storage version").await;
     }
     set(&cluster, "3.7").succeeds().await;
     assert!(set(&cluster, "3.7").succeeds().await.contains("already"));

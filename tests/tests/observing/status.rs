@@ -36,14 +36,14 @@ async fn status_page_names_unreachable_members(server: Server) {
         .await;
     };
     for member in 0..3 {
-        shows(&cluster, member, &["All is well", "All 3 members answer"]).await;
+        shows(&cluster, member, &["<h2>Healthy</h2>", "All 3 members are reachable"]).await;
     }
     let gone = cluster.members[2].name().to_owned();
     cluster.members[2].kill();
-    let missed = format!("member {gone} does not answer: start it");
-    shows(&cluster, 0, &["Degraded", &missed, "does not answer</span>"]).await;
+    let missed = format!("member {gone} is unreachable: start it");
+    shows(&cluster, 0, &["Degraded", &missed, "unreachable</span>"]).await;
     cluster.members[1].kill();
-    shows(&cluster, 0, &["<h2>Down</h2>", "no quorum", "none is known"]).await;
+    shows(&cluster, 0, &["<h2>Down</h2>", "no quorum", "<dd>no leader</dd>"]).await;
 }
 
 /// Checks the parsed DOM, because a browser drops malformed markup.
@@ -54,7 +54,7 @@ async fn a_browser_shows_the_status_page(server: Server) {
     let browser = browser().unwrap();
     let profile = cluster.directory().join("browser");
     let shown = tokio::task::spawn_blocking(move || dump(&browser, &profile, &url)).await.unwrap();
-    assert!(shown.contains("All is well") && shown.contains("aria-label=\"Writes"), "{shown}");
+    assert!(shown.contains("<h2>Healthy</h2>") && shown.contains("aria-label=\"Writes"), "{shown}");
 }
 
 /// The DOM after the browser has loaded the page.

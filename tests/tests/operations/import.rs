@@ -51,7 +51,7 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
         member.clear_log();
         member.start();
         serves(member).await;
-        let is_imported = member.log().contains("imported the data of etcd");
+        let is_imported = member.log().contains("imported the etcd data");
         assert_eq!(is_imported, start == 0, "{}", member.log());
         let client = cluster.client();
         let found = client.range(pb::RangeRequest { key: "last".into(), ..Default::default() });

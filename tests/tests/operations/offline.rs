@@ -99,7 +99,7 @@ pub async fn defragmented(ours: Server, server: Server) {
         tool.refuses(&format!("hashkv {path} --rev 2"), "has been compacted").await;
         tool.refuses(&format!("hashkv {path} --rev 99999"), "future revision").await;
     }
-    tool.refuses(&format!("{defrag}/typo"), "is no data directory").await;
+    tool.refuses(&format!("{defrag}/typo"), "is not a data directory").await;
     if server.kind == Kind::Ours {
         tool.refuses(&format!("list-bucket {data}"), "snapshot save").await;
     }
@@ -143,7 +143,7 @@ rev={Revision:{Main:3 Sub:0} tombstone:false}, value=[key "b" | val "2\n" | crea
         let printed = tool.says(&format!("iterate-bucket {data} {words} --decode")).await;
         assert_eq!(printed.trim_end(), lines);
     }
-    tool.refuses(&format!("iterate-bucket {data} keys"), "no bucket").await;
+    tool.refuses(&format!("iterate-bucket {data} keys"), "does not exist; see list-bucket").await;
 
     // Defragmenting keeps the buckets' contents and the file's owner, even after a killed run.
     let _only_root_may = chown(&database, Some(4711), Some(4712));
@@ -161,7 +161,7 @@ rev={Revision:{Main:3 Sub:0} tombstone:false}, value=[key "b" | val "2\n" | crea
 
     let cut = &fs::read(&database).unwrap()[..3 << 12];
     fs::write(&database, cut).unwrap();
-    tool.refuses(&defrag, "it was cut").await;
+    tool.refuses(&defrag, "is truncated").await;
     assert!(fs::read(&database).unwrap() == cut);
 }
 
@@ -242,7 +242,7 @@ pub async fn full_disk(ours: Server) {
     let file = write(&cluster, "small/member/snap/db", &saved);
     disk.fill();
     let small = place.display();
-    tool.refuses(&format!("snapshot restore {file} --data-dir {small}/new"), "0 MB free").await;
-    tool.refuses(&format!("defrag --data-dir {small}"), "0 MB free").await;
+    tool.refuses(&format!("snapshot restore {file} --data-dir {small}/new"), "0 MB are free").await;
+    tool.refuses(&format!("defrag --data-dir {small}"), "0 MB are free").await;
     assert!(!place.join("new").exists() && fs::read(file).unwrap() == saved);
 }

@@ -21,7 +21,7 @@ pub async fn not_lost(server: Server) {
 
     fs::remove_dir_all(cluster.members[0].data_dir()).unwrap();
     let (went_well, text) = recover(&server, &cluster.members[0], &["--yes"]);
-    assert!(!went_well && text.contains("no member has its data in"), "{text}");
+    assert!(!went_well && text.contains("holds no member data"), "{text}");
     assert!(!cluster.members[0].data_dir().exists());
 }
 

@@ -70,7 +70,7 @@ pub async fn others(server: Server) {
     cluster.members[survivor].start();
     let ended = cluster.members[survivor].ends_within(PATIENCE).await;
     let log = cluster.members[survivor].log();
-    assert!(!ended.success() && log.contains("would make a second cluster"), "{log}");
+    assert!(!ended.success() && log.contains("would create a second cluster"), "{log}");
 
     for member in others {
         lose(&mut cluster, member, false);

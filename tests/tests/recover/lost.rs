@@ -44,7 +44,7 @@ pub async fn destroyed(server: Server) {
     let (went_well, text) = recover(&server, &cluster.members[survivor], &["--dry-run"]);
     assert!(went_well && text.contains("What may be lost") && text.contains("index "), "{text}");
     let (went_well, text) = recover(&server, &cluster.members[survivor], &[]);
-    assert!(!went_well && text.contains("nothing was changed: give --yes"), "{text}");
+    assert!(!went_well && text.contains("confirm with --yes"), "{text}");
     let (went_well, text) = recover(&server, &cluster.members[survivor], &["--yes"]);
     assert!(went_well && text.contains("does not answer"), "{text}");
     cluster.members[survivor].start();

@@ -6,7 +6,7 @@ use quorate_tests::{Cluster, Server, Shape, pb};
 
 use crate::program::{PATIENCE, lose, put, recover, values, vote, writes};
 
-const SUPERSEDED: &str = "started again, this member joins the recovered cluster";
+const SUPERSEDED: &str = "after a restart this member joins the recovered cluster";
 
 pub async fn come_back(server: Server) {
     let mut cluster = Cluster::start(&server, Shape::of(3)).await;
@@ -17,10 +17,10 @@ pub async fn come_back(server: Server) {
 
     // Recovery is refused while both others run, and also while one runs, since it forms a quorum with this member.
     let (went_well, text) = recover(&server, &cluster.members[survivor], &["--yes"]);
-    assert!(!went_well && text.contains("the others are a majority"), "{text}");
+    assert!(!went_well && text.contains("the other members have a quorum"), "{text}");
     lose(&mut cluster, others[0], false);
     let (went_well, text) = recover(&server, &cluster.members[survivor], &["--yes"]);
-    assert!(!went_well && text.contains("with this member the others that run are"), "{text}");
+    assert!(!went_well && text.contains("the running members form a quorum"), "{text}");
     lose(&mut cluster, others[1], false);
     let (went_well, text) = recover(&server, &cluster.members[survivor], &["--yes"]);
     assert!(went_well, "{text}");
@@ -34,7 +34,7 @@ pub async fn come_back(server: Server) {
     let ended = cluster.members[survivor].ends_within(PATIENCE).await;
     let log = cluster.members[survivor].log();
     assert!(
-        !ended.success() && log.contains("2 members of the cluster that this one was"),
+        !ended.success() && log.contains("2 members of the original cluster"),
         "{log}"
     );
     for member in others {
@@ -56,7 +56,7 @@ pub async fn come_back(server: Server) {
         assert!(!ended.success() && log.contains(SUPERSEDED), "{log}");
         assert!(!log.contains("became leader") && !log.contains("ready to serve"), "{log}");
         let (went_well, text) = recover(&server, &cluster.members[member], &["--yes"]);
-        assert!(!went_well && text.contains("another member has recovered this cluster"), "{text}");
+        assert!(!went_well && text.contains("has already recovered this cluster"), "{text}");
     }
     // Restart them, as a service manager would.
     for member in others {

@@ -32,11 +32,11 @@ pub async fn over_tls(server: Server) {
     flags.push("--yes".to_owned());
     let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
     let (went_well, text) = recover(&server, &cluster.members[0], &flags);
-    assert!(!went_well && text.contains("the others are a majority"), "{text}");
+    assert!(!went_well && text.contains("the other members have a quorum"), "{text}");
     // Without certificates the peer ports cannot be queried, but the client ports can.
     let endpoint = format!("--endpoints={}", cluster.members[1].client_address());
     let (went_well, text) = recover(&server, &cluster.members[0], &["--yes", &endpoint]);
-    assert!(!went_well && text.contains("answers for a majority"), "{text}");
+    assert!(!went_well && text.contains("has a quorum, so nothing is lost"), "{text}");
     assert!(text.contains("--peer-cert-file"), "{text}");
 
     for member in [1, 2] {

@@ -75,8 +75,8 @@ async fn etcdctl_uses_members_with_tls(server: Server) {
     eventually("the rejected connection is logged", async || {
         let log: String = cluster.members.iter().map(quorate_tests::Member::log).collect();
         let line = log.lines().find(|line| line.contains("CN=stranger"))?;
-        assert!(line.contains("turned a connection away"), "{line}");
-        assert!(line.contains("127.0.0.1:") && line.contains("no trusted authority"), "{line}");
+        assert!(line.contains("rejected a connection"), "{line}");
+        assert!(line.contains("127.0.0.1:") && line.contains("not signed by a trusted CA"), "{line}");
         Some(())
     })
     .await;

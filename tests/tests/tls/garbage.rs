@@ -41,7 +41,7 @@ async fn non_tls_connections_are_logged_and_counted(server: Server) {
     eventually("each reason is in the log", async || {
         let log = cluster.members[0].log();
         let lines: Vec<_> =
-            log.lines().filter(|line| line.contains("turned a connection away")).collect();
+            log.lines().filter(|line| line.contains("rejected a connection")).collect();
         assert!(lines.len() <= 2, "{lines:?}");
         (lines.len() == 2 && lines[0].contains("not TLS")).then_some(())
     })

@@ -97,7 +97,7 @@ fn versions_and_suites_are_checked() {
     let (line, _) = refused(&["--cipher-suites=TLS_NOPE"], &[], &[]);
     assert!(line.starts_with("invalid value \"TLS_NOPE\" for flag --cipher-suites: "), "{line}");
     let (line, _) = refused(&["--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"], &[], &[]);
-    assert!(line.starts_with("oldest TLS version TLS1.3 is newer than the newest"), "{line}");
+    assert!(line.starts_with("minimum TLS version TLS1.3 is higher than the maximum"), "{line}");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use bytes::{Bytes, BytesMut};
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex as SyncMutex;
 use storage::SnapshotWriter;
-use tls::{Door, Opening as Place, Openings, Stream};
+use tls::{Door, HandshakeSlot as Place, Openings, Stream};
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, mpsc};

@@ -78,7 +78,7 @@ pub fn compact() {
     assert_eq!(earlier.results["revision"], (revision - 5).to_string());
     assert_eq!(earlier.results["physical"], "false");
     let again = done(&etcd, "etcd/0", "compact", json!({"revision": revision - 5}));
-    let text = format!("nothing to compact: revision {} is compacted already", revision - 5);
+    let text = format!("nothing to compact: revision {} is already compacted", revision - 5);
     assert_eq!(again.results["output"], text);
     let future = failed(&etcd, "etcd/0", "compact", json!({"revision": revision + 100}));
     assert!(future.message.contains("future revision"), "{}", future.message);
@@ -127,7 +127,7 @@ pub fn members_down() {
     for unit in [&leader, &left] {
         let outcome = reaches(&etcd, unit, 2);
         let text = &outcome.results["output"];
-        assert!(text.contains(&format!("({name}) does not answer: ")), "{unit}: {text}");
+        assert!(text.contains(&format!("({name}) is unreachable: ")), "{unit}: {text}");
         assert!(text.ends_with("\ncluster is degraded"), "two of three are a majority: {text}");
         assert_eq!(outcome.results["cluster"], "degraded");
     }
@@ -137,11 +137,11 @@ pub fn members_down() {
         let is_alone = outcome.results.get("members-reachable")? == "1";
         (outcome.status == "failed" && is_alone).then_some(outcome)
     });
-    assert!(outcome.message.contains("no majority"), "{}", outcome.message);
-    assert!(outcome.message.contains("bring them back"), "{}", outcome.message);
+    assert!(outcome.message.contains("no quorum"), "{}", outcome.message);
+    assert!(outcome.message.contains("start them"), "{}", outcome.message);
     assert_eq!(outcome.results["cluster"], "down");
     let disarm = failed(&etcd, &left, "alarm-disarm", json!({}));
-    assert!(disarm.message.contains("bring back the units"), "{}", disarm.message);
+    assert!(disarm.message.contains("start the units that are down"), "{}", disarm.message);
     let list = done(&etcd, &left, "member-list", json!({}));
     assert_eq!(list.results["members"], "3", "what is known can be shown");
 
@@ -150,7 +150,7 @@ pub fn members_down() {
         .unwrap();
     for action in ["health", "member-list", "cluster-string", "compact", "defrag", "alarm-list"] {
         let outcome = failed(&etcd, &left, action, json!({}));
-        assert!(outcome.message.contains("does not answer"), "{action}: {}", outcome.message);
+        assert!(outcome.message.contains("is not responding"), "{action}: {}", outcome.message);
         assert!(
             outcome.message.contains("journalctl -u quorate-"),
             "{action}: {}",
@@ -206,7 +206,7 @@ pub fn rollback() {
 
     let back = done(&etcd, "etcd/0", "rollback-release", json!({}));
     assert_eq!((&*back.results["from"], &*back.results["to"]), (&sum[..12], &*carried));
-    assert!(back.results["output"].contains("is not taken again"), "{:?}", back.results);
+    assert!(back.results["output"].contains("is not used again"), "{:?}", back.results);
     assert_eq!(current(&etcd, "etcd/0"), carried);
     etcd.model.update_status();
     holds_back(&etcd, &sum[..12]);
@@ -228,7 +228,7 @@ pub fn rollback() {
 fn holds_back(etcd: &Etcd, release: &str) {
     let line = format!(
         "Healthy with 1 known peer; rollback-release holds {release} back until another release is \
-         wanted"
+         configured"
     );
     etcd.settle("the unit says what is held back", |etcd| {
         let shown = &etcd.model.status().units["etcd/0"].status;

@@ -57,12 +57,12 @@ pub fn bad_values() {
         ("auto-compaction-mode", "sometimes", "periodic or revision"),
         ("auto-compaction-retention", "abc", "number of hours"),
         ("auto-compaction-retention", "1 h", "duration such as 1h"),
-        ("extra-args", "snapshot-count=5", "give flags"),
+        ("extra-args", "snapshot-count=5", "use flags"),
         ("extra-args", "--snapshot-count='5'", "without quotes"),
         ("extra-args", "--snapshot-count=many", "whole number"),
         ("extra-args", "--no-such-flag", "--no-such-flag"),
-        ("extra-args", "--name=other", "take it out"),
-        ("extra-args", "--data-dir /elsewhere", "take it out"),
+        ("extra-args", "--name=other", "remove it"),
+        ("extra-args", "--data-dir /elsewhere", "remove it"),
         ("extra-args", "--election-timeout=5000", "use option election-timeout"),
         ("extra-args", "--listen-client-urls=http://127.0.0.1:1", "use option port"),
         ("bin-source", "ftp://example.com/x", "source-sum"),
@@ -96,7 +96,7 @@ pub fn bad_at_deploy() {
     let shown = etcd.model.status().units["etcd/0"].status.clone();
     assert_eq!(
         (shown.status.as_str(), shown.message.as_str()),
-        ("blocked", "option port is 0: give a port from 1 to 65535")
+        ("blocked", "option port is 0: use a port from 1 to 65535")
     );
     etcd.hooks_never_failed();
     etcd.model.set_config(APP, &[("port", "2379")]).unwrap();
@@ -154,7 +154,7 @@ pub fn taken_port() {
     etcd.model.drain().unwrap();
     let shown = etcd.model.status().units["etcd/0"].status.clone();
     assert_eq!(shown.status, "blocked", "{}", shown.message);
-    assert!(shown.message.starts_with("port 4001 is taken"), "{}", shown.message);
+    assert!(shown.message.starts_with("port 4001 is in use"), "{}", shown.message);
     assert_eq!(etcd.store().get("key").as_deref(), Some("value"));
     let before = main_pids(&etcd);
     etcd.model.update_status();

@@ -65,7 +65,7 @@ pub fn lost_and_back() {
     let status = etcd.model.status();
     for unit in &others {
         let shown = &status.units[unit].status;
-        let expected = format!("Degraded with 3 known peers: {lost} does not answer");
+        let expected = format!("Degraded with 3 known peers: {lost} is unreachable");
         assert!(shown.message.starts_with(&expected), "{unit}: {}", shown.message);
         assert_eq!(shown.status, "active", "{unit} serves");
         let health = etcd.model.run_action(unit, "health", &json!({})).unwrap();
@@ -105,7 +105,7 @@ pub fn alarm() {
     let health = etcd.model.run_action(&first, "health", &json!({})).unwrap();
     assert_eq!((&*health.status, &*health.results["cluster"]), ("failed", "degraded"));
     assert_eq!(health.results["members-reachable"], "3", "{:?}", health.results);
-    assert!(!health.results["output"].contains("not answer"), "{:?}", health.results);
+    assert!(!health.results["output"].contains("unreachable"), "{:?}", health.results);
     etcd.model.update_status();
     etcd.model.drain().unwrap();
     let status = etcd.model.status();

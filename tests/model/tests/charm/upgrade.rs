@@ -58,11 +58,11 @@ pub fn with_a_member_down() {
     let before = running();
     etcd.model.kill_machine(&down).unwrap();
     etcd.only_time_tells();
-    all_say(&format!("{down} does not answer"));
+    all_say(&format!("{down} is unreachable"));
     let (archive, web) = (archive::of_wrapper("member down"), WebServer::start());
     let sum = archive::sha256(&archive);
     take(&etcd, &web.publish("/r.tar.gz", archive), &sum);
-    all_say(&format!("the new release waits, {down} does not answer"));
+    all_say(&format!("upgrade postponed, {down} is unreachable"));
     assert_eq!(running(), before);
     etcd.model.start_machine(&down).unwrap();
     etcd.only_time_tells();
@@ -115,7 +115,7 @@ pub fn bad_archives() {
         let url = web.publish(&path, content);
         take(&etcd, &url, &sum);
         let line = blocked(&etcd);
-        assert!(line.starts_with("release not taken: ") && line.contains(why), "{name}: {line}");
+        assert!(line.starts_with("cannot install release: ") && line.contains(why), "{name}: {line}");
         before.must_be_unchanged(&etcd);
         assert_eq!(escaped(&etcd), Vec::<PathBuf>::new(), "{name}");
         etcd.model.update_status();
@@ -165,7 +165,7 @@ fn never_ready(etcd: &Etcd, archive: &[u8], carried: &str) {
     let before = pids(etcd);
     etcd.model.set_config(APP, &[("bin-source", &url), ("source-sum", &sum)]).unwrap();
     etcd.model.drain().unwrap();
-    let remedy = "give another bin-source and source-sum";
+    let remedy = "set another bin-source and source-sum";
     let release = format!("release {} did not become ready", &sum[..12]);
     let here = format!("{release}; rolled back to {carried}: {remedy}");
     let status = etcd.model.status();
@@ -173,7 +173,7 @@ fn never_ready(etcd: &Etcd, archive: &[u8], carried: &str) {
     let tried: Vec<String> =
         etcd.units().into_iter().filter(|unit| message(unit) == here).collect();
     assert_eq!(tried.len(), 1, "{}", status.to_text());
-    let elsewhere = format!("{release} on {}, {carried} goes on here: {remedy}", tried[0]);
+    let elsewhere = format!("{release} on {}, this unit keeps {carried}: {remedy}", tried[0]);
     let after = pids(etcd);
     for (index, unit) in etcd.units().iter().enumerate() {
         assert_eq!(status.units[unit].status.status, "blocked", "{unit}");
@@ -251,7 +251,7 @@ fn waits_for_its_sum(etcd: &Etcd) {
     etcd.settle("the resource waits for its sum", |etcd| {
         let shown = etcd.model.status().units["etcd/0"].status.clone();
         let (well, hint) = shown.message.split_once("; ").unwrap_or_default();
-        let says_so = hint.starts_with("the resource release waits for its sum: juju config etcd ");
+        let says_so = hint.starts_with("the resource release needs its checksum: juju config etcd ");
         shown.status == "active" && well == "Healthy with 1 known peer" && says_so
     });
 }

@@ -73,7 +73,7 @@ pub async fn flipped_bit(kubelet: Kubelet) {
     pods[1].kill();
     pods[2].kill();
     pods[0].start();
-    waits(&pods[0], "its data are corrupt").await;
+    waits(&pods[0], "this member's data is corrupt").await;
     assert_eq!(files::archives(&pods[0]), 0);
     pods[1..].iter().for_each(Pod::start);
     is_rebuilt(&kubelet, &pods, ids[0]).await;

@@ -12,7 +12,7 @@ pub async fn renamed_founder(kubelet: Kubelet) {
     let renamed = kubelet.pod("renamed", dying.spec());
     dying.set_env("QUORATE_FAILPOINT", "founder:identified");
     dying.start();
-    waits(&dying, "waits for founders").await;
+    waits(&dying, "waiting for initial members").await;
     pods.iter().for_each(Pod::start);
     assert_ne!(dying.exits().await, 0);
     dying.delete();

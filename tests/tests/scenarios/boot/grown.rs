@@ -19,7 +19,7 @@ pub async fn lost_disk(kubelet: Kubelet) {
     pods[0].kill();
     pods[0].lose_volume();
     pods[0].start();
-    waits(&pods[0], "calls for a member").await;
+    waits(&pods[0], "expects a member").await;
     holds(4, "the member bootstraps no cluster", async || !files::has_identity(&pods[0])).await;
     pods[0].kill();
     pods[0].set_env("ETCD_JOIN_SEEDS", "http://m1:2380");

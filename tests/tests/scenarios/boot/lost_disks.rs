@@ -33,7 +33,7 @@ pub async fn missing_mount(kubelet: Kubelet) {
     let disk = pod.lose_volume();
     kubelet.partition(&pods[..1], &without(&pods, pod));
     pod.start();
-    waits(pod, "waits for founders").await;
+    waits(pod, "waiting for initial members").await;
     assert!(!files::has_identity(pod));
     kubelet.heal();
     is_replaced(&kubelet, &pods, pod, old).await;

@@ -58,7 +58,7 @@ fn register_other_suites(list: &mut List) {
     list.note(61, "Both releases are this build.");
     list.shown_by(62, charm, "upgrade_waits_while_a_member_is_down");
     list.note(62, "With the charm only: members cannot hold up the rollout of a StatefulSet.");
-    list.shown_by(63, charm, "upgrade_release_that_ends_at_once_is_tried_by_one_unit");
+    list.shown_by(63, charm, "upgrade_release_that_crashes_is_tried_by_one_unit");
     let downgrade = "ours::a_downgrade_lowers_the_cluster_version_and_back";
     list.shown_by(64, "quorate-tests::operations", downgrade);
     list.shown_by(67, backup, "ours::a_bucket_that_is_away_loses_nothing");

@@ -79,7 +79,7 @@ pub async fn pods_are_replaced(kubelet: Kubelet) {
     let deis = Deis::start(&kubelet).await;
     let early = deis.pod();
     early.start();
-    early.logs("waits for 2 of 3 members").await;
+    early.logs("waiting for 2 of 3 members").await;
     early.delete();
     let mut pods = deis.cluster().await;
     assert!(deis.key("discovery", "/_config/size").await.contains(r#""value":"3""#));

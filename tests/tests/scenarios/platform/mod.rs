@@ -36,7 +36,7 @@ pub fn register(list: &mut List) {
     list.run(54, "one_set_wins_the_config_map", rivals::by_config_map);
     list.shown_by(55, CHARM, "juju_leader_moves_inside_leader_elected");
     list.shown_by(55, CHARM, "juju_leader_moves_between_hooks");
-    list.shown_by(30, "quorate-model::charm_operator", "storage_that_is_forgotten_is_asked_for");
+    list.shown_by(30, "quorate-model::charm_operator", "storage_that_was_not_reattached_is_requested");
     list.note(36, "Failed writes are not counted; the longest gap is measured.");
     list.note(48, "The replacement is given seeds.");
     list.run(72, "deis_pods_replace_one_another", deis::pods_are_replaced);

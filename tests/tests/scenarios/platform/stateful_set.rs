@@ -91,7 +91,7 @@ pub async fn api_is_down(kubelet: Kubelet) {
     let set = Set::new(&kubelet, 3, "Parallel").await;
     let (ids, pods) = (set.scale(3).await, &set.pods[..3]);
     set.api.set_down(true);
-    pods[0].logs("goes on without what Kubernetes knows").await;
+    pods[0].logs("cannot query the Kubernetes API").await;
     assert_eq!(pods[2].stop().await, 0);
     pods[2].delete();
     let is_whole = async || pods[0].members().await.is_none_or(|members| members.len() == 3);

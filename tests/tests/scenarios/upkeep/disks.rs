@@ -189,7 +189,7 @@ pub async fn slow_leader(kubelet: Kubelet) {
         &format!("-p{}", slow.pid().unwrap()),
     ]);
     let _delays = strace.kill_on_drop(true).spawn().unwrap();
-    slow.logs("the disk of the raft log is slow").await;
+    slow.logs("raft log fsyncs are slow").await;
     let others = without(&pods, &slow);
     leader(&others).await;
     kubelet.record("another leads");

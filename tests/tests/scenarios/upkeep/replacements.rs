@@ -40,7 +40,7 @@ pub async fn dies_and_claims_again(kubelet: Kubelet) {
     pod.lose_volume();
     kubelet.start(&pods).await;
     kubelet.record("voter again");
-    pod.logs("died while it joined").await;
+    pod.logs("failed while joining").await;
 }
 
 pub async fn never_starts(kubelet: Kubelet) {
@@ -110,7 +110,7 @@ async fn is_refused(kubelet: &Kubelet, seeds: &[Pod], first: &Pod) {
     second.logs("is alive").await;
     // When a restart hits the same rejection, the process stays up for more than five election timeouts.
     second.start();
-    second.logs("operator needed: the claim is refused").await;
+    second.logs("operator needed: join request rejected").await;
     holds(6, "no exit loop", async || second.exit_code().is_none()).await;
 }
 

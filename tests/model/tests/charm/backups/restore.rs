@@ -51,7 +51,7 @@ pub fn fresh_application() {
     let etcd = Etcd::deployed_as(options, 1, &[("backup-keep", "1")], &["data"]);
     etcd.becomes_healthy();
     let refusal = |params| failed(&etcd, "etcd/0", "restore", params).message;
-    assert!(refusal(backup).contains("no place for backups"));
+    assert!(refusal(backup).contains("no backup location"));
     let revision = (0..3).map(|_| etcd.store().put("key", "fresh")).max().unwrap();
     let place = ("backup-directory", directory.path().to_str().unwrap());
     etcd.model.set_config(APP, &[place]).unwrap();
@@ -59,7 +59,7 @@ pub fn fresh_application() {
     // The new cluster's schedule must not prune the old cluster's backups.
     super::saved(&etcd, revision);
     for params in [json!({}), json!({ "backup-id": "x", "revision": 2 })] {
-        assert!(refusal(params).starts_with("give one of"));
+        assert!(refusal(params).starts_with("specify exactly one of"));
     }
     for params in
         [json!({ "backup-id": "x" }), json!({ "revision": 99 }), json!({ "time": "noon" })]

@@ -40,7 +40,7 @@ pub fn relation() {
     tell(&[("endpoint", &endpoint), ("bucket", &bucket), ("path", "/prod")]);
     tell(&[KEYS[0], ("secret-key", "mistyped")]);
     etcd.only_time_tells();
-    shows(&etcd, "blocked", "Healthy with 1 known peer; backups fail: ");
+    shows(&etcd, "blocked", "Healthy with 1 known peer; backups are failing: ");
     tell(&KEYS);
     etcd.becomes_healthy();
     assert_eq!(etcd.agent(UNIT).unwrap()["began_s"], began, "the member was restarted");
@@ -60,7 +60,7 @@ pub fn relation() {
     etcd.settle("the keys are gone", |_| !keys.exists());
     let (code, _) = etcd.model.systemctl(UNIT, &["is-active", "quorate-etcd-0-backup"]).unwrap();
     assert_ne!(code, 0, "the service still runs");
-    assert!(failed(&etcd, UNIT, "list-backups", json!({})).message.contains("no place"));
+    assert!(failed(&etcd, UNIT, "list-backups", json!({})).message.contains("no backup location"));
     etcd.becomes_healthy();
 }
 

@@ -104,7 +104,7 @@ pub fn vault() {
         let status = etcd.model.status();
         etcd.units().iter().all(|unit| {
             let shown = &status.units[unit].status;
-            let line = "application ca signs nothing for this unit: names outside of \
+            let line = "application ca refuses to sign a certificate for this unit: names outside of \
                         pki_allowed_domains";
             (shown.status.as_str(), shown.message.as_str()) == ("blocked", line)
         })
