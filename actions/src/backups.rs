@@ -1,7 +1,7 @@
 //! `create-backup`, `list-backups` and `restore`.
 
 use hooks::Unit;
-use hooks::backup::{Backup, BackupError, Point, Quoratectl};
+use hooks::backup::{Backup, BackupError, Quoratectl, RestorePoint};
 use juju::Parameters;
 use serde_json::json;
 
@@ -101,13 +101,15 @@ pub fn restore(unit: &Unit, parameters: &Parameters) -> Outcome {
     ]))
 }
 
-fn point(parameters: &Parameters) -> Result<Point, Failure> {
+fn point(parameters: &Parameters) -> Result<RestorePoint, Failure> {
     let text = |name| parameters.string(name).map(|text| text.map(|text| text.trim().to_owned()));
     let line = parameters.int("line")?.map(i64::unsigned_abs);
     match (text("backup-id")?, parameters.int("revision")?, text("time")?) {
-        (Some(id), None, None) if !id.is_empty() => Ok(Point::Id(id)),
-        (None, Some(revision @ 1..), None) => Ok(Point::Revision(revision.unsigned_abs(), line)),
-        (None, None, Some(time)) if !time.is_empty() => Ok(Point::Time(time, line)),
+        (Some(id), None, None) if !id.is_empty() => Ok(RestorePoint::Id(id)),
+        (None, Some(revision @ 1..), None) => {
+            Ok(RestorePoint::Revision(revision.unsigned_abs(), line))
+        }
+        (None, None, Some(time)) if !time.is_empty() => Ok(RestorePoint::Time(time, line)),
         _ => Err(Failure::new(
             "specify exactly one of backup-id, revision and time; action list-backups shows the available \
              values",

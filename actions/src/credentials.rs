@@ -109,18 +109,18 @@ mod tests {
     use std::io::Read;
     use std::os::unix::fs::PermissionsExt;
 
-    use hooks::certificates::credentials::{Issuer, Names, Private};
+    use hooks::certificates::credentials::{Issuer, RedactedString, SubjectNames};
 
     use super::*;
 
     fn active() -> ActiveCertificate {
         ActiveCertificate {
             issuer: Issuer::Own,
-            names: Names { common_name: "operator".into(), sans: vec![] },
+            names: SubjectNames { common_name: "operator".into(), sans: vec![] },
             certificate: "certificate\n".into(),
             intermediates: vec!["between\n".into()],
             authority: "authority\n".into(),
-            key: Private("key\n".into()),
+            key: RedactedString("key\n".into()),
             has_asked_name: true,
             not_before_s: 0,
             not_after_s: 1,

@@ -7,7 +7,7 @@ use hooks::health::{Health, Reason, judge};
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, Results, results, status};
-use crate::probe::do_members_answer;
+use crate::probe::probe_members;
 
 /// Reports the cluster's health as this unit sees it (`healthy`, `degraded` or `down`), the affected units, the remedy,
 /// and whether each member is reachable.
@@ -31,7 +31,7 @@ fn probe_others(unit: &Unit, status: &mut AgentStatus) {
     let unknown: Vec<&mut Member> = status.members.iter_mut().filter(is_unknown).collect();
     let url = |member: &&mut Member| member.client_urls.first().cloned().unwrap_or_default();
     let urls: Vec<String> = unknown.iter().map(url).collect();
-    for (member, answer) in unknown.into_iter().zip(do_members_answer(unit, &urls)) {
+    for (member, answer) in unknown.into_iter().zip(probe_members(unit, &urls)) {
         member.is_alive = answer;
     }
 }

@@ -48,7 +48,7 @@ pub(crate) fn status(unit: &Unit) -> Result<AgentStatus, Failure> {
     let agent = hooks::agent::Agent::new(&unit.paths);
     match agent.status() {
         Ok(Some(status)) => Ok(status),
-        Ok(None) => Err(not_answering(unit)),
+        Ok(None) => Err(not_responding(unit)),
         Err(error) => Err(refused(unit, "ask", error)),
     }
 }
@@ -56,7 +56,7 @@ pub(crate) fn status(unit: &Unit) -> Result<AgentStatus, Failure> {
 /// Converts an agent error into a failure with a remedy.
 pub(crate) fn refused(unit: &Unit, what: &str, error: AgentError) -> Failure {
     match error {
-        AgentError::NotAnswering(_) => not_answering(unit),
+        AgentError::NotResponding(_) => not_responding(unit),
         error if error.code() == "no-quorum" => Failure::new(format!(
             "cannot {what}: {error}; start the units that are down (see juju status)"
         )),
@@ -64,7 +64,7 @@ pub(crate) fn refused(unit: &Unit, what: &str, error: AgentError) -> Failure {
     }
 }
 
-fn not_answering(unit: &Unit) -> Failure {
+fn not_responding(unit: &Unit) -> Failure {
     let service = unit.paths.service();
     Failure::new(format!(
         "this unit's member is not responding: run the action on another unit, or see journalctl -u {service}"

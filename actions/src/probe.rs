@@ -11,17 +11,17 @@ use hooks::certificates::credentials::{CredentialStore, MEMBER};
 use hooks::certificates::member_probe::{MemberProbe, probe};
 
 /// Timeout for one member's response.
-const ANSWER_MAX: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Maximum number of response bytes that are read.
-const ANSWER_BYTES_MAX: u64 = 16 * 1024;
+const RESPONSE_BYTES_MAX: u64 = 16 * 1024;
 
 /// Probes the members at the client URLs `urls` concurrently. Any response counts as alive, because during an alarm
 /// every member reports itself unhealthy. `None` for a member that cannot be probed from this unit.
-pub(crate) fn do_members_answer(unit: &Unit, urls: &[String]) -> Vec<Option<bool>> {
+pub(crate) fn probe_members(unit: &Unit, urls: &[String]) -> Vec<Option<bool>> {
     let (plain, secure) = std::thread::scope(|scope| {
         let secure = scope.spawn(|| over_tls(unit, urls));
-        let asked: Vec<_> = urls.iter().map(|url| scope.spawn(|| in_the_clear(url))).collect();
+        let asked: Vec<_> = urls.iter().map(|url| scope.spawn(|| over_plaintext(url))).collect();
         let answers: Vec<_> = asked
             .into_iter()
             .map(|asked| asked.join().expect("a probe thread does not panic"))
@@ -51,7 +51,7 @@ fn over_tls(unit: &Unit, urls: &[String]) -> BTreeMap<String, bool> {
     urls.into_iter().zip(answers.into_iter().map(is_there)).collect()
 }
 
-fn in_the_clear(url: &str) -> Option<bool> {
+fn over_plaintext(url: &str) -> Option<bool> {
     let address = url.strip_prefix("http://")?.split('/').next()?;
     Some(ask(address).is_ok_and(|answer| is_answer(&answer)))
 }
@@ -61,10 +61,10 @@ fn is_answer(answer: &str) -> bool {
 }
 
 fn ask(address: &str) -> std::io::Result<String> {
-    let deadline = Instant::now() + ANSWER_MAX;
+    let deadline = Instant::now() + RESPONSE_TIMEOUT;
     let late = || std::io::Error::from(std::io::ErrorKind::TimedOut);
     let place = address.to_socket_addrs()?.next().ok_or_else(late)?;
-    let mut stream = TcpStream::connect_timeout(&place, ANSWER_MAX)?;
+    let mut stream = TcpStream::connect_timeout(&place, RESPONSE_TIMEOUT)?;
     let left = deadline.saturating_duration_since(Instant::now());
     if left.is_zero() {
         return Err(late());
@@ -74,7 +74,7 @@ fn ask(address: &str) -> std::io::Result<String> {
     write!(stream, "GET /health HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n")?;
     let mut answer = Vec::new();
     // A partial response received before the timeout is enough.
-    let ended = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer);
+    let ended = stream.take(RESPONSE_BYTES_MAX).read_to_end(&mut answer);
     match answer.is_empty() {
         true => ended.and_then(|_| Err(late())),
         false => Ok(String::from_utf8_lossy(&answer).into_owned()),
@@ -106,12 +106,12 @@ mod tests {
                     assert!(asked.starts_with(b"GET /health"));
                     write!(stream, "HTTP/1.1 200 OK\r\n\r\n{body}").unwrap();
                 });
-                assert_eq!(in_the_clear(&url), Some(expected));
+                assert_eq!(over_plaintext(&url), Some(expected));
             });
         }
         drop(listener);
-        assert_eq!(in_the_clear(&url), Some(false));
-        assert_eq!(in_the_clear("https://127.0.0.1:1"), None);
-        assert_eq!(in_the_clear(""), None);
+        assert_eq!(over_plaintext(&url), Some(false));
+        assert_eq!(over_plaintext("https://127.0.0.1:1"), None);
+        assert_eq!(over_plaintext(""), None);
     }
 }

@@ -11,7 +11,10 @@ pub(crate) fn refresh(unit: &Unit) {
     let mut unit = unit.clone();
     unit.environment.hook = Hook::UpdateStatus;
     if let Err(error) = hooks::reconcile(&unit) {
-        drop(unit.tools.juju_log(Level::Warning, &format!("cannot refresh the status after the action: {error}")));
+        drop(unit.tools.juju_log(
+            Level::Warning,
+            &format!("cannot refresh the status after the action: {error}"),
+        ));
     }
 }
 

@@ -1,7 +1,7 @@
 //! `rollback-release`.
 
 use hooks::Unit;
-use hooks::rollback::{RolledBack, roll_back_release};
+use hooks::rollback::{RollbackOutcome, roll_back_release};
 use juju::Parameters;
 
 use crate::outcome::{Failure, Outcome, results};
@@ -17,8 +17,8 @@ pub fn rollback_release(unit: &Unit, _parameters: &Parameters) -> Outcome {
     let outcome = roll_back_release(unit)?;
     refresh(unit);
     match outcome {
-        RolledBack::Refused(line) => Err(Failure::new(line)),
-        RolledBack::Done { from, to } => Ok(results([
+        RollbackOutcome::Refused(line) => Err(Failure::new(line)),
+        RollbackOutcome::Done { from, to } => Ok(results([
             (
                 "output",
                 format!(

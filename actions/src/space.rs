@@ -17,12 +17,11 @@ use crate::refresh::refresh_after_alarm;
 pub fn compact(unit: &Unit, parameters: &Parameters) -> Outcome {
     let revision = match parameters.int("revision")? {
         None => None,
-        Some(revision) => Some(
-            u64::try_from(revision)
-                .ok()
-                .filter(|revision| *revision > 0)
-                .ok_or_else(|| Failure::new(format!("revision is {revision}: specify 1 or higher")))?,
-        ),
+        Some(revision) => {
+            Some(u64::try_from(revision).ok().filter(|revision| *revision > 0).ok_or_else(
+                || Failure::new(format!("revision is {revision}: specify 1 or higher")),
+            )?)
+        }
     };
     let is_physical = parameters.bool("physical")?.unwrap_or(false);
     let answer = match Agent::new(&unit.paths).compact(revision, is_physical) {
@@ -54,7 +53,8 @@ fn not_compacted(unit: &Unit, error: AgentError) -> Failure {
     };
     let mut failure = refused(unit, "compact", error);
     if let Some(newest) = newest {
-        failure.message += &format!("; specify a revision up to {newest}, or omit it to use the current revision");
+        failure.message +=
+            &format!("; specify a revision up to {newest}, or omit it to use the current revision");
     }
     failure
 }

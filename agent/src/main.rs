@@ -12,7 +12,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Aborts on any panic, as release builds do: state that a thread left inconsistent must not be served.
 /// Development builds unwind, so that they can share compiled dependencies with the tests.
-fn end_with_any_panic() {
+fn abort_on_panic() {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         print(panic);
@@ -21,11 +21,11 @@ fn end_with_any_panic() {
 }
 
 fn main() -> ExitCode {
-    end_with_any_panic();
+    abort_on_panic();
     transport::open_files::raise_limit();
     let mut request = Request::from_process();
     if let Ok(Request::Start(config)) = &mut request {
-        agent::process::user::give_up_root(config);
+        agent::process::user::drop_root(config);
     }
     match request {
         Ok(Request::Print(text)) => {

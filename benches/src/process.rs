@@ -79,7 +79,9 @@ fn read(process: &str, file: &str) -> Result<String> {
 fn cpu_ticks(stat: &str) -> Result<u64> {
     let (_, rest) = stat.rsplit_once(')').context("/proc/PID/stat has no process name")?;
     let mut fields = rest.split_ascii_whitespace().skip(11);
-    let mut next = || -> Result<u64> { Ok(fields.next().context("/proc/PID/stat has too few fields")?.parse()?) };
+    let mut next = || -> Result<u64> {
+        Ok(fields.next().context("/proc/PID/stat has too few fields")?.parse()?)
+    };
     Ok(next()? + next()?)
 }
 

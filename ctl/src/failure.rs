@@ -38,14 +38,14 @@ pub enum Failure {
     Child(i32),
     /// The error was already printed; only the exit code remains.
     #[error("")]
-    Said,
+    AlreadyReported,
 }
 
 impl Failure {
     /// etcdctl's exit code.
     pub fn code(&self) -> i32 {
         match self {
-            Self::Other(_) | Self::Call(_) | Self::Said => 1,
+            Self::Other(_) | Self::Call(_) | Self::AlreadyReported => 1,
             Self::Connection(_) => 2,
             Self::Input(_) => 3,
             Self::Feature(_) => 4,
@@ -58,21 +58,21 @@ impl Failure {
     }
 
     /// Whether to print the error on stderr. A broken pipe is silent: the reader of stdout has read all it wants.
-    pub fn is_to_be_said(&self) -> bool {
+    pub fn should_print(&self) -> bool {
         match self {
-            Self::Said => false,
+            Self::AlreadyReported => false,
             Self::Output(error) => error.kind() != io::ErrorKind::BrokenPipe,
             _ => true,
         }
     }
 
     /// Wraps an RPC error that occurred while connecting or authenticating.
-    pub fn at_the_door(error: &CallError) -> Self {
+    pub fn while_connecting(error: &CallError) -> Self {
         Self::Connection(explained(error))
     }
 
     /// Wraps an RPC error that interrupted a longer operation.
-    pub fn on_the_way(error: &CallError) -> Self {
+    pub fn mid_operation(error: &CallError) -> Self {
         Self::Interrupted(explained(error))
     }
 }
@@ -89,12 +89,14 @@ impl From<SetupError> for Failure {
 /// Formats an RPC error as etcdctl does, and appends a remedy if one is known.
 pub fn explained(error: &CallError) -> String {
     if let CallError::Late(why) = error {
-        let why = without_number(why);
+        let why = without_errno(why);
         let comma = if why.is_empty() { "" } else { "; " };
         // A rejected certificate appears as either error, depending on whether the TLS alert is read before the next
         // write.
         let remedy = match why.contains("broken pipe") || why.contains("fatal alert") {
-            true => "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key",
+            true => {
+                "does the endpoint use TLS or require a client certificate? See --cacert, --cert and --key"
+            }
             false => "is the cluster running, and is --endpoints correct?",
         };
         return CallError::Late(format!("{why}{comma}{remedy}")).to_string();
@@ -117,9 +119,9 @@ pub fn plain(error: &CallError) -> String {
             format!("rpc error: code = {name} desc = {message}")
         }
         CallError::Transport(text) => {
-            format!("rpc error: code = Unavailable desc = {}", without_number(text))
+            format!("rpc error: code = Unavailable desc = {}", without_errno(text))
         }
-        CallError::Late(text) => CallError::Late(without_number(text)).to_string(),
+        CallError::Late(text) => CallError::Late(without_errno(text)).to_string(),
         CallError::Reply(_) => error.to_string(),
     }
 }
@@ -127,7 +129,7 @@ pub fn plain(error: &CallError) -> String {
 /// As [`plain`], but for a timeout returns only the underlying cause, if known.
 pub fn cause(error: &CallError) -> String {
     match error {
-        CallError::Late(why) if !why.is_empty() => without_number(why),
+        CallError::Late(why) if !why.is_empty() => without_errno(why),
         _ => plain(error),
     }
 }
@@ -155,7 +157,7 @@ fn has_name(code: u32, message: &str) -> bool {
 }
 
 /// Strips the `(os error N)` suffix from an error message.
-pub fn without_number(text: &str) -> String {
+pub fn without_errno(text: &str) -> String {
     text.split(" (os error").next().unwrap_or(text).to_owned()
 }
 

@@ -5,7 +5,7 @@
 //! with etcd's own error text.
 //!
 //! - [`cli`]: flags and environment variables. [`commands`]: one module per command. [`output`]: the output formats.
-//! - [`session`]: RPCs to a cluster; [`watcher`] and [`tenure`]: watches and leases that survive reconnects.
+//! - [`session`]: RPCs to a cluster; [`watcher`] and [`session_lease`]: watches and leases that survive reconnects.
 //! - [`v2`]: the separate command set of `ETCDCTL_API=2`.
 
 mod cli;
@@ -21,9 +21,9 @@ mod progress;
 mod quote;
 mod ranges;
 mod session;
+mod session_lease;
 mod signals;
 mod target;
-mod tenure;
 mod v2;
 mod watcher;
 mod words;
@@ -52,7 +52,7 @@ fn main() {
 
 /// Prints the error and returns the exit code.
 fn report(failure: &Failure) -> i32 {
-    if failure.is_to_be_said() {
+    if failure.should_print() {
         // If stderr is closed, the error cannot be reported anywhere.
         let _ = output::complain(&format!("Error: {failure}"));
     }

@@ -12,14 +12,14 @@ use crate::target::Target;
 /// Size limit of the response; a typical one has a few hundred KiB.
 const PAGE_BYTES_MAX: usize = 16 << 20;
 
-const ANSWER_MAX: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Fetches an endpoint's metrics page.
 ///
 /// # Errors
 /// When the request fails or times out.
 pub async fn page(target: &Target, endpoint: &str) -> Result<String, String> {
-    let page = timeout(ANSWER_MAX, fetch(target, endpoint)).await;
+    let page = timeout(RESPONSE_TIMEOUT, fetch(target, endpoint)).await;
     page.map_err(|_| format!("{endpoint} did not respond"))?.map_err(|error| error.to_string())
 }
 

@@ -10,7 +10,7 @@ use crate::failure::Failure;
 use crate::target::{Login, Target};
 
 /// An effectively infinite timeout, for calls that wait for a lock, an election or an unavailable member.
-pub const PATIENTLY: Duration = Duration::from_secs(365 * 24 * 3600);
+pub const NO_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3600);
 
 const RESOURCE_EXHAUSTED: u32 = 8;
 
@@ -39,7 +39,7 @@ impl Session {
             {
                 Ok(())
             }
-            outcome => outcome.map_err(|error| Failure::at_the_door(&error)),
+            outcome => outcome.map_err(|error| Failure::while_connecting(&error)),
         }
     }
 

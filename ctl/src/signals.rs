@@ -21,7 +21,7 @@ impl Interrupt {
     }
 
     /// Waits for SIGINT or SIGTERM.
-    pub async fn comes(&mut self) {
+    pub async fn received(&mut self) {
         tokio::select! {
             _ = self.typed.recv() => {}
             _ = self.sent.recv() => {}

@@ -95,7 +95,9 @@ impl Target {
         let client = Client::new(channels.collect::<Result<_, _>>()?);
         if let Some(token) = &self.token {
             let token = HeaderValue::from_str(token);
-            let token = token.map_err(|_| Failure::Arguments("--auth-jwt-token contains invalid characters".into()))?;
+            let token = token.map_err(|_| {
+                Failure::Arguments("--auth-jwt-token contains invalid characters".into())
+            })?;
             client.add_metadata("token", &token);
         }
         let session = Session::new(client, self);
@@ -138,7 +140,7 @@ impl Target {
         let channel = Channel::new(endpoint, &credentials)?;
         // The gRPC proxy recognizes this user agent and lists the real members instead of itself.
         channel.add_metadata("user-agent", "quoratectl".parse().expect("a header value"));
-        Ok(channel.connecting_within(self.dial_max).kept_alive(self.keepalive))
+        Ok(channel.with_connect_timeout(self.dial_max).with_keepalive(self.keepalive))
     }
 }
 

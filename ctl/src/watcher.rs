@@ -50,13 +50,14 @@ impl<'a> Watcher<'a> {
             match stream.next().await {
                 Ok(Some(message)) => {
                     let response = WatchResponse::decode(message);
-                    let response = response.map_err(|_| CallError::Reply("cannot decode the response"))?;
+                    let response =
+                        response.map_err(|_| CallError::Reply("cannot decode the response"))?;
                     self.advance(&response);
                     if !response.created || response.canceled {
                         return Ok(response);
                     }
                 }
-                Err(error) if !is_passing(&error) => return Err(error),
+                Err(error) if !is_transient(&error) => return Err(error),
                 Ok(None) | Err(_) => {
                     self.stream = None;
                     sleep(PAUSE).await;
@@ -126,7 +127,7 @@ fn frame(request: RequestUnion) -> bytes::Bytes {
 }
 
 /// Whether the error is transient: the connection or member is gone, or there is currently no leader.
-fn is_passing(error: &CallError) -> bool {
+fn is_transient(error: &CallError) -> bool {
     const INTERNAL: u32 = 13;
     const UNAVAILABLE: u32 = 14;
     error.is_transport() || matches!(error, CallError::Status { code: INTERNAL | UNAVAILABLE, .. })

@@ -11,16 +11,16 @@ use crate::command::{self, CommandError};
 use crate::paths::Paths;
 
 /// Exit code of `quorate admin` when nothing listens on the socket.
-const NOT_ANSWERING: i32 = 3;
+const EXIT_NOT_LISTENING: i32 = 3;
 
 /// Timeout of an ordinary request.
-const ASK_MAX: Duration = Duration::from_secs(15);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Timeout of a leave request. The agent takes up to 60 s.
 const LEAVE_MAX: Duration = Duration::from_secs(75);
 
 /// Timeout of operations on the whole database.
-const WORK_MAX: Duration = Duration::from_secs(300);
+const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Time that `quorate admin` gets beyond its own timeout before it is killed.
 const SLACK: Duration = Duration::from_secs(5);
@@ -81,7 +81,7 @@ pub struct AgentStatus {
 
 impl AgentStatus {
     /// Returns the current cluster ID if the cluster was recovered from cluster `known`.
-    pub fn heir_of(&self, known: &str) -> Option<&String> {
+    pub fn successor_of(&self, known: &str) -> Option<&String> {
         self.cluster_id.as_ref().filter(|_| self.recovered_from.iter().any(|id| id == known))
     }
 
@@ -172,7 +172,7 @@ pub struct Alarm {
 pub enum AgentError {
     /// Nothing listens on the admin socket: the service is down or has not started yet.
     #[error("the agent is not responding: {0}")]
-    NotAnswering(String),
+    NotResponding(String),
     /// The agent rejected the request.
     #[error("{error}")]
     Refused {
@@ -185,7 +185,7 @@ pub enum AgentError {
     },
     /// The response cannot be parsed.
     #[error("cannot parse the agent's response: {0}")]
-    NotUnderstood(String),
+    InvalidResponse(String),
     /// `quorate admin` could not be run.
     #[error(transparent)]
     Command(#[from] CommandError),
@@ -214,7 +214,7 @@ impl AgentError {
 impl Agent {
     /// Creates a client for the agent of the unit with these paths.
     pub fn new(paths: &Paths) -> Self {
-        Self { program: paths.carried_agent(), socket: paths.admin_socket() }
+        Self { program: paths.bundled_agent(), socket: paths.admin_socket() }
     }
 
     /// Returns the agent's status, or `None` if the agent does not respond.
@@ -223,10 +223,10 @@ impl Agent {
     ///
     /// When the `quorate` program is missing.
     pub fn status(&self) -> Result<Option<AgentStatus>, AgentError> {
-        match self.ask(&["status"], ASK_MAX) {
+        match self.ask(&["status"], REQUEST_TIMEOUT) {
             Ok(answer) => serde_json::from_value(answer)
                 .map(Some)
-                .map_err(|error| AgentError::NotUnderstood(error.to_string())),
+                .map_err(|error| AgentError::InvalidResponse(error.to_string())),
             Err(AgentError::Command(CommandError::NotRun { program, source })) => {
                 Err(CommandError::NotRun { program, source }.into())
             }
@@ -249,7 +249,7 @@ impl Agent {
     ///
     /// Codes `not-found`, `unsafe`, `last-voter`, `no-quorum`.
     pub fn remove(&self, name: &str) -> Result<(), AgentError> {
-        self.ask(&["remove", name, "--reason", "scale-in"], ASK_MAX).map(drop)
+        self.ask(&["remove", name, "--reason", "scale-in"], REQUEST_TIMEOUT).map(drop)
     }
 
     /// Acquires the lock `name` for `ttl`, or renews it if this member holds it. `quorate admin` calls such a lock a
@@ -260,7 +260,7 @@ impl Agent {
     /// Code `taken` when another member holds the lock.
     pub fn take_lock(&self, name: &str, ttl: Duration) -> Result<(), AgentError> {
         let ttl_s = ttl.as_secs().to_string();
-        self.ask(&["turn", "take", name, "--ttl-s", &ttl_s], ASK_MAX).map(drop)
+        self.ask(&["turn", "take", name, "--ttl-s", &ttl_s], REQUEST_TIMEOUT).map(drop)
     }
 
     /// Releases the lock.
@@ -269,7 +269,7 @@ impl Agent {
     ///
     /// When the request fails. The lock then expires after its TTL.
     pub fn release_lock(&self, name: &str) -> Result<(), AgentError> {
-        self.ask(&["turn", "release", name], ASK_MAX).map(drop)
+        self.ask(&["turn", "release", name], REQUEST_TIMEOUT).map(drop)
     }
 
     /// Compacts the history up to `revision`, or the current revision.
@@ -284,7 +284,7 @@ impl Agent {
             words.extend(["--revision", revision]);
         }
         words.extend(is_physical.then_some("--physical"));
-        self.ask(&words, WORK_MAX)
+        self.ask(&words, MAINTENANCE_TIMEOUT)
     }
 
     /// Returns unused database space to the file system.
@@ -293,7 +293,7 @@ impl Agent {
     ///
     /// When the request fails.
     pub fn defragment(&self) -> Result<Value, AgentError> {
-        self.ask(&["defragment"], WORK_MAX)
+        self.ask(&["defragment"], MAINTENANCE_TIMEOUT)
     }
 
     /// Clears all alarms.
@@ -302,7 +302,7 @@ impl Agent {
     ///
     /// When the request fails.
     pub fn disarm(&self) -> Result<Value, AgentError> {
-        self.ask(&["disarm"], ASK_MAX)
+        self.ask(&["disarm"], REQUEST_TIMEOUT)
     }
 
     fn ask(&self, words: &[&str], time_max: Duration) -> Result<Value, AgentError> {
@@ -312,12 +312,12 @@ impl Agent {
         let finished = command::run(command, time_max + SLACK)?;
         let answer = || {
             serde_json::from_str::<Value>(&finished.stdout).map_err(|error| {
-                AgentError::NotUnderstood(format!("{error}: {}", finished.reason()))
+                AgentError::InvalidResponse(format!("{error}: {}", finished.reason()))
             })
         };
         match finished.code {
             Some(0) => answer(),
-            Some(NOT_ANSWERING) => Err(AgentError::NotAnswering(finished.reason())),
+            Some(EXIT_NOT_LISTENING) => Err(AgentError::NotResponding(finished.reason())),
             _ => Err(refusal(answer()?)),
         }
     }
@@ -346,7 +346,7 @@ mod tests {
     fn unresponsive_agent_is_not_an_error() {
         let (_dir, agent) = agent("echo 'quorate: nobody listens' >&2; exit 3");
         assert_eq!(agent.status().unwrap(), None);
-        assert!(matches!(agent.leave(), Err(AgentError::NotAnswering(_))));
+        assert!(matches!(agent.leave(), Err(AgentError::NotResponding(_))));
     }
 
     #[test]
@@ -375,9 +375,9 @@ mod tests {
     fn recovered_cluster_is_recognized_by_its_previous_id() {
         let json = r#"{"cluster_id":"0b","recovered_from":["09","0a"]}"#;
         let status: AgentStatus = serde_json::from_str(json).unwrap();
-        assert_eq!(status.heir_of("0a").map(String::as_str), Some("0b"));
-        assert_eq!(status.heir_of("0c"), None);
-        assert_eq!(AgentStatus::default().heir_of("0a"), None);
+        assert_eq!(status.successor_of("0a").map(String::as_str), Some("0b"));
+        assert_eq!(status.successor_of("0c"), None);
+        assert_eq!(AgentStatus::default().successor_of("0a"), None);
     }
 
     #[test]

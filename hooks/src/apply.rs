@@ -14,7 +14,7 @@ use crate::certificates::Phase;
 use crate::clock::wait_for;
 use crate::command::{self, CommandError};
 use crate::data_dir;
-use crate::data_location::{self, Claim};
+use crate::data_location::{self, DataDirClaim};
 use crate::decide::{self, MemberPlan, Plan, Run, Step};
 use crate::error::Error;
 use crate::facts::{self, Facts};
@@ -28,7 +28,7 @@ use crate::report::Outcome;
 use crate::restart::{self, RestartLock};
 use crate::service::Service;
 use crate::settings::Settings;
-use crate::software::{self, Choice};
+use crate::software::{self, ReleaseChoice};
 use crate::stored_state::{Generation, Leaving, RefusedGeneration, StateFile, StoredState};
 use crate::trial;
 
@@ -77,7 +77,7 @@ impl Charm<'_> {
         }
         let mut outcome = match &plan.member_plan {
             MemberPlan::Leave(why) => self.leave(*why),
-            MemberPlan::StayAway(why) => self.stay_away(*why),
+            MemberPlan::StayStopped(why) => self.stay_stopped(*why),
             MemberPlan::Wait(_) | MemberPlan::Blocked(_) => self.stay(),
             MemberPlan::Run(run) => self.run(run),
         }?;
@@ -100,7 +100,7 @@ impl Charm<'_> {
         self.stored.leaving = None;
         let mut outcome = self.as_found();
         let choice = software::provide(self.facts, &mut self.stored, &self.environment.proxies)?;
-        if let Choice::Problem(line) = choice {
+        if let ReleaseChoice::Problem(line) = choice {
             outcome.problem = Some(line);
         }
         // A member that already ran must keep running despite an invalid option. No member can have run before the peer
@@ -125,17 +125,17 @@ impl Charm<'_> {
         self.stored.seeds.clone_from(&run.settings.seeds);
         self.claim_data_dir(&run.claim)?;
         if self.stored.running.is_none() {
-            removal::clear_gone(self.tools, self.facts, &run.claim.owner)?;
+            removal::clear_removed_units(self.tools, self.facts, &run.claim.owner)?;
         }
         if restart::is_ready(self.facts.agent.as_ref()) {
             self.stored.is_proven = true;
         }
         let (release, problem, hint) = match self.provide()? {
-            Choice::Release { id, hint } => match self.failed_before_it_came(run, &id) {
+            ReleaseChoice::Release { id, hint } => match self.failed_before_first_start(run, &id) {
                 Some(line) => (self.fall_back()?, Some(line), hint),
                 None => (id, None, hint),
             },
-            Choice::Problem(line) => (self.fall_back()?, Some(line), None),
+            ReleaseChoice::Problem(line) => (self.fall_back()?, Some(line), None),
         };
         let problem = run.problem.clone().or(problem);
         let wanted = self.generation(&run.settings, release);
@@ -176,15 +176,15 @@ impl Charm<'_> {
 
     /// Claims the data directory for this application. Data left by another application is archived before anything
     /// uses the directory.
-    fn claim_data_dir(&mut self, claim: &Claim) -> Result<(), Error> {
+    fn claim_data_dir(&mut self, claim: &DataDirClaim) -> Result<(), Error> {
         if claim.is_foreign {
             if self.facts.service == facts::Service::Up {
                 self.service.stop()?;
             }
             let archive = claim.data.archive(self.facts.now_s);
             // Log first: if the hook is killed after the rename, the next run no longer sees the foreign data.
-            self.log(Level::Warning, &claim.put_aside_message(&archive));
-            claim.data.put_aside(&archive)?;
+            self.log(Level::Warning, &claim.archive_message(&archive));
+            claim.data.move_to_archive(&archive)?;
         }
         claim.data.mark(&claim.owner)?;
         self.stored.data_dir = Some(claim.data.path.clone());
@@ -192,7 +192,7 @@ impl Charm<'_> {
         Ok(self.state_file.write(&self.stored)?)
     }
 
-    fn provide(&mut self) -> Result<Choice, Error> {
+    fn provide(&mut self) -> Result<ReleaseChoice, Error> {
         if Releases::new(self.facts.paths.software()).current()?.is_none() {
             self.tools.status_set(Scope::Unit, Status::Maintenance, "installing")?;
         }
@@ -302,12 +302,12 @@ impl Charm<'_> {
         if step == Step::Start && self.stored.running.is_none() {
             let taken = ports::taken(&self.facts.addresses, &run.settings.options);
             if !taken.is_empty() {
-                outcome.problem = Some(ports::complaint(&taken));
+                outcome.problem = Some(ports::in_use_message(&taken));
                 return Ok(outcome);
             }
         }
         let lock = match step {
-            Step::RestartInTurn => restart::take_lock(&self.agent, &self.limits)?,
+            Step::RollingRestart => restart::take_lock(&self.agent, &self.limits)?,
             _ => RestartLock::NotNeeded,
         };
         match lock {
@@ -324,7 +324,7 @@ impl Charm<'_> {
             }
         }
         if lock == RestartLock::NotNeeded {
-            return self.change_over(run, wanted, step, outcome);
+            return self.switch_generation(run, wanted, step, outcome);
         }
         let result = match self.obstacle_to_release(wanted) {
             None => self.try_change(run, wanted, step, outcome),
@@ -338,7 +338,7 @@ impl Charm<'_> {
     /// may be what repairs that member.
     fn obstacle_to_release(&self, wanted: &Generation) -> Option<String> {
         self.stored.running.as_ref().filter(|running| running.release != wanted.release)?;
-        let silent = restart::silent_voters(&self.agent, &self.limits)?;
+        let silent = restart::unreachable_voters(&self.agent, &self.limits)?;
         Some(format!("upgrade postponed, {silent}"))
     }
 
@@ -348,7 +348,7 @@ impl Charm<'_> {
     }
 
     /// Restarts the member with generation `wanted`, and rolls back if it does not become ready.
-    pub(crate) fn change_over(
+    pub(crate) fn switch_generation(
         &mut self,
         run: &Run,
         wanted: &Generation,
@@ -362,7 +362,7 @@ impl Charm<'_> {
             self.service.stop()?;
         }
         if run.is_to_rejoin {
-            put_aside(&run.settings.data_dir, self.facts.now_s, self.facts.agent.as_ref())?;
+            move_to_archive(&run.settings.data_dir, self.facts.now_s, self.facts.agent.as_ref())?;
         }
         self.write_generation(wanted)?;
         self.prepare_machine(&run.settings)?;
@@ -372,7 +372,7 @@ impl Charm<'_> {
         if has_left(outcome.agent.as_ref()) && !run.is_to_rejoin {
             // The storage was reattached: its member had left the cluster, but this unit is staying.
             self.service.stop()?;
-            put_aside(&run.settings.data_dir, self.facts.now_s, outcome.agent.as_ref())?;
+            move_to_archive(&run.settings.data_dir, self.facts.now_s, outcome.agent.as_ref())?;
             self.service.start()?;
             outcome.agent = self.wait_ready(self.ready_time_max(run))?;
         }
@@ -418,7 +418,7 @@ impl Charm<'_> {
         let taken = self.taken_ports(&run.settings);
         let message = match last.release == wanted.release {
             _ if !taken.is_empty() => {
-                format!("{}; rolled back to the previous configuration", ports::complaint(&taken))
+                format!("{}; rolled back to the previous configuration", ports::in_use_message(&taken))
             }
             true => {
                 "the member did not become ready with this configuration and was rolled back: correct the \
@@ -468,9 +468,9 @@ impl Charm<'_> {
         let began = Instant::now();
         let gone = wait_for(self.limits.leave_max, self.limits.poll, || match self.agent.leave() {
             Ok(()) => Some("left the cluster".to_owned()),
-            Err(AgentError::NotAnswering(line)) => {
-                Some(format!("the agent is not responding, so its member remains in the member list: {line}"))
-            }
+            Err(AgentError::NotResponding(line)) => Some(format!(
+                "the agent is not responding, so its member remains in the member list: {line}"
+            )),
             Err(error) if error.code() == "last-voter" && !others_stay => {
                 Some("the last member keeps its data".to_owned())
             }
@@ -478,11 +478,13 @@ impl Charm<'_> {
             Err(error)
                 if error.code() == "no-member" && began.elapsed() >= self.limits.no_member_max =>
             {
-                Some("this unit is not a cluster member, so there is no member to remove".to_owned())
+                Some(
+                    "this unit is not a cluster member, so there is no member to remove".to_owned(),
+                )
             }
-            Err(AgentError::Command(CommandError::NotRun { program, source })) => {
-                Some(format!("cannot run {program}, so the member remains in the member list: {source}"))
-            }
+            Err(AgentError::Command(CommandError::NotRun { program, source })) => Some(format!(
+                "cannot run {program}, so the member remains in the member list: {source}"
+            )),
             Err(error) => {
                 self.log(Level::Warning, &format!("leaving: {error}"));
                 self.remove_dead_members(self.agent.status().ok().flatten().as_ref());
@@ -496,9 +498,11 @@ impl Charm<'_> {
             self.tools.status_set(Scope::Unit, Status::Blocked, &line)?;
             return Err(Error::CannotLeave(line));
         }
-        let line = gone.unwrap_or_else(|| "gave up leaving the cluster; the member remains in the member list".to_owned());
+        let line = gone.unwrap_or_else(|| {
+            "gave up leaving the cluster; the member remains in the member list".to_owned()
+        });
         self.log(Level::Info, &line);
-        self.stay_away(why)
+        self.stay_stopped(why)
     }
 
     /// Removes the unreachable members of other removed units, while this member's vote still helps.
@@ -519,7 +523,7 @@ impl Charm<'_> {
         matches!(self.agent.leave(), Err(error) if error.code() == "last-voter")
     }
 
-    fn stay_away(&mut self, why: Leaving) -> Result<Outcome, Error> {
+    fn stay_stopped(&mut self, why: Leaving) -> Result<Outcome, Error> {
         if self.facts.paths.unit_file().exists() {
             self.service.stop()?;
             self.service.disable()?;
@@ -549,7 +553,11 @@ fn has_left(agent: Option<&AgentStatus>) -> bool {
 }
 
 /// Archives the data of a member that has left the cluster. Nothing is deleted.
-fn put_aside(data_dir: &Path, now_s: u64, agent: Option<&AgentStatus>) -> Result<(), FileError> {
+fn move_to_archive(
+    data_dir: &Path,
+    now_s: u64,
+    agent: Option<&AgentStatus>,
+) -> Result<(), FileError> {
     let member = data_dir.join("member");
     if !member.exists() {
         return Ok(());

@@ -7,10 +7,10 @@ use juju::Proxies;
 use release::{ReleaseId, Releases};
 use serde::Deserialize;
 
-use crate::command::{self, CommandError, Finished};
+use crate::command::{self, CommandError, CommandOutput};
 use crate::error::Error;
 use crate::facts::Facts;
-use crate::source::{OF_ETCD, is_of_etcd};
+use crate::source::{ETCD_RELEASE_ERROR, is_etcd_release};
 use crate::stored_state::{FailedSource, Fetched, StoredState};
 
 /// Timeout for fetching a release.
@@ -29,10 +29,10 @@ const DISK: i32 = 6;
 const ETCD: i32 = 7;
 
 /// Seconds before an unreachable source is retried. An attempt takes half a minute, and hooks often run back to back.
-const UNREACHABLE_S: u64 = 60;
+const UNREACHABLE_RETRY_S: u64 = 60;
 
 /// Seconds before a source with a rejected release is retried. The file may have been replaced by then.
-const REFUSED_S: u64 = 3600;
+const REJECTED_RETRY_S: u64 = 3600;
 
 /// A release archive.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub struct Archive {
 }
 
 #[derive(Deserialize)]
-struct FetchAnswer {
+struct FetchOutput {
     id: String,
 }
 
@@ -79,7 +79,7 @@ pub fn provide(
     let reason = finished.reason().trim_start_matches("quorate-charm release: ").to_owned();
     match finished.code {
         Some(0) => {
-            let answer: FetchAnswer = serde_json::from_str(&finished.stdout)
+            let answer: FetchOutput = serde_json::from_str(&finished.stdout)
                 .map_err(|error| surprise(format!("cannot parse its output: {error}")))?;
             stored.fetched = Some(Fetched { source: archive.key.clone(), id: answer.id.clone() });
             Ok(Ok(answer.id))
@@ -105,12 +105,17 @@ fn failed_lately(archive: &Archive, now_s: u64, stored: &StoredState) -> Option<
             failed.source == archive.key && now_s.abs_diff(failed.at_s) < pause_s
         }
     };
-    let refused = stored.refused_source.as_ref().filter(within(REFUSED_S));
-    let failed = refused.or_else(|| stored.unreachable.as_ref().filter(within(UNREACHABLE_S)))?;
+    let refused = stored.refused_source.as_ref().filter(within(REJECTED_RETRY_S));
+    let failed =
+        refused.or_else(|| stored.unreachable.as_ref().filter(within(UNREACHABLE_RETRY_S)))?;
     Some(failed.message.clone())
 }
 
-fn fetch(archive: &Archive, facts: &Facts, proxies: &Proxies) -> Result<Finished, CommandError> {
+fn fetch(
+    archive: &Archive,
+    facts: &Facts,
+    proxies: &Proxies,
+) -> Result<CommandOutput, CommandError> {
     let mut command = Command::new(facts.paths.program());
     command.args(["release", "fetch", "--source", &archive.location, "--sum", &archive.sum]);
     command.arg("--into").arg(facts.paths.software());
@@ -130,10 +135,10 @@ fn fetch(archive: &Archive, facts: &Facts, proxies: &Proxies) -> Result<Finished
 /// The status message for a rejected release. An archive named like an etcd release is treated as one even if it cannot
 /// be inspected.
 fn refusal(archive: &Archive, code: Option<i32>, reason: &str) -> String {
-    let is_of_etcd = code == Some(ETCD) || is_of_etcd(&archive.location);
+    let is_etcd_release = code == Some(ETCD) || is_etcd_release(&archive.location);
     match archive.is_resource {
-        false if is_of_etcd => OF_ETCD.to_owned(),
-        true if is_of_etcd => {
+        false if is_etcd_release => ETCD_RELEASE_ERROR.to_owned(),
+        true if is_etcd_release => {
             "resource release is a release of etcd, but this charm runs Quorate, which is etcd-compatible: \
              reset source-sum"
                 .to_owned()

@@ -22,14 +22,14 @@ pub fn install(
     stored: &mut StoredState,
 ) -> Result<String, Error> {
     let id = id(paths, stored)?;
-    releases.install_from(&ReleaseId::new(id.as_str())?, &paths.carried_agent())?;
+    releases.install_from(&ReleaseId::new(id.as_str())?, &paths.bundled_agent())?;
     Ok(id)
 }
 
 /// The ID is `charm-` and 12 hex digits of the content's hash, so a charm upgrade with the same agent restarts no
 /// member. The file is hashed only when its metadata has changed.
 fn id(paths: &Paths, stored: &mut StoredState) -> Result<String, FileError> {
-    let path = paths.carried_agent();
+    let path = paths.bundled_agent();
     let metadata = fs::metadata(&path).map_err(FileError::of("read", &path))?;
     let stamp = (metadata.len(), metadata.mtime(), metadata.mtime_nsec(), metadata.ino());
     if let Some(carried) = stored.carried.as_ref().filter(|carried| carried.stamp == stamp) {
@@ -49,7 +49,7 @@ mod tests {
     fn bundled_release_id_is_derived_from_its_content() {
         let dir = tempfile::tempdir().unwrap();
         let paths = Paths::new(dir.path(), dir.path(), "etcd-0");
-        let file = paths.carried_agent();
+        let file = paths.bundled_agent();
         fs::create_dir_all(file.parent().unwrap()).unwrap();
         let id = |content: &[u8]| {
             drop(fs::remove_file(&file));

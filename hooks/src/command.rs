@@ -13,11 +13,11 @@ const OUTPUT_BYTES_MAX: u64 = 64 * 1024 * 1024;
 const POLL: Duration = Duration::from_millis(5);
 
 /// How long to wait for output after the program has exited. One of its children may hold the pipe open.
-const LAST_OUTPUT: Duration = Duration::from_secs(1);
+const OUTPUT_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Exit code and output of a finished program.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Finished {
+pub struct CommandOutput {
     /// Exit code; `None` if killed by a signal.
     pub code: Option<i32>,
     /// Captured standard output.
@@ -55,7 +55,7 @@ pub enum CommandError {
     },
 }
 
-impl Finished {
+impl CommandOutput {
     /// True for exit code 0.
     pub fn is_success(&self) -> bool {
         self.code == Some(0)
@@ -77,7 +77,7 @@ impl Finished {
 /// # Errors
 ///
 /// When the command cannot be started or times out. A non-zero exit code is not an error.
-pub fn run(mut command: Command, time_max: Duration) -> Result<Finished, CommandError> {
+pub fn run(mut command: Command, time_max: Duration) -> Result<CommandOutput, CommandError> {
     let program = command.get_program().to_string_lossy().into_owned();
     let not_run = |source| CommandError::NotRun { program: program.clone(), source };
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -96,10 +96,10 @@ pub fn run(mut command: Command, time_max: Duration) -> Result<Finished, Command
         thread::sleep(POLL);
     };
     let text = |output: Receiver<Vec<u8>>| {
-        let bytes = output.recv_timeout(LAST_OUTPUT).unwrap_or_default();
+        let bytes = output.recv_timeout(OUTPUT_DRAIN_TIMEOUT).unwrap_or_default();
         String::from_utf8_lossy(&bytes).into_owned()
     };
-    Ok(Finished { code: status.code(), stdout: text(stdout), stderr: text(stderr) })
+    Ok(CommandOutput { code: status.code(), stdout: text(stdout), stderr: text(stderr) })
 }
 
 /// Runs `command` and treats any failure as an error.
@@ -107,7 +107,7 @@ pub fn run(mut command: Command, time_max: Duration) -> Result<Finished, Command
 /// # Errors
 ///
 /// As [`run`], and when the exit code is not 0.
-pub fn run_well(command: Command, time_max: Duration) -> Result<Finished, CommandError> {
+pub fn run_checked(command: Command, time_max: Duration) -> Result<CommandOutput, CommandError> {
     let program = described(&command);
     let finished = run(command, time_max)?;
     match finished.is_success() {
@@ -158,7 +158,7 @@ mod tests {
             run(shell("echo out; echo no >&2; exit 3"), Duration::from_secs(10)).unwrap();
         assert_eq!((finished.code, finished.stdout.as_str()), (Some(3), "out\n"));
         assert_eq!(finished.reason(), "no");
-        let failed = run_well(shell("exit 4"), Duration::from_secs(10)).unwrap_err().to_string();
+        let failed = run_checked(shell("exit 4"), Duration::from_secs(10)).unwrap_err().to_string();
         assert!(failed.contains("exit code 4"), "{failed}");
     }
 

@@ -20,13 +20,13 @@ const MODE: u32 = 0o600;
 const MEMBER: &str = "member";
 
 /// Name of the owner marker inside an archived directory.
-const ARCHIVED_MARK: &str = "owner";
+const ARCHIVED_MARKER: &str = "owner";
 
 /// Separates the original name from the timestamp in the name of an archived directory.
-const ASIDE: &str = ".old-";
+const ARCHIVE_INFIX: &str = ".old-";
 
 /// The only entry of a newly created file system.
-const FRESH: &str = "lost+found";
+const LOST_AND_FOUND: &str = "lost+found";
 
 /// Maximum number of files counted for disk usage. Beyond it the result reads "more than".
 const COUNTED_MAX: usize = 10_000;
@@ -69,7 +69,7 @@ impl DataDir {
     /// When the directory or its marker exists and cannot be read.
     pub fn read(path: PathBuf) -> Result<Self, FileError> {
         let mark = match files::read(&mark(&path))? {
-            None => files::read(&path.join(ARCHIVED_MARK))?,
+            None => files::read(&path.join(ARCHIVED_MARKER))?,
             mark => mark,
         };
         let member = path.join(MEMBER);
@@ -98,7 +98,7 @@ impl DataDir {
 
     /// The path that the directory gets when archived at Unix time `now_s`.
     pub fn archive(&self, now_s: u64) -> PathBuf {
-        beside(&self.path, &format!("{ASIDE}{now_s}"))
+        beside(&self.path, &format!("{ARCHIVE_INFIX}{now_s}"))
     }
 
     /// Archives the directory with its marker by renaming. Nothing is copied or deleted.
@@ -106,10 +106,10 @@ impl DataDir {
     /// # Errors
     ///
     /// When the rename fails, for example on a mount point.
-    pub fn put_aside(&self, archive: &Path) -> Result<(), FileError> {
+    pub fn move_to_archive(&self, archive: &Path) -> Result<(), FileError> {
         let mark = mark(&self.path);
         // Move the marker into the directory first, so that a crash at any point leaves them together.
-        match fs::rename(&mark, self.path.join(ARCHIVED_MARK)) {
+        match fs::rename(&mark, self.path.join(ARCHIVED_MARKER)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 Err(FileError::of("archive", &mark)(error))
             }
@@ -141,7 +141,7 @@ pub fn newest_archive(data_dir: &Path) -> Option<PathBuf> {
 
 /// The newest archive of `path`, with its Unix timestamp.
 fn newest_beside(path: &Path) -> Option<(u64, PathBuf)> {
-    let prefix = format!("{}{ASIDE}", path.file_name()?.to_str()?);
+    let prefix = format!("{}{ARCHIVE_INFIX}", path.file_name()?.to_str()?);
     let archive = |entry: fs::DirEntry| {
         let name = entry.file_name().into_string().ok()?;
         let time_s = name.strip_prefix(&prefix)?.split('-').next()?.parse().ok()?;
@@ -159,7 +159,9 @@ pub(crate) fn beside(path: &Path, ending: &str) -> PathBuf {
 
 fn has_contents(path: &Path) -> io::Result<bool> {
     match fs::read_dir(path) {
-        Ok(mut entries) => Ok(entries.any(|entry| entry.is_ok_and(|one| one.file_name() != FRESH))),
+        Ok(mut entries) => {
+            Ok(entries.any(|entry| entry.is_ok_and(|one| one.file_name() != LOST_AND_FOUND)))
+        }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),
     }
@@ -221,7 +223,7 @@ mod tests {
 
         let archive = found.archive(7);
         assert_eq!(archive, dir.path().join("etcd-0.old-7"));
-        found.put_aside(&archive).unwrap();
+        found.move_to_archive(&archive).unwrap();
         assert_eq!(DataDir::read(path.clone()).unwrap(), empty);
         assert_eq!(newest_archive(&path).as_ref(), Some(&archive));
         fs::create_dir_all(path.join("member.old-10-00bb")).unwrap();
@@ -235,11 +237,11 @@ mod tests {
         let path = dir.path().join("etcd-0");
         fs::create_dir_all(path.join("member")).unwrap();
         DataDir::read(path.clone()).unwrap().mark(&owner()).unwrap();
-        fs::rename(mark(&path), path.join(ARCHIVED_MARK)).unwrap();
+        fs::rename(mark(&path), path.join(ARCHIVED_MARKER)).unwrap();
         let found = DataDir::read(path).unwrap();
         assert_eq!(found.owner.as_ref(), Some(&owner()));
         let archive = found.archive(7);
-        found.put_aside(&archive).unwrap();
+        found.move_to_archive(&archive).unwrap();
         assert_eq!(DataDir::read(archive).unwrap().owner, Some(owner()));
     }
 
@@ -247,7 +249,7 @@ mod tests {
     fn fresh_file_system_is_empty_and_unreadable_marker_still_counts() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("quorate");
-        fs::create_dir_all(path.join(FRESH)).unwrap();
+        fs::create_dir_all(path.join(LOST_AND_FOUND)).unwrap();
         fs::write(mark(&path), "format 9").unwrap();
         let found = DataDir::read(path).unwrap();
         assert!(!found.has_contents && found.has_mark && found.owner.is_none());

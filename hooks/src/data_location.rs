@@ -11,7 +11,7 @@ use crate::storage::{Disk, Storage};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DataLocation {
     /// In this directory.
-    Ready(Box<Claim>),
+    Ready(Box<DataDirClaim>),
     /// On storage that is not on the machine yet. The message names the storage.
     Waiting(String),
     /// On storage that is not attached. The message gives the remedy.
@@ -20,7 +20,7 @@ pub enum DataLocation {
 
 /// A data directory that this application is about to use.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Claim {
+pub struct DataDirClaim {
     /// The directory's observed state.
     pub data: DataDir,
     /// The directory's owner from now on.
@@ -29,9 +29,9 @@ pub struct Claim {
     pub is_foreign: bool,
 }
 
-impl Claim {
+impl DataDirClaim {
     /// The log message for archiving foreign data.
-    pub fn put_aside_message(&self, archive: &Path) -> String {
+    pub fn archive_message(&self, archive: &Path) -> String {
         let (from, to) = (self.data.path.display(), archive.display());
         format!(
             "{from} holds data of {} ({}), which this application does not use: archived in {to}; delete \
@@ -58,7 +58,7 @@ pub fn data_location(facts: &Facts, token: &str) -> DataLocation {
             disk.id,
             disk.location.display()
         )),
-        Storage::Coming(id) => {
+        Storage::Attaching(id) => {
             DataLocation::Waiting(format!("waiting for Juju to attach storage {id}"))
         }
         Storage::None => match noted {
@@ -107,7 +107,7 @@ fn claim(facts: &Facts, data: &DataDir, token: &str) -> DataLocation {
         token: token.to_owned(),
     };
     let is_foreign = data.has_contents && !is_own(facts, data, &owner);
-    DataLocation::Ready(Box::new(Claim { data: data.clone(), owner, is_foreign }))
+    DataLocation::Ready(Box::new(DataDirClaim { data: data.clone(), owner, is_foreign }))
 }
 
 /// True if the directory holds this application's data. The directory in this unit's stored state counts, unless

@@ -6,9 +6,9 @@ use juju::{Hook, RelationEvent, StorageEvent, UnitName};
 
 use crate::agent::{AgentStatus, Member, State};
 use crate::certificates::provider;
-use crate::data_location::{Claim, DataLocation, data_location};
+use crate::data_location::{DataDirClaim, DataLocation, data_location};
 use crate::facts::{Facts, PeerRelation, Service};
-use crate::settings::{Reach, Role, Settings};
+use crate::settings::{Connectivity, Role, Settings};
 use crate::stored_state::{Generation, Leaving};
 
 /// Seconds before a member without a unit is removed, if its liveness is unknown. Its unit may still be leaving by
@@ -19,7 +19,7 @@ pub const GONE_GRACE_S: u64 = 30;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plan {
     /// What the Juju leader publishes so that a later hook can bootstrap the cluster.
-    pub genesis: Option<Genesis>,
+    pub bootstrap_plan: Option<BootstrapPlan>,
     /// What to do with this unit's member.
     pub member_plan: MemberPlan,
     /// Members whose unit is gone.
@@ -28,11 +28,11 @@ pub struct Plan {
 
 /// The unit that bootstraps the cluster, and the cluster token.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Genesis {
+pub struct BootstrapPlan {
     /// The cluster token.
     pub token: String,
     /// The bootstrap unit.
-    pub founder: UnitName,
+    pub bootstrap_unit: UnitName,
 }
 
 /// What to do with this unit's member.
@@ -41,7 +41,7 @@ pub enum MemberPlan {
     /// Leave the cluster and stop the service.
     Leave(Leaving),
     /// The member has left: keep the service stopped.
-    StayAway(Leaving),
+    StayStopped(Leaving),
     /// Wait for what the message names.
     Wait(String),
     /// Wait for the operator. A running member keeps running.
@@ -56,7 +56,7 @@ pub struct Run {
     /// The member's settings.
     pub settings: Settings,
     /// The member's data directory.
-    pub claim: Claim,
+    pub claim: DataDirClaim,
     /// The error in the options, if any. The settings then come from the last good options.
     pub problem: Option<String>,
     /// True if the data belongs to a member that left although the unit is staying. The data is archived and the member
@@ -79,7 +79,11 @@ pub fn decide(facts: &Facts) -> Plan {
     let is_staying =
         matches!(member_plan, MemberPlan::Run(_) | MemberPlan::Wait(_) | MemberPlan::Blocked(_));
     Plan {
-        genesis: facts.peer.as_ref().filter(|_| is_staying).and_then(|peer| genesis(facts, peer)),
+        bootstrap_plan: facts
+            .peer
+            .as_ref()
+            .filter(|_| is_staying)
+            .and_then(|peer| bootstrap_plan(facts, peer)),
         orphans: if is_staying { orphans(facts) } else { OrphanedMembers::default() },
         member_plan,
     }
@@ -88,14 +92,14 @@ pub fn decide(facts: &Facts) -> Plan {
 fn member_plan(facts: &Facts) -> MemberPlan {
     if let Some(why) = leaving(facts) {
         return match facts.stored.leaving {
-            Some(_) => MemberPlan::StayAway(why),
+            Some(_) => MemberPlan::StayStopped(why),
             None => MemberPlan::Leave(why),
         };
     }
     let Some(peer) = &facts.peer else {
         return MemberPlan::Wait("waiting for the peer relation".to_owned());
     };
-    let (Some(token), Some(founder)) = (peer.app("token"), peer.founder()) else {
+    let (Some(token), Some(bootstrap_unit)) = (peer.app("token"), peer.bootstrap_unit()) else {
         return MemberPlan::Wait(
             "waiting for the Juju leader to choose the bootstrap unit".to_owned(),
         );
@@ -114,10 +118,10 @@ fn member_plan(facts: &Facts) -> MemberPlan {
         let line = facts.security.waiting.clone();
         return MemberPlan::Wait(line.unwrap_or_else(|| "waiting for a certificate".to_owned()));
     }
-    let is_founding = peer.cluster_id().is_none() && founder == facts.unit;
-    let role = if is_founding { Role::Founder } else { Role::Joiner };
+    let is_founding = peer.cluster_id().is_none() && bootstrap_unit == facts.unit;
+    let role = if is_founding { Role::Bootstrap } else { Role::Join };
     let seeds = seeds(facts, peer);
-    let reach = Reach::of(facts);
+    let reach = Connectivity::of(facts);
     match Settings::new(&facts.paths, options, &reach, &claim.data.path, token, &role, seeds) {
         Some(settings) => MemberPlan::Run(Box::new(Run {
             settings,
@@ -175,20 +179,21 @@ fn seeds(facts: &Facts, peer: &PeerRelation) -> BTreeSet<String> {
 
 /// The Juju leader chooses the bootstrap unit once. It chooses another only if the first is gone and no unit reports a
 /// cluster, and then uses a new token so that the two clusters can never merge.
-fn genesis(facts: &Facts, peer: &PeerRelation) -> Option<Genesis> {
-    let fresh = || Genesis { token: facts.fresh_token.clone(), founder: facts.unit.clone() };
+fn bootstrap_plan(facts: &Facts, peer: &PeerRelation) -> Option<BootstrapPlan> {
+    let fresh =
+        || BootstrapPlan { token: facts.fresh_token.clone(), bootstrap_unit: facts.unit.clone() };
     if !facts.is_juju_leader || peer.cluster_id().is_some() {
         return None;
     }
-    let Some(founder) = peer.founder().filter(|_| peer.app("token").is_some()) else {
+    let Some(bootstrap_unit) = peer.bootstrap_unit().filter(|_| peer.app("token").is_some()) else {
         return Some(fresh());
     };
-    let is_gone = facts.expected_units().is_some_and(|units| !units.contains(&founder));
-    (is_gone && !has_anybody_a_cluster(facts, peer)).then(fresh)
+    let is_gone = facts.expected_units().is_some_and(|units| !units.contains(&bootstrap_unit));
+    (is_gone && !any_unit_has_cluster(facts, peer)).then(fresh)
 }
 
 /// True if any unit belongs to a cluster, or a departed unit last reported being a member.
-fn has_anybody_a_cluster(facts: &Facts, peer: &PeerRelation) -> bool {
+fn any_unit_has_cluster(facts: &Facts, peer: &PeerRelation) -> bool {
     let own = facts.agent.as_ref().and_then(|agent| agent.cluster_id.as_ref());
     let others = peer.units.values().filter_map(|bag| bag.get("cluster-id"));
     let departed = peer.departed.values().filter_map(cluster_of_member);
@@ -205,18 +210,18 @@ fn cluster_of_member(bag: &BTreeMap<String, String>) -> Option<&String> {
 /// the bootstrap unit exists only its databag counts, because another unit may have come with a disk from another
 /// cluster.
 pub fn formed(facts: &Facts, peer: &PeerRelation, agent: Option<&AgentStatus>) -> Option<String> {
-    let founder = peer.founder()?;
+    let bootstrap_unit = peer.bootstrap_unit()?;
     let own = || {
         let agent = agent.filter(|agent| agent.state == State::Member)?;
         agent.cluster_id.clone()
     };
-    if founder == facts.unit {
+    if bootstrap_unit == facts.unit {
         return own();
     }
-    let is_there = facts.expected_units().is_none_or(|units| units.contains(&founder));
+    let is_there = facts.expected_units().is_none_or(|units| units.contains(&bootstrap_unit));
     let mut others = peer.units.values().chain(peer.departed.values());
     match is_there {
-        true => peer.units.get(&founder).and_then(cluster_of_member).cloned(),
+        true => peer.units.get(&bootstrap_unit).and_then(cluster_of_member).cloned(),
         // The bootstrap unit's last databag may be readable for only one hook. After that, use the members' reports.
         false => own().or_else(|| others.find_map(cluster_of_member).cloned()),
     }
@@ -286,7 +291,7 @@ pub enum Step {
     /// The service runs another generation, and no other member depends on it.
     Restart,
     /// The service runs another generation and counts toward the quorum: restart one member at a time.
-    RestartInTurn,
+    RollingRestart,
 }
 
 /// The action needed to run `wanted`. `is_bootstrap_new` means that the bootstrap settings changed, which affects only
@@ -302,7 +307,7 @@ pub fn step(facts: &Facts, wanted: &Generation, is_bootstrap_new: bool) -> Step 
     }
     match agent {
         Some(agent) if agent.state == State::Member && agent.members.len() > 1 => {
-            Step::RestartInTurn
+            Step::RollingRestart
         }
         _ => Step::Restart,
     }

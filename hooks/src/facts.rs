@@ -130,7 +130,7 @@ impl PeerRelation {
     }
 
     /// The unit that bootstraps the cluster.
-    pub fn founder(&self) -> Option<UnitName> {
+    pub fn bootstrap_unit(&self) -> Option<UnitName> {
         self.app("founder")?.parse().ok()
     }
 }

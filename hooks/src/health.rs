@@ -34,7 +34,7 @@ pub enum Reason {
     /// These units were removed, and the remaining voters are too few for a quorum.
     QuorumLost(Vec<String>),
     /// There is no quorum now; these units are unreachable and can still come back.
-    NoMajority(Vec<String>),
+    NoQuorum(Vec<String>),
     /// These units' data differs from that of the other members.
     Corrupt(Vec<String>),
     /// Writes are rejected because the quota is exceeded, whether or not NOSPACE has been raised yet.
@@ -43,7 +43,7 @@ pub enum Reason {
         is_alarm: bool,
     },
     /// These units are unreachable, but the others form a quorum.
-    Silent(Vec<String>),
+    Unreachable(Vec<String>),
     /// These units were removed and their members are unreachable. The Juju leader removes the members.
     Removed(Vec<String>),
 }
@@ -51,7 +51,7 @@ pub enum Reason {
 impl Reason {
     /// True if some client requests are rejected until the operator acts.
     pub fn is_refusing(&self) -> bool {
-        !matches!(self, Self::Silent(_) | Self::Removed(_))
+        !matches!(self, Self::Unreachable(_) | Self::Removed(_))
     }
 }
 
@@ -65,17 +65,19 @@ impl fmt::Display for Reason {
                 "quorum lost, {} removed: run quorate recover (docs/recovery.md) or action restore",
                 removed.join(", ")
             ),
-            Self::NoMajority(silent) if silent.is_empty() => {
-                f.write_str("no quorum: wait for a leader election, or start the units that are down")
-            }
-            Self::NoMajority(silent) => write!(f, "no quorum, {}", silence(silent)),
+            Self::NoQuorum(silent) if silent.is_empty() => f.write_str(
+                "no quorum: wait for a leader election, or start the units that are down",
+            ),
+            Self::NoQuorum(silent) => write!(f, "no quorum, {}", unreachable_text(silent)),
             Self::Corrupt(units) => {
                 let units = units.join(", ");
                 write!(f, "alarm CORRUPT, the data of {units} differs: remove that unit")
             }
             Self::NoSpace { is_alarm: true } => write!(f, "alarm NOSPACE, no writes: {remedy}"),
             Self::NoSpace { is_alarm: false } => write!(f, "quota exceeded, no writes: {remedy}"),
-            Self::Silent(units) => write!(f, "{}, or juju remove-unit --force", silence(units)),
+            Self::Unreachable(units) => {
+                write!(f, "{}, or juju remove-unit --force", unreachable_text(units))
+            }
             Self::Removed(units) if units.len() == 1 => {
                 write!(f, "{} was removed, its member is being removed", units[0])
             }
@@ -86,7 +88,7 @@ impl fmt::Display for Reason {
     }
 }
 
-fn silence(units: &[String]) -> String {
+fn unreachable_text(units: &[String]) -> String {
     let (verb, them) = if units.len() == 1 { ("is", "it") } else { ("are", "them") };
     format!("{} {verb} unreachable: start {them}", units.join(", "))
 }
@@ -94,7 +96,8 @@ fn silence(units: &[String]) -> String {
 /// Assesses the cluster from the status of a member that serves or has served. Units missing from `goal` count as
 /// removed.
 pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) {
-    let missed: Vec<&Member> = agent.members.iter().filter(|one| is_missed(one)).collect();
+    let missed: Vec<&Member> =
+        agent.members.iter().filter(|one| is_unreachable_voter(one)).collect();
     let (removed, silent): (Vec<&Member>, Vec<&Member>) =
         missed.iter().partition(|one| is_removed(agent, one, goal));
     let units = |members: &[&Member]| members.iter().map(|one| unit(one)).collect::<Vec<_>>();
@@ -109,11 +112,11 @@ pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) 
     let reasons = [
         (!agent.is_ready).then(|| match is_lost {
             true => Reason::QuorumLost(units(&removed)),
-            false => Reason::NoMajority(units(&silent)),
+            false => Reason::NoQuorum(units(&silent)),
         }),
         (!corrupt.is_empty()).then_some(Reason::Corrupt(corrupt)),
         (is_alarm || is_used_up).then_some(Reason::NoSpace { is_alarm }),
-        (agent.is_ready && !silent.is_empty()).then(|| Reason::Silent(units(&silent))),
+        (agent.is_ready && !silent.is_empty()).then(|| Reason::Unreachable(units(&silent))),
         (agent.is_ready && !removed.is_empty()).then(|| Reason::Removed(units(&removed))),
     ];
     let reasons: Vec<Reason> = reasons.into_iter().flatten().collect();
@@ -126,7 +129,7 @@ pub fn judge(agent: &AgentStatus, goal: Option<&Goal>) -> (Health, Vec<Reason>) 
 }
 
 /// True for an unreachable voter. A learner does not affect the quorum.
-fn is_missed(member: &Member) -> bool {
+fn is_unreachable_voter(member: &Member) -> bool {
     member.is_alive == Some(false) && !member.is_learner
 }
 

@@ -241,8 +241,9 @@ fn port(config: &Config, name: &str, default: u16) -> Result<u16, String> {
 fn grace(config: &Config) -> Result<u64, String> {
     let given = int(config, "tls-grace", GRACE_S)?;
     let known = u64::try_from(given).ok().filter(|s| *s <= GRACE_S_MAX);
-    known
-        .ok_or_else(|| format!("option tls-grace is {given}: use a value from 0 to {GRACE_S_MAX} seconds"))
+    known.ok_or_else(|| {
+        format!("option tls-grace is {given}: use a value from 0 to {GRACE_S_MAX} seconds")
+    })
 }
 
 #[cfg(test)]

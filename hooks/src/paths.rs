@@ -40,7 +40,7 @@ impl Paths {
     }
 
     /// The agent bundled with the charm. Also used to run `quorate admin`.
-    pub fn carried_agent(&self) -> PathBuf {
+    pub fn bundled_agent(&self) -> PathBuf {
         self.charm.join("bin/quorate")
     }
 
@@ -110,7 +110,7 @@ impl Paths {
     }
 
     /// The quoratectl bundled with the charm.
-    pub fn carried_quoratectl(&self) -> PathBuf {
+    pub fn bundled_quoratectl(&self) -> PathBuf {
         self.charm.join("bin/quoratectl")
     }
 
@@ -226,7 +226,7 @@ mod tests {
     fn alternative_root_applies_to_all_paths_except_the_charm() {
         let paths = Paths::new(Paths::root_or_slash(Some("/m/0".into())), "/charm", "etcd-0");
         assert_eq!(paths.member_env(), Path::new("/m/0/etc/quorate/etcd-0/member.env"));
-        assert_eq!(paths.carried_agent(), Path::new("/charm/bin/quorate"));
+        assert_eq!(paths.bundled_agent(), Path::new("/charm/bin/quorate"));
         assert_eq!(Paths::root_or_slash(Some("".into())), Path::new("/"));
     }
 }

@@ -42,9 +42,9 @@ pub fn entries(
         entries.insert("began", agent.began_s.to_string());
     }
     if let Some(peer) = &facts.peer {
-        let is_passing = matches!(member_plan, MemberPlan::Run(_))
+        let is_transient = matches!(member_plan, MemberPlan::Run(_))
             && (is_unsettled(facts, outcome, shown) || is_hook_requested(peer));
-        entries.insert("look", hook_request(peer, is_passing));
+        entries.insert("look", hook_request(peer, is_transient));
     }
     entries
 }
@@ -98,7 +98,7 @@ fn is_unsettled(facts: &Facts, outcome: &Outcome, shown: &StatusMessage) -> bool
     let agent = outcome.agent.as_ref();
     match agent.filter(|agent| is_ready(Some(agent)) && !agent.is_learner) {
         Some(agent) => outcome.pending.is_some() || !leaving_members(facts, agent).is_empty(),
-        None => is_passing(shown.0) && !reported_members(facts).is_empty(),
+        None => is_transient(shown.0) && !reported_members(facts).is_empty(),
     }
 }
 
@@ -106,10 +106,10 @@ fn is_unsettled(facts: &Facts, outcome: &Outcome, shown: &StatusMessage) -> bool
 fn is_hook_requested(peer: &PeerRelation) -> bool {
     peer.units
         .values()
-        .any(|bag| request_number(bag) > 0 && reported_status(bag).is_some_and(is_passing))
+        .any(|bag| request_number(bag) > 0 && reported_status(bag).is_some_and(is_transient))
 }
 
-fn is_passing(status: Status) -> bool {
+fn is_transient(status: Status) -> bool {
     matches!(status, Status::Waiting | Status::Maintenance)
 }
 
@@ -119,8 +119,8 @@ fn request_number(bag: &BTreeMap<String, String>) -> u32 {
 }
 
 /// This unit's next `look` value: incremented when it is this unit's turn, and empty once the transition is over.
-fn hook_request(peer: &PeerRelation, is_passing: bool) -> String {
-    if !is_passing {
+fn hook_request(peer: &PeerRelation, is_transient: bool) -> String {
+    if !is_transient {
         return String::new();
     }
     let others = peer.units.values().map(request_number).max().unwrap_or(0);
@@ -157,7 +157,11 @@ mod tests {
             if next == one {
                 break;
             }
-            assert_eq!(hook_request(&peer(&next, &other), true), next, "no other unit has run a hook since");
+            assert_eq!(
+                hook_request(&peer(&next, &other), true),
+                next,
+                "no other unit has run a hook since"
+            );
             (one, other) = (other, next);
             hooks += 1;
         }

@@ -19,7 +19,7 @@ pub fn taken(addresses: &Addresses, options: &Options) -> Vec<u16> {
 }
 
 /// The status message for ports in use.
-pub fn complaint(ports: &[u16]) -> String {
+pub fn in_use_message(ports: &[u16]) -> String {
     let ports = ports.iter().map(u16::to_string).collect::<Vec<_>>().join(" and ");
     format!("port {ports} is in use by another program: stop that program or change the option")
 }
@@ -41,6 +41,6 @@ mod tests {
         assert_eq!(taken(&addresses, &options), [port]);
         drop(held);
         assert!(taken(&addresses, &options).is_empty());
-        assert!(complaint(&[2379, 2380]).len() <= 120);
+        assert!(in_use_message(&[2379, 2380]).len() <= 120);
     }
 }

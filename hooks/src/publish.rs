@@ -102,7 +102,7 @@ fn publish_app(
 ) -> Result<(), Error> {
     let mut entries = match peer.cluster_id() {
         Some(known) => {
-            let heir = agent.and_then(|agent| agent.heir_of(known)).cloned();
+            let heir = agent.and_then(|agent| agent.successor_of(known)).cloned();
             databag::peer_app(facts, heir, agent)
         }
         None => databag::peer_app(facts, decide::formed(facts, peer, agent), agent),
@@ -113,10 +113,10 @@ fn publish_app(
         // The members of the replaced cluster must not be used as seeds.
         entries.entry("cluster").or_default();
     }
-    if let Some(genesis) = &plan.genesis {
+    if let Some(bootstrap_plan) = &plan.bootstrap_plan {
         entries = Entries::from([
-            ("token", genesis.token.clone()),
-            ("founder", genesis.founder.to_string()),
+            ("token", bootstrap_plan.token.clone()),
+            ("founder", bootstrap_plan.bootstrap_unit.to_string()),
         ]);
     }
     entries.extend(certificates.clone());

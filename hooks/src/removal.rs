@@ -47,7 +47,7 @@ pub fn remove(unit: &Unit) -> Result<(), Error> {
 /// # Errors
 ///
 /// When a file or the service cannot be removed.
-pub fn clear_remains(unit: &Unit) -> Result<(), Error> {
+pub fn clear_leftovers(unit: &Unit) -> Result<(), Error> {
     let stored = StateFile::new(&unit.paths.charm_state()).read()?;
     let has_run = stored.running.is_some() || stored.leaving.is_some() || stored.data_dir.is_some();
     if !has_run && !unit.paths.unit_file().exists() {
@@ -64,7 +64,7 @@ pub fn clear_remains(unit: &Unit) -> Result<(), Error> {
 /// # Errors
 ///
 /// When a file or a service cannot be removed.
-pub fn clear_gone(tools: &Tools, facts: &Facts, owner: &Owner) -> Result<(), Error> {
+pub fn clear_removed_units(tools: &Tools, facts: &Facts, owner: &Owner) -> Result<(), Error> {
     // Juju lists dying units until they are gone.
     let is_listed =
         |unit: &UnitName| facts.goal.as_ref().is_none_or(|goal| goal.contains_key(unit));
@@ -135,7 +135,7 @@ fn remove_account(unit: &Unit) -> Result<(), Error> {
     if is_there {
         let data = paths.data();
         let all = data.parent().unwrap_or(&data);
-        give_to_owner_of(all, all.parent().unwrap_or(all))?;
+        chown_like(all, all.parent().unwrap_or(all))?;
         if let Err(error) = unit.service.remove_account(ACCOUNT) {
             // The account has no login, so failing to delete it must not block the unit's removal.
             unit.tools.juju_log(Level::Warning, &error.to_string())?;
@@ -145,7 +145,7 @@ fn remove_account(unit: &Unit) -> Result<(), Error> {
 }
 
 /// Recursively changes the owner of `folder` to the owner of `other`.
-fn give_to_owner_of(folder: &Path, other: &Path) -> Result<(), FileError> {
+fn chown_like(folder: &Path, other: &Path) -> Result<(), FileError> {
     let Ok(owner) = fs::metadata(other) else { return Ok(()) };
     let mut paths = vec![folder.to_owned()];
     while let Some(path) = paths.pop() {

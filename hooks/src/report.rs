@@ -60,10 +60,10 @@ fn most_urgent(facts: &Facts, member_plan: &MemberPlan, outcome: &Outcome) -> St
         return (Status::Maintenance, pending.clone());
     }
     match member_plan {
-        MemberPlan::Leave(Leaving::Removed) | MemberPlan::StayAway(Leaving::Removed) => {
+        MemberPlan::Leave(Leaving::Removed) | MemberPlan::StayStopped(Leaving::Removed) => {
             return (Status::Maintenance, "left the cluster; the unit is being removed".to_owned());
         }
-        MemberPlan::Leave(Leaving::Storage) | MemberPlan::StayAway(Leaving::Storage) => {
+        MemberPlan::Leave(Leaving::Storage) | MemberPlan::StayStopped(Leaving::Storage) => {
             let line = format!(
                 "left the cluster with its storage: juju attach-storage {} STORAGE, or remove the \
                  unit",
@@ -131,7 +131,7 @@ fn problem(facts: &Facts, outcome: &Outcome) -> Option<String> {
     let agent = outcome.agent.as_ref()?;
     let known = facts.peer.as_ref().and_then(|peer| peer.current_cluster_id());
     match (known.as_deref(), &agent.cluster_id) {
-        (Some(known), Some(own)) if known != own && agent.heir_of(known).is_none() => {
+        (Some(known), Some(own)) if known != own && agent.successor_of(known).is_none() => {
             Some(format!(
                 "this unit's data belongs to cluster {own}, but the application is cluster {known}: remove \
                  this unit"
@@ -183,7 +183,7 @@ fn member_status(facts: &Facts, agent: &AgentStatus) -> StatusMessage {
         (_, Reason::QuorumLost(_)) => ("Down", Status::Blocked),
         (Health::Down, _) => ("Down", Status::Waiting),
         // This member and the rest of the quorum still serve.
-        (_, Reason::Silent(_) | Reason::Removed(_)) => ("Degraded", Status::Active),
+        (_, Reason::Unreachable(_) | Reason::Removed(_)) => ("Degraded", Status::Active),
         _ => ("Degraded", Status::Blocked),
     };
     (status, format!("{word} with {peers}: {reason}"))
@@ -210,8 +210,7 @@ fn is_cluster_lost(facts: &Facts) -> bool {
 }
 
 fn cluster_lost(archive: Option<&Path>) -> String {
-    let aside =
-        archive.map(|folder| format!(", {} holds archived data", folder.display()));
+    let aside = archive.map(|folder| format!(", {} holds archived data", folder.display()));
     format!(
         "no unit has the data of this cluster{}: juju add-unit --attach-storage with a retained storage, run \
          action restore, or redeploy the application",

@@ -9,7 +9,7 @@ use juju::{Hook, Tools};
 use release::digest;
 
 use crate::source::Source;
-use crate::stored_state::{Resource, ResourceAnswer, StoredState};
+use crate::stored_state::{CachedResource, Resource, StoredState};
 
 /// Seconds before a failed transfer is retried.
 const RETRY_S: u64 = 60;
@@ -29,7 +29,7 @@ pub fn read(
     let Ok(Source::Carried { sum }) = source else { return Resource::None };
     let answer =
         stored.resource.take().filter(|answer| answer.sum == *sum && is_current(answer, now_s));
-    let answer = answer.unwrap_or_else(|| ResourceAnswer {
+    let answer = answer.unwrap_or_else(|| CachedResource {
         resource: ask(tools),
         sum: sum.clone(),
         at_s: now_s,
@@ -37,7 +37,7 @@ pub fn read(
     stored.resource.insert(answer).resource.clone()
 }
 
-fn is_current(answer: &ResourceAnswer, now_s: u64) -> bool {
+fn is_current(answer: &CachedResource, now_s: u64) -> bool {
     match &answer.resource {
         Resource::None => true,
         Resource::File { path, .. } => path.is_file(),

@@ -78,11 +78,11 @@ pub fn take_lock(agent: &Agent, limits: &Limits) -> Result<RestartLock, AgentErr
 }
 
 /// The unreachable voters, if any. Waits briefly for a voter that has just restarted.
-pub fn silent_voters(agent: &Agent, limits: &Limits) -> Option<Reason> {
+pub fn unreachable_voters(agent: &Agent, limits: &Limits) -> Option<Reason> {
     let mut silent = None;
     wait_for(limits.settle_max, limits.poll, || {
         let (_, reasons) = health::judge(&agent.status().ok()??, None);
-        silent = reasons.into_iter().find(|reason| matches!(reason, Reason::Silent(_)));
+        silent = reasons.into_iter().find(|reason| matches!(reason, Reason::Unreachable(_)));
         silent.is_none().then_some(())
     });
     silent

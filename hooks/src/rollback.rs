@@ -10,7 +10,7 @@ use crate::stored_state::StateFile;
 
 /// The result of a rollback.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RolledBack {
+pub enum RollbackOutcome {
     /// The member is ready with the previous release.
     Done {
         /// ID of the release that was rolled back.
@@ -28,7 +28,7 @@ pub enum RolledBack {
 /// # Errors
 ///
 /// Only on unexpected failures.
-pub fn roll_back_release(unit: &Unit) -> Result<RolledBack, Error> {
+pub fn roll_back_release(unit: &Unit) -> Result<RollbackOutcome, Error> {
     let releases = Releases::new(unit.paths.software());
     let (Some(current), Some(previous)) = (releases.current()?, releases.previous()?) else {
         return Ok(refused("there is no previous release on this unit to roll back to"));
@@ -47,7 +47,7 @@ pub fn roll_back_release(unit: &Unit) -> Result<RolledBack, Error> {
         if is_alone { RestartLock::NotNeeded } else { restart::take_lock(&agent, &unit.limits)? };
     if let Some(obstacle) = lock.obstacle() {
         let line = format!("cannot restart now, {obstacle}; run this again afterwards");
-        return Ok(RolledBack::Refused(line));
+        return Ok(RollbackOutcome::Refused(line));
     }
     let service = &unit.service;
     let run = |to: &release::Release| -> Result<bool, Error> {
@@ -73,14 +73,14 @@ pub fn roll_back_release(unit: &Unit) -> Result<RolledBack, Error> {
         restart::release_lock(&agent);
     }
     Ok(match is_ready {
-        true => RolledBack::Done { from, to },
-        false => RolledBack::Refused(format!(
+        true => RollbackOutcome::Done { from, to },
+        false => RollbackOutcome::Refused(format!(
             "release {to} did not become ready, {from} is running again: see journalctl -u {}",
             unit.paths.service()
         )),
     })
 }
 
-fn refused(line: &str) -> RolledBack {
-    RolledBack::Refused(line.to_owned())
+fn refused(line: &str) -> RollbackOutcome {
+    RollbackOutcome::Refused(line.to_owned())
 }

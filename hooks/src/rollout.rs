@@ -54,7 +54,7 @@ impl Charm<'_> {
 
     /// The message for a release that failed on another unit before this unit ran any. This unit then starts with a
     /// working release.
-    pub(crate) fn failed_before_it_came(&self, run: &Run, release: &str) -> Option<String> {
+    pub(crate) fn failed_before_first_start(&self, run: &Run, release: &str) -> Option<String> {
         let is_carried = self.stored.carried.as_ref().is_some_and(|carried| carried.id == release);
         if self.stored.running.is_some() || is_carried {
             return None;
@@ -92,13 +92,13 @@ impl Charm<'_> {
         outcome: Outcome,
     ) -> Result<Outcome, Error> {
         let Some(change) = self.change(&run.settings, wanted) else {
-            return self.change_over(run, wanted, step, outcome);
+            return self.switch_generation(run, wanted, step, outcome);
         };
         if let Some(unit) = trial::begin(&self.agent, &change) {
             let problem = Some(self.failed_elsewhere(wanted, &unit));
             return Ok(Outcome { problem, settings: self.last_good(run), ..outcome });
         }
-        let outcome = self.change_over(run, wanted, step, outcome)?;
+        let outcome = self.switch_generation(run, wanted, step, outcome)?;
         if restart::is_ready(outcome.agent.as_ref()) && self.stored.refused.is_none() {
             trial::end(&self.agent, &change);
         }

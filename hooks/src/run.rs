@@ -92,7 +92,7 @@ pub fn reconcile(unit: &Unit) -> Result<(), Error> {
     }
     if environment.hook == Hook::Install {
         tools.status_set(Scope::Unit, Status::Maintenance, "installing")?;
-        removal::clear_remains(unit)?;
+        removal::clear_leftovers(unit)?;
     }
     let mut certificates = Certificates::default();
     let mut rounds = 1;
@@ -157,13 +157,13 @@ fn reconcile_once(unit: &Unit, certificates: &mut Certificates) -> Result<Round,
     publish(environment, tools, &facts, &plan, &outcome, &tls)?;
     let is_settled = outcome.problem.is_none() && outcome.pending.is_none();
     let can_continue = is_settled && outcome.settings.is_some() && tls.can_continue(&facts);
-    let can_continue = can_continue || has_storage_come(unit, &facts)?;
+    let can_continue = can_continue || wait_for_storage(unit, &facts)?;
     Ok(Round { tls, can_continue })
 }
 
 /// After a reboot, waits for storage that is mounted late and for the member that then starts by itself. Only the start
 /// hook waits, because no other hook follows it for minutes.
-fn has_storage_come(unit: &Unit, facts: &Facts) -> Result<bool, Error> {
+fn wait_for_storage(unit: &Unit, facts: &Facts) -> Result<bool, Error> {
     let (limits, start) = (&unit.limits, Hook::Start);
     let Some(disk) = data_location::awaited_storage(facts).filter(|_| facts.hook == start) else {
         return Ok(false);

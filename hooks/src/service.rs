@@ -9,7 +9,7 @@ use crate::error::Error;
 use crate::{facts, files};
 
 /// Timeout of a systemctl call. Stopping a member takes the longest (`TimeoutStopSec`).
-const MANAGER_MAX: Duration = Duration::from_secs(90);
+const SYSTEMCTL_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A systemd service, and the system tools that manage it.
 #[derive(Debug, Clone)]
@@ -42,7 +42,7 @@ impl Service {
     ///
     /// When systemctl cannot be run.
     pub fn state(&self) -> Result<facts::Service, CommandError> {
-        let finished = command::run(self.systemctl(&["is-active", &self.name]), MANAGER_MAX)?;
+        let finished = command::run(self.systemctl(&["is-active", &self.name]), SYSTEMCTL_TIMEOUT)?;
         Ok(match finished.stdout.trim() {
             "active" | "activating" | "reloading" => facts::Service::Up,
             "failed" => facts::Service::Failed,
@@ -57,7 +57,7 @@ impl Service {
     /// When systemctl cannot be run.
     pub fn restarts(&self) -> Result<u64, CommandError> {
         let show = self.systemctl(&["show", "--property=NRestarts", "--value", &self.name]);
-        let finished = command::run_well(show, MANAGER_MAX)?;
+        let finished = command::run_checked(show, SYSTEMCTL_TIMEOUT)?;
         Ok(finished.stdout.trim().parse().unwrap_or(0))
     }
 
@@ -67,7 +67,7 @@ impl Service {
     ///
     /// When systemctl fails.
     pub fn reload_manager(&self) -> Result<(), CommandError> {
-        command::run_well(self.systemctl(&["daemon-reload"]), MANAGER_MAX).map(drop)
+        command::run_checked(self.systemctl(&["daemon-reload"]), SYSTEMCTL_TIMEOUT).map(drop)
     }
 
     /// Enables and starts the service. Does not wait for readiness, because joining can take a long time.
@@ -76,9 +76,12 @@ impl Service {
     ///
     /// When systemctl fails.
     pub fn start(&self) -> Result<(), CommandError> {
-        command::run_well(self.systemctl(&["enable", &self.name]), MANAGER_MAX)?;
-        command::run_well(self.systemctl(&["start", "--no-block", &self.name]), MANAGER_MAX)
-            .map(drop)
+        command::run_checked(self.systemctl(&["enable", &self.name]), SYSTEMCTL_TIMEOUT)?;
+        command::run_checked(
+            self.systemctl(&["start", "--no-block", &self.name]),
+            SYSTEMCTL_TIMEOUT,
+        )
+        .map(drop)
     }
 
     /// Stops the service and waits until it has exited.
@@ -87,7 +90,7 @@ impl Service {
     ///
     /// When systemctl fails.
     pub fn stop(&self) -> Result<(), CommandError> {
-        command::run_well(self.systemctl(&["stop", &self.name]), MANAGER_MAX).map(drop)
+        command::run_checked(self.systemctl(&["stop", &self.name]), SYSTEMCTL_TIMEOUT).map(drop)
     }
 
     /// Sends SIGHUP, so that the member reloads its TLS files.
@@ -95,9 +98,9 @@ impl Service {
     /// # Errors
     ///
     /// When systemctl fails.
-    pub fn hang_up(&self) -> Result<(), CommandError> {
+    pub fn send_sighup(&self) -> Result<(), CommandError> {
         let kill = self.systemctl(&["kill", "--signal=SIGHUP", &self.name]);
-        command::run_well(kill, MANAGER_MAX).map(drop)
+        command::run_checked(kill, SYSTEMCTL_TIMEOUT).map(drop)
     }
 
     /// Stops the service from starting at boot.
@@ -106,7 +109,7 @@ impl Service {
     ///
     /// When systemctl fails.
     pub fn disable(&self) -> Result<(), CommandError> {
-        command::run_well(self.systemctl(&["disable", &self.name]), MANAGER_MAX).map(drop)
+        command::run_checked(self.systemctl(&["disable", &self.name]), SYSTEMCTL_TIMEOUT).map(drop)
     }
 
     /// Stops the service and removes its unit file, if any.
@@ -120,15 +123,15 @@ impl Service {
             self.disable()?;
             files::remove(unit_file)?;
             self.reload_manager()?;
-            self.forget_failure();
+            self.reset_failed();
         }
         Ok(())
     }
 
     /// Removes the service from systemd's list of failed units, where it can remain after being uninstalled.
-    fn forget_failure(&self) {
+    fn reset_failed(&self) {
         // Fails harmlessly if the service is not in that list.
-        drop(command::run(self.systemctl(&["reset-failed", &self.name]), MANAGER_MAX));
+        drop(command::run(self.systemctl(&["reset-failed", &self.name]), SYSTEMCTL_TIMEOUT));
     }
 
     /// Removes a system account and its group.
@@ -139,7 +142,7 @@ impl Service {
     pub fn remove_account(&self, name: &str) -> Result<(), CommandError> {
         let mut command = self.program("userdel");
         command.arg(name);
-        command::run_well(command, MANAGER_MAX).map(drop)
+        command::run_checked(command, SYSTEMCTL_TIMEOUT).map(drop)
     }
 
     /// Creates the account that `file` describes.
@@ -150,7 +153,7 @@ impl Service {
     pub fn make_accounts(&self, file: &Path) -> Result<(), CommandError> {
         let mut command = self.program("systemd-sysusers");
         command.arg(file);
-        command::run_well(command, MANAGER_MAX).map(drop)
+        command::run_checked(command, SYSTEMCTL_TIMEOUT).map(drop)
     }
 
     /// Creates the directories that `file` describes and sets their owners.
@@ -161,7 +164,7 @@ impl Service {
     pub fn make_folders(&self, file: &Path) -> Result<(), CommandError> {
         let mut command = self.program("systemd-tmpfiles");
         command.arg("--create").arg(file);
-        command::run_well(command, MANAGER_MAX).map(drop)
+        command::run_checked(command, SYSTEMCTL_TIMEOUT).map(drop)
     }
 
     fn systemctl(&self, words: &[&str]) -> Command {

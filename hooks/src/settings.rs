@@ -45,14 +45,14 @@ pub struct Settings {
 
 /// The member's addresses and TLS state.
 #[derive(Debug, Clone, Copy)]
-pub struct Reach<'a> {
+pub struct Connectivity<'a> {
     /// The member's listen and advertised addresses.
     pub addresses: &'a Addresses,
     /// The TLS phase, and the common name that identifies members.
     pub security: &'a Security,
 }
 
-impl<'a> Reach<'a> {
+impl<'a> Connectivity<'a> {
     /// Takes both from this unit's facts.
     pub fn of(facts: &'a Facts) -> Self {
         Self { addresses: &facts.addresses, security: &facts.security }
@@ -63,9 +63,9 @@ impl<'a> Reach<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Role {
     /// Bootstraps the cluster: none exists yet, and all units agree on this unit.
-    Founder,
+    Bootstrap,
     /// Joins the cluster, or is already a member.
-    Joiner,
+    Join,
 }
 
 impl Settings {
@@ -73,7 +73,7 @@ impl Settings {
     pub fn new(
         paths: &Paths,
         options: &Options,
-        reach: &Reach<'_>,
+        reach: &Connectivity<'_>,
         data_dir: &Path,
         token: &str,
         role: &Role,
@@ -114,11 +114,11 @@ impl Settings {
         ];
         let mut bootstrap = vec![("ETCD_INITIAL_CLUSTER_TOKEN", token.to_owned())];
         match role {
-            Role::Founder => bootstrap.extend([
+            Role::Bootstrap => bootstrap.extend([
                 ("ETCD_INITIAL_CLUSTER_STATE", "new".to_owned()),
                 ("ETCD_INITIAL_CLUSTER", format!("{}={peer_url}", paths.unit())),
             ]),
-            Role::Joiner => bootstrap.push(("ETCD_INITIAL_CLUSTER_STATE", "existing".to_owned())),
+            Role::Join => bootstrap.push(("ETCD_INITIAL_CLUSTER_STATE", "existing".to_owned())),
         }
         let owned = |(name, value): (&str, String)| (name.to_owned(), value);
         let tls = tls_variables(paths, options, reach.security);
@@ -137,9 +137,9 @@ impl Settings {
     /// Rebuilds the settings with other options.
     pub fn with_options(&self, facts: &Facts, options: &Options) -> Option<Self> {
         let is_founder = self.bootstrap.contains_key("ETCD_INITIAL_CLUSTER");
-        let role = if is_founder { Role::Founder } else { Role::Joiner };
+        let role = if is_founder { Role::Bootstrap } else { Role::Join };
         let token = self.bootstrap.get("ETCD_INITIAL_CLUSTER_TOKEN")?;
-        let (paths, reach) = (&facts.paths, Reach::of(facts));
+        let (paths, reach) = (&facts.paths, Connectivity::of(facts));
         Self::new(paths, options, &reach, &self.data_dir, token, &role, self.seeds.clone())
     }
 
@@ -265,7 +265,7 @@ mod tests {
         };
         let paths = Paths::new("/", "/charm", "etcd-0");
         let data = paths.data();
-        let reach = Reach { addresses: &addresses, security };
+        let reach = Connectivity { addresses: &addresses, security };
         Settings::new(&paths, &options.unwrap(), &reach, &data, "T", &role, BTreeSet::new())
             .unwrap()
     }
@@ -283,7 +283,7 @@ mod tests {
             (Phase::Moved, "http://0.0.0.0:2379,https://0.0.0.0:2379", "https://10.0.0.1:2379"),
             (Phase::Tls, "https://0.0.0.0:2379", "https://10.0.0.1:2379"),
         ] {
-            let settings = with_tls("{}", "10.0.0.1", Role::Joiner, &in_phase(phase));
+            let settings = with_tls("{}", "10.0.0.1", Role::Join, &in_phase(phase));
             assert_eq!(settings.member["ETCD_LISTEN_CLIENT_URLS"], listens);
             assert_eq!(settings.member["ETCD_ADVERTISE_CLIENT_URLS"], told);
             let peer = settings.member["ETCD_LISTEN_PEER_URLS"].replace(":2380", ":2379");
@@ -296,7 +296,7 @@ mod tests {
 
     #[test]
     fn members_always_need_certificates_and_clients_only_when_configured() {
-        let of = |json: &str| with_tls(json, "h", Role::Joiner, &in_phase(Phase::Tls)).member;
+        let of = |json: &str| with_tls(json, "h", Role::Join, &in_phase(Phase::Tls)).member;
         assert_eq!(of("{}")["ETCD_PEER_CLIENT_CERT_AUTH"], "true");
         assert_eq!(of("{}")["ETCD_PEER_CERT_ALLOWED_CN"], "etcd.member");
         // As in etcd, setting this file alone would require client certificates.
@@ -309,27 +309,33 @@ mod tests {
 
     #[test]
     fn only_the_bootstrap_unit_sets_an_initial_cluster() {
-        let founder = settings("{}", "10.0.0.1", Role::Founder).bootstrap_env();
+        let bootstrap_unit = settings("{}", "10.0.0.1", Role::Bootstrap).bootstrap_env();
         assert!(
-            founder.contains("ETCD_INITIAL_CLUSTER=\"etcd-0=http://10.0.0.1:2380\"\n"),
-            "{founder}"
+            bootstrap_unit.contains("ETCD_INITIAL_CLUSTER=\"etcd-0=http://10.0.0.1:2380\"\n"),
+            "{bootstrap_unit}"
         );
-        assert!(founder.contains("ETCD_INITIAL_CLUSTER_STATE=\"new\"\n"), "{founder}");
-        let joiner = settings("{}", "10.0.0.1", Role::Joiner).bootstrap_env();
+        assert!(
+            bootstrap_unit.contains("ETCD_INITIAL_CLUSTER_STATE=\"new\"\n"),
+            "{bootstrap_unit}"
+        );
+        let joiner = settings("{}", "10.0.0.1", Role::Join).bootstrap_env();
         assert!(!joiner.contains("ETCD_INITIAL_CLUSTER="), "{joiner}");
         assert!(joiner.contains("ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n"), "{joiner}");
     }
 
     #[test]
     fn role_change_does_not_need_a_restart() {
-        let founder = settings("{}", "10.0.0.1", Role::Founder);
-        assert_eq!(founder.member_env(), settings("{}", "10.0.0.1", Role::Joiner).member_env());
+        let bootstrap_unit = settings("{}", "10.0.0.1", Role::Bootstrap);
+        assert_eq!(
+            bootstrap_unit.member_env(),
+            settings("{}", "10.0.0.1", Role::Join).member_env()
+        );
     }
 
     #[test]
     fn listening_follows_the_option_and_the_address_family() {
         let listen = |json: &str, address: &str| {
-            settings(json, address, Role::Joiner).member["ETCD_LISTEN_CLIENT_URLS"].clone()
+            settings(json, address, Role::Join).member["ETCD_LISTEN_CLIENT_URLS"].clone()
         };
         assert_eq!(listen("{}", "10.0.0.1"), "http://0.0.0.0:2379");
         assert_eq!(listen("{}", "fd00::1"), "http://[::]:2379");
@@ -340,14 +346,14 @@ mod tests {
 
     #[test]
     fn extra_flags_are_one_quoted_variable() {
-        let env = settings(r#"{"extra-args":"--a=1  --b 2"}"#, "h", Role::Joiner).member_env();
+        let env = settings(r#"{"extra-args":"--a=1  --b 2"}"#, "h", Role::Join).member_env();
         assert!(env.contains("QUORATE_ARGS=\"--a=1 --b 2\"\n"), "{env}");
     }
 
     #[test]
     fn unit_file_has_no_unfilled_placeholder() {
         let paths = Paths::new("/m/1", "/charm", "etcd-0");
-        let unit = settings("{}", "h", Role::Joiner).unit_file(&paths);
+        let unit = settings("{}", "h", Role::Join).unit_file(&paths);
         let is_open = |word: &str| word.starts_with(|c: char| c.is_ascii_uppercase());
         assert!(!unit.split('@').skip(1).any(is_open), "{unit}");
         for line in [
@@ -366,7 +372,7 @@ mod tests {
     #[test]
     fn member_with_storage_waits_for_its_owner_marker() {
         let paths = Paths::new("/", "/charm", "etcd-0");
-        let mut settings = settings("{}", "h", Role::Joiner);
+        let mut settings = settings("{}", "h", Role::Join);
         assert!(!settings.unit_file(&paths).contains("ExecStartPre="), "it has no storage");
         settings.data_dir = "/data/0/quorate".into();
         let unit = settings.unit_file(&paths);

@@ -18,7 +18,7 @@ const UNVERIFIED: (&str, &str) = ("resource ", " any");
 
 /// The release to run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Choice {
+pub enum ReleaseChoice {
     /// An unpacked release.
     Release {
         /// The release ID.
@@ -32,7 +32,7 @@ pub enum Choice {
 
 /// What the options and the resource ask for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Wanted {
+enum WantedRelease {
     Carried,
     Archive(Archive),
     /// A resource is or may be attached, but no checksum is configured.
@@ -45,33 +45,35 @@ enum Wanted {
 /// # Errors
 ///
 /// On unexpected failures, such as a full disk or a missing program. Anything that the operator can fix is a
-/// [`Choice::Problem`].
+/// [`ReleaseChoice::Problem`].
 pub fn provide(
     facts: &Facts,
     stored: &mut StoredState,
     proxies: &Proxies,
-) -> Result<Choice, Error> {
+) -> Result<ReleaseChoice, Error> {
     let releases = Releases::new(facts.paths.software());
     let wanted = wanted(facts);
-    if matches!(wanted, Wanted::Carried | Wanted::Unverified) {
+    if matches!(wanted, WantedRelease::Carried | WantedRelease::Unverified) {
         // Forget failures, so that configuring the same archive again retries it.
         (stored.refused_source, stored.unreachable) = (None, None);
     }
     let (id, hint) = match wanted {
-        Wanted::Nothing(line) => return Ok(Choice::Problem(line)),
-        Wanted::Carried => (carried::install(&releases, &facts.paths, stored)?, None),
-        Wanted::Unverified => unverified(facts, &releases, stored)?,
-        Wanted::Archive(archive) => match archive::provide(&archive, facts, stored, proxies)? {
-            Ok(id) => (id, None),
-            Err(line) => {
-                // A checksum is now set, so a release installed without one no longer counts.
-                stored.fetched.take_if(|fetched| is_unverified(&fetched.source));
-                return Ok(Choice::Problem(line));
+        WantedRelease::Nothing(line) => return Ok(ReleaseChoice::Problem(line)),
+        WantedRelease::Carried => (carried::install(&releases, &facts.paths, stored)?, None),
+        WantedRelease::Unverified => unverified(facts, &releases, stored)?,
+        WantedRelease::Archive(archive) => {
+            match archive::provide(&archive, facts, stored, proxies)? {
+                Ok(id) => (id, None),
+                Err(line) => {
+                    // A checksum is now set, so a release installed without one no longer counts.
+                    stored.fetched.take_if(|fetched| is_unverified(&fetched.source));
+                    return Ok(ReleaseChoice::Problem(line));
+                }
             }
-        },
+        }
     };
     let (id, held_back) = unless_held_back(&releases, stored, id)?;
-    Ok(Choice::Release { id, hint: held_back.or(hint) })
+    Ok(ReleaseChoice::Release { id, hint: held_back.or(hint) })
 }
 
 /// The fallback release for a unit that has none while the wanted one is unavailable.
@@ -90,27 +92,29 @@ pub fn fall_back(facts: &Facts, stored: &mut StoredState) -> Result<String, Erro
 /// What to do about a release that does not work here.
 pub fn remedy(facts: &Facts) -> &'static str {
     match wanted(facts) {
-        Wanted::Carried | Wanted::Unverified => {
+        WantedRelease::Carried | WantedRelease::Unverified => {
             "refresh the charm to another revision, or set bin-source and source-sum"
         }
-        Wanted::Archive(archive) if archive.is_resource => {
+        WantedRelease::Archive(archive) if archive.is_resource => {
             "attach another resource release and set its source-sum"
         }
-        Wanted::Archive(_) | Wanted::Nothing(_) => "set another bin-source and source-sum",
+        WantedRelease::Archive(_) | WantedRelease::Nothing(_) => {
+            "set another bin-source and source-sum"
+        }
     }
 }
 
-fn wanted(facts: &Facts) -> Wanted {
+fn wanted(facts: &Facts) -> WantedRelease {
     match (&facts.source, &facts.resource) {
-        (Err(line), _) => Wanted::Nothing(line.clone()),
-        (Ok(Source::Url { address, sum }), _) => Wanted::Archive(Archive {
+        (Err(line), _) => WantedRelease::Nothing(line.clone()),
+        (Ok(Source::Url { address, sum }), _) => WantedRelease::Archive(Archive {
             location: address.clone(),
             sum: sum.clone(),
             key: format!("{address} {sum}"),
             is_resource: false,
         }),
         (Ok(Source::Carried { sum: Some(sum) }), Resource::File { path, stamp }) => {
-            Wanted::Archive(Archive {
+            WantedRelease::Archive(Archive {
                 location: path.display().to_string(),
                 sum: sum.clone(),
                 key: format!("resource {stamp} {sum}"),
@@ -118,16 +122,16 @@ fn wanted(facts: &Facts) -> Wanted {
             })
         }
         (Ok(Source::Carried { sum: None }), Resource::File { .. } | Resource::Unknown(_)) => {
-            Wanted::Unverified
+            WantedRelease::Unverified
         }
         (Ok(Source::Carried { sum: Some(_) }), Resource::Unknown(line)) => {
-            Wanted::Nothing(format!("resource release: {line}"))
+            WantedRelease::Nothing(format!("resource release: {line}"))
         }
-        (Ok(Source::Carried { sum: Some(_) }), Resource::None) => Wanted::Nothing(
+        (Ok(Source::Carried { sum: Some(_) }), Resource::None) => WantedRelease::Nothing(
             "option source-sum is set without bin-source: set bin-source too, or reset source-sum"
                 .to_owned(),
         ),
-        (Ok(Source::Carried { sum: None }), Resource::None) => Wanted::Carried,
+        (Ok(Source::Carried { sum: None }), Resource::None) => WantedRelease::Carried,
     }
 }
 

@@ -6,7 +6,7 @@ use release::Sum;
 use crate::option_values::{shown, text};
 
 /// The error for a release of etcd, which bundles written for the earlier charm specify.
-pub const OF_ETCD: &str = "option bin-source names a release of etcd, but this charm runs Quorate, which is etcd-compatible: reset \
+pub const ETCD_RELEASE_ERROR: &str = "option bin-source names a release of etcd, but this charm runs Quorate, which is etcd-compatible: reset \
  bin-source and source-sum";
 
 /// The configured release.
@@ -40,7 +40,7 @@ impl Source {
             return Ok(Self::Carried { sum });
         }
         match sum.as_str() {
-            "" if is_of_etcd(&address) => Err(OF_ETCD.to_owned()),
+            "" if is_etcd_release(&address) => Err(ETCD_RELEASE_ERROR.to_owned()),
             "" => Err("option source-sum is empty while bin-source is set: set it to the SHA-1, SHA-256 or SHA-512 \
              checksum of the archive"
                 .to_owned()),
@@ -65,7 +65,7 @@ fn checked_sum(text: &str, file: Option<&str>) -> Result<String, String> {
 
 /// True if the URL's file name looks like an etcd release. Other archives may have such a name too, so the contents
 /// decide.
-pub fn is_of_etcd(address: &str) -> bool {
+pub fn is_etcd_release(address: &str) -> bool {
     let version = file_name(address).strip_prefix("etcd-v");
     version.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
 }
@@ -150,7 +150,7 @@ mod tests {
             ("https://x/etcd/quorate-1.0.0-linux-x86_64.tar.gz", false),
             ("https://x/etcd-values.tar.gz", false),
         ] {
-            assert_eq!(is_of_etcd(address), is_one, "{address}");
+            assert_eq!(is_etcd_release(address), is_one, "{address}");
         }
     }
 }

@@ -21,7 +21,7 @@ pub enum Storage {
     /// No storage is attached to this unit.
     None,
     /// Juju is about to attach this storage.
-    Coming(StorageId),
+    Attaching(StorageId),
     /// Juju has attached this storage.
     Attached(Disk),
 }
@@ -53,7 +53,7 @@ impl Storage {
         let location = match tools.storage_get(&id) {
             Ok(storage) => storage.location,
             // Juju lists storage before it is available.
-            Err(juju::Error::Failed { .. }) => return Ok(Self::Coming(id)),
+            Err(juju::Error::Failed { .. }) => return Ok(Self::Attaching(id)),
             Err(error) => return Err(error.into()),
         };
         Ok(Self::Attached(Disk::read(id, location)?))

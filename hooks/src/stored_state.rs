@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::backup::BackupState;
 use crate::files::{self, FileError};
 use crate::options::Options;
-use crate::restore::Attempt;
+use crate::restore::RestoreAttempt;
 
 /// Mode of the file: root only.
 const MODE: u32 = 0o600;
@@ -39,7 +39,7 @@ pub struct StoredState {
     /// A source that was unreachable. Retried after a short delay.
     pub unreachable: Option<FailedSource>,
     /// Cached result of fetching the resource `release`.
-    pub resource: Option<ResourceAnswer>,
+    pub resource: Option<CachedResource>,
     /// The release that was fetched for a source.
     pub fetched: Option<Fetched>,
     /// The release that the operator rolled back. Not used again until another release is configured.
@@ -53,7 +53,7 @@ pub struct StoredState {
     /// Scheduled backups.
     pub backups: BackupState,
     /// A restore that this unit began, until a hook has seen whether Juju committed it.
-    pub restore_attempt: Option<Attempt>,
+    pub restore_attempt: Option<RestoreAttempt>,
 }
 
 /// Why the unit left.
@@ -122,7 +122,7 @@ pub enum Resource {
 
 /// A cached result of fetching the resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ResourceAnswer {
+pub struct CachedResource {
     /// The resource.
     pub resource: Resource,
     /// Option `source-sum` at the time of the fetch.
@@ -176,7 +176,8 @@ impl StateFile {
     ///
     /// When the file cannot be written.
     pub fn write(&self, stored: &StoredState) -> Result<(), FileError> {
-        let text = serde_json::to_string_pretty(stored).expect("the state always serializes to JSON");
+        let text =
+            serde_json::to_string_pretty(stored).expect("the state always serializes to JSON");
         files::write(&self.0, &text, MODE).map(drop)
     }
 }

@@ -91,6 +91,10 @@ mod tests {
             departed: BTreeMap::new(),
         };
         assert_eq!(failed_at(&peer, "aa"), Some("etcd/2".parse().unwrap()));
-        assert_eq!(failed_at(&peer, "bb"), None, "a failure on this unit is recorded in the stored state instead");
+        assert_eq!(
+            failed_at(&peer, "bb"),
+            None,
+            "a failure on this unit is recorded in the stored state instead"
+        );
     }
 }

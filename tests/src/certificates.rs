@@ -12,7 +12,7 @@ use rcgen::{
 use tempfile::TempDir;
 
 /// File names of the CA certificate and of the members' certificate and key.
-const AUTHORITY: &str = "authority.pem";
+const CA_FILE: &str = "authority.pem";
 const MEMBER: &str = "member";
 
 const LOOPBACK: &str = "127.0.0.1";
@@ -33,7 +33,7 @@ impl Certificates {
         let key = KeyPair::generate().expect("a key");
         let issuer = CertifiedIssuer::self_signed(params, key).expect("a certificate");
         let directory = tempfile::tempdir().expect("a directory");
-        fs::write(directory.path().join(AUTHORITY), issuer.pem()).expect("it is writable");
+        fs::write(directory.path().join(CA_FILE), issuer.pem()).expect("it is writable");
         let certificates = Self { directory, issuer };
         certificates.issue(MEMBER, "", LOOPBACK);
         certificates
@@ -52,7 +52,7 @@ impl Certificates {
 
     /// Path of the CA certificate.
     pub fn authority(&self) -> PathBuf {
-        self.directory.path().join(AUTHORITY)
+        self.directory.path().join(CA_FILE)
     }
 
     /// Certificate and key of a client.

@@ -25,7 +25,7 @@ const STREAM_REQUESTS_MAX: usize = 256;
 const REPLY_BYTES_MAX: usize = 512 << 20;
 
 /// The result of an RPC: the response, or the gRPC status that the server sent.
-pub type Answer<T> = Result<T, Status>;
+pub type RpcResult<T> = Result<T, Status>;
 
 /// One connection to one member.
 #[derive(Clone, Debug)]
@@ -38,7 +38,7 @@ macro_rules! unary {
     ($($name:ident($request:ty) -> $response:ty, $path:literal;)*) => {
         $(
             #[doc = concat!("`", $path, "`")]
-            pub async fn $name(&self, request: $request) -> Answer<$response> {
+            pub async fn $name(&self, request: $request) -> RpcResult<$response> {
                 self.unary($path, request).await
             }
         )*
@@ -89,7 +89,7 @@ impl Client {
     }
 
     /// Calls any unary RPC by path, including methods that the server does not implement.
-    pub async fn unary<Q, P>(&self, path: &'static str, request: Q) -> Answer<P>
+    pub async fn unary<Q, P>(&self, path: &'static str, request: Q) -> RpcResult<P>
     where
         Q: Message + 'static,
         P: Message + Default + 'static,
@@ -110,24 +110,24 @@ impl Client {
     pub async fn range_stream(
         &self,
         request: pb::RangeRequest,
-    ) -> Answer<Streaming<pb::RangeStreamResponse>> {
+    ) -> RpcResult<Streaming<pb::RangeStreamResponse>> {
         self.server_stream("/etcdserverpb.KV/RangeStream", request).await
     }
 
     /// `Maintenance/Snapshot`.
-    pub async fn snapshot(&self) -> Answer<Streaming<pb::SnapshotResponse>> {
+    pub async fn snapshot(&self) -> RpcResult<Streaming<pb::SnapshotResponse>> {
         self.server_stream("/etcdserverpb.Maintenance/Snapshot", pb::Empty {}).await
     }
 
     /// Opens a `Watch` stream with no watcher on it yet.
-    pub async fn watch(&self) -> Answer<Duplex<pb::WatchRequest, pb::WatchResponse>> {
+    pub async fn watch(&self) -> RpcResult<Duplex<pb::WatchRequest, pb::WatchResponse>> {
         self.duplex("/etcdserverpb.Watch/Watch").await
     }
 
     /// Opens a `LeaseKeepAlive` stream.
     pub async fn keep_alive(
         &self,
-    ) -> Answer<Duplex<pb::LeaseIdRequest, pb::LeaseKeepAliveResponse>> {
+    ) -> RpcResult<Duplex<pb::LeaseIdRequest, pb::LeaseKeepAliveResponse>> {
         self.duplex("/etcdserverpb.Lease/LeaseKeepAlive").await
     }
 
@@ -135,7 +135,11 @@ impl Client {
     ///
     /// # Errors
     /// The status that the server returns instead of a stream.
-    pub async fn server_stream<Q, P>(&self, path: &'static str, request: Q) -> Answer<Streaming<P>>
+    pub async fn server_stream<Q, P>(
+        &self,
+        path: &'static str,
+        request: Q,
+    ) -> RpcResult<Streaming<P>>
     where
         Q: Message + 'static,
         P: Message + Default + 'static,
@@ -152,7 +156,7 @@ impl Client {
         }
     }
 
-    async fn duplex<Q, P>(&self, path: &'static str) -> Answer<Duplex<Q, P>>
+    async fn duplex<Q, P>(&self, path: &'static str) -> RpcResult<Duplex<Q, P>>
     where
         Q: Message + 'static,
         P: Message + Default + 'static,
@@ -186,7 +190,7 @@ pub struct Duplex<Q, P> {
 
 #[derive(Debug)]
 enum Replies<P> {
-    Opening(tokio::task::JoinHandle<Answer<Streaming<P>>>),
+    Opening(tokio::task::JoinHandle<RpcResult<Streaming<P>>>),
     Open(Box<Streaming<P>>),
 }
 
@@ -197,7 +201,7 @@ impl<Q, P> Duplex<Q, P> {
     }
 
     /// The next message; `None` at the end of the stream. Panics after [`MESSAGE_TIMEOUT`].
-    pub async fn next(&mut self) -> Answer<Option<P>> {
+    pub async fn next(&mut self) -> RpcResult<Option<P>> {
         match self.next_within(MESSAGE_TIMEOUT).await {
             Some(answer) => answer,
             None => panic!("no message on the stream within {MESSAGE_TIMEOUT:?}"),
@@ -205,7 +209,7 @@ impl<Q, P> Duplex<Q, P> {
     }
 
     /// The next message, or `None` if no message arrives `within` this time.
-    pub async fn next_within(&mut self, within: Duration) -> Option<Answer<Option<P>>> {
+    pub async fn next_within(&mut self, within: Duration) -> Option<RpcResult<Option<P>>> {
         tokio::time::timeout(within, self.advance()).await.ok()
     }
 
@@ -214,7 +218,7 @@ impl<Q, P> Duplex<Q, P> {
         self.next().await.expect("the stream is healthy").expect("the stream goes on")
     }
 
-    async fn advance(&mut self) -> Answer<Option<P>> {
+    async fn advance(&mut self) -> RpcResult<Option<P>> {
         if let Replies::Opening(opening) = &mut self.replies {
             let stream = opening.await.expect("the opening task does not panic")?;
             self.replies = Replies::Open(Box::new(stream));

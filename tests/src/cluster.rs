@@ -12,18 +12,18 @@ use crate::server::Server;
 use crate::wait::eventually;
 
 /// Election timeout that keeps the leader stable: longer than any stall of a busy test machine.
-pub const STEADY: Duration = Duration::from_secs(5);
+pub const STABLE_ELECTION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How many members, and their flags beyond addresses.
 #[derive(Clone, Debug)]
-pub struct Shape {
+pub struct ClusterConfig {
     /// Number of initial members.
     pub members: usize,
     /// Extra flags for every member.
     pub extra: Vec<String>,
 }
 
-impl Shape {
+impl ClusterConfig {
     /// `members` with etcd's defaults.
     pub fn of(members: usize) -> Self {
         Self { members, extra: Vec::new() }
@@ -50,22 +50,22 @@ pub struct Cluster {
 
 impl Cluster {
     /// Starts the initial members and waits until each serves linearizable reads.
-    pub async fn start(server: &Server, shape: Shape) -> Self {
+    pub async fn start(server: &Server, shape: ClusterConfig) -> Self {
         let mut cluster = Self::prepare(server, shape);
         cluster.start_all().await;
         cluster
     }
 
-    /// As [`Cluster::start`], with [`Cluster::first_leads`].
-    pub async fn start_steady(server: &Server, shape: Shape) -> Self {
+    /// As [`Cluster::start`], with [`Cluster::prefer_first_as_leader`].
+    pub async fn start_steady(server: &Server, shape: ClusterConfig) -> Self {
         let mut cluster = Self::prepare(server, shape);
-        cluster.first_leads(STEADY);
+        cluster.prefer_first_as_leader(STABLE_ELECTION_TIMEOUT);
         cluster.start_all().await;
         cluster
     }
 
     /// Allocates ports and directories for the initial members without starting them.
-    pub fn prepare(server: &Server, shape: Shape) -> Self {
+    pub fn prepare(server: &Server, shape: ClusterConfig) -> Self {
         let directory =
             tempfile::Builder::new().prefix("quorate-test-").tempdir().expect("a directory");
         let token = format!("token-{:x}", rand::random::<u64>());
@@ -90,7 +90,7 @@ impl Cluster {
 
     /// Makes the first member campaign at once and gives the others an election timeout of `others_wait`, so the first
     /// member becomes leader and stays leader on a busy machine. Call before starting the members.
-    pub fn first_leads(&mut self, others_wait: Duration) {
+    pub fn prefer_first_as_leader(&mut self, others_wait: Duration) {
         let flag = format!("--election-timeout={}", others_wait.as_millis());
         for member in self.members.iter_mut().skip(1) {
             member.flags_mut().extra.push(flag.clone());
@@ -147,7 +147,7 @@ impl Cluster {
 
     /// Prepares a joining member without starting it. The caller must add it with MemberAdd, using
     /// [`Member::peer_url`].
-    pub fn joiner(&mut self, name: &str) -> usize {
+    pub fn joining_member(&mut self, name: &str) -> usize {
         let flags = MemberFlags {
             initial_cluster: String::new(),
             state: "existing",
@@ -160,7 +160,7 @@ impl Cluster {
     }
 
     /// Sets one member's `--initial-cluster` to the `listed` members.
-    pub fn list_for(&mut self, member: usize, listed: &[usize]) {
+    pub fn set_initial_cluster(&mut self, member: usize, listed: &[usize]) {
         let chosen = listed.iter().map(|&index| &self.members[index]);
         let value = initial_cluster(chosen);
         self.members[member].flags_mut().initial_cluster = value;

@@ -195,7 +195,9 @@ impl History {
             };
         };
         if *mod_revision > revision {
-            return violation(format!("{key} has mod revision {mod_revision} in a response at revision {revision}"));
+            return violation(format!(
+                "{key} has mod revision {mod_revision} in a response at revision {revision}"
+            ));
         }
         if *mod_revision < latest_revision {
             return violation(format!(

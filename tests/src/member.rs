@@ -192,7 +192,7 @@ impl Member {
     }
 
     /// Waits until the process exits by itself.
-    pub async fn ends_within(&mut self, within: Duration) -> ExitStatus {
+    pub async fn exits_within(&mut self, within: Duration) -> ExitStatus {
         let what = format!("{} ends", self.name);
         eventually_within(within, &what, async || self.exited()).await
     }
@@ -219,7 +219,7 @@ impl Member {
     }
 
     fn command(&self) -> Command {
-        let mut command = mortal(&self.server.path);
+        let mut command = killed_with_parent(&self.server.path);
         for (name, _) in std::env::vars_os() {
             // A developer's ETCD_* must not configure members under test.
             if name.to_string_lossy().starts_with("ETCD_") {
@@ -260,7 +260,7 @@ impl Drop for Member {
 
 /// A command whose process is killed when the starting thread exits, if `setpriv` is installed. Otherwise cleanup
 /// relies on dropping [`Member`] and on the test runner's process group.
-fn mortal(program: &Path) -> Command {
+fn killed_with_parent(program: &Path) -> Command {
     let setpriv = Path::new("/usr/bin/setpriv");
     if !setpriv.is_file() {
         return Command::new(program);

@@ -13,7 +13,7 @@ use rustix::fs::{FlockOperation, flock};
 /// Below Linux' default ephemeral range (32768 and up), above the well-known services.
 const RANGE: std::ops::Range<u16> = 12_000..32_000;
 /// Random ports to try before giving up.
-const DRAWS_MAX: u32 = 1_000;
+const ATTEMPTS_MAX: u32 = 1_000;
 
 /// A port reserved until this value is dropped.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ impl Port {
     pub fn claim() -> Self {
         let directory = std::env::temp_dir().join("quorate-test-ports");
         fs::create_dir_all(&directory).expect("the temporary directory is writable");
-        for _ in 0..DRAWS_MAX {
+        for _ in 0..ATTEMPTS_MAX {
             let number = rand::rng().random_range(RANGE);
             let claim = File::create(directory.join(number.to_string())).expect("a claim file");
             let ours = flock(&claim, FlockOperation::NonBlockingLockExclusive).is_ok();
@@ -35,7 +35,7 @@ impl Port {
                 return Self { number, _claim: claim };
             }
         }
-        panic!("no free port in {RANGE:?} after {DRAWS_MAX} attempts");
+        panic!("no free port in {RANGE:?} after {ATTEMPTS_MAX} attempts");
     }
 
     /// The TCP port number.

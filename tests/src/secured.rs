@@ -12,7 +12,7 @@ const CLIENT: &str = "client";
 
 /// TLS settings for a script's commands. The members also keep a plaintext port, because the harness's own client does
 /// not support TLS.
-pub(crate) struct Secured {
+pub(crate) struct TlsEndpoints {
     certificates: Certificates,
     /// One for each member.
     ports: Vec<Port>,
@@ -20,7 +20,7 @@ pub(crate) struct Secured {
     common_name: Option<String>,
 }
 
-impl Secured {
+impl TlsEndpoints {
     /// Issues the client certificates that these steps use, and adds an mTLS listener to each member.
     pub(crate) fn prepare(cluster: &mut Cluster, steps: &[Step]) -> Self {
         let certificates = Certificates::new();

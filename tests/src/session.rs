@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 
-use crate::cluster::{Cluster, Shape};
+use crate::cluster::{Cluster, ClusterConfig};
 use crate::normalise::{Normaliser, protobuf_as_text};
 use crate::pb;
 use crate::ports::Port;
 use crate::script::{Script, Step, words};
-use crate::secured::Secured;
+use crate::secured::TlsEndpoints;
 use crate::server::Server;
 
 /// Deadline of one command.
@@ -23,7 +23,7 @@ const LONG_COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// How commands reach the members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum Transport {
     /// Without TLS.
     Plain,
     /// With mTLS.
@@ -31,9 +31,9 @@ pub enum Way {
 }
 
 /// Runs `script` against a fresh cluster of `server` and returns the normalised transcript.
-pub async fn run(server: &Server, etcdctl: &Path, script: &Script, way: Way) -> String {
-    assert!(way == Way::Tls || !script.needs_tls, "the script says it needs TLS");
-    let mut shape = Shape::of(script.members);
+pub async fn run(server: &Server, etcdctl: &Path, script: &Script, way: Transport) -> String {
+    assert!(way == Transport::Tls || !script.needs_tls, "the script says it needs TLS");
+    let mut shape = ClusterConfig::of(script.members);
     for flag in &script.flags {
         shape = shape.flag(flag);
     }
@@ -41,7 +41,8 @@ pub async fn run(server: &Server, etcdctl: &Path, script: &Script, way: Way) -> 
         shape = shape.flag(server.progress_interval_flag(interval));
     }
     let mut cluster = Cluster::prepare(server, shape);
-    let secured = (way == Way::Tls).then(|| Secured::prepare(&mut cluster, &script.steps));
+    let secured =
+        (way == Transport::Tls).then(|| TlsEndpoints::prepare(&mut cluster, &script.steps));
     for member in &mut cluster.members {
         member.start();
     }
@@ -56,7 +57,7 @@ pub async fn run(server: &Server, etcdctl: &Path, script: &Script, way: Way) -> 
 struct Session<'a> {
     cluster: &'a Cluster,
     etcdctl: &'a Path,
-    secured: Option<Secured>,
+    secured: Option<TlsEndpoints>,
     variables: BTreeMap<String, String>,
     normaliser: Normaliser,
     last_output: String,
@@ -74,7 +75,7 @@ impl<'a> Session<'a> {
     async fn open(
         cluster: &'a Cluster,
         etcdctl: &'a Path,
-        secured: Option<Secured>,
+        secured: Option<TlsEndpoints>,
         by_role: bool,
     ) -> Self {
         let free = Port::claim();
@@ -152,11 +153,11 @@ impl<'a> Session<'a> {
         match step {
             Step::Run { text, input, sorted, retried: false } => {
                 let output = self.output(text, input).await;
-                self.write_down(text, input, *sorted, &output);
+                self.record_output(text, input, *sorted, &output);
             }
             Step::Run { text, input, sorted, retried: true } => {
                 let output = self.first_success(text, input).await;
-                self.write_down(text, input, *sorted, &output);
+                self.record_output(text, input, *sorted, &output);
             }
             Step::Save { name, word } => self.save(name, *word),
             Step::Start { name, text } => self.start(name, text),
@@ -195,7 +196,7 @@ impl<'a> Session<'a> {
             .expect("the output of a child")
     }
 
-    fn write_down(&mut self, text: &str, input: &str, sorted: bool, output: &Output) {
+    fn record_output(&mut self, text: &str, input: &str, sorted: bool, output: &Output) {
         let raw = if text.contains("-w protobuf") && output.status.success() {
             protobuf_as_text(&output.stdout)
         } else {
@@ -267,8 +268,10 @@ impl<'a> Session<'a> {
     }
 
     async fn wait(&mut self, name: &str, until: Option<&str>) {
-        let mut background =
-            self.background.remove(name).unwrap_or_else(|| panic!("no background command is named {name}"));
+        let mut background = self
+            .background
+            .remove(name)
+            .unwrap_or_else(|| panic!("no background command is named {name}"));
         let mut seen = String::new();
         let ended = loop {
             let line = tokio::time::timeout(COMMAND_TIMEOUT, background.lines.next_line())
@@ -312,7 +315,7 @@ impl<'a> Session<'a> {
         if !text.contains("--endpoints") {
             command.env("ETCDCTL_ENDPOINTS", &self.variables["ENDPOINTS"]);
         }
-        command.envs(self.secured.iter().flat_map(Secured::environment));
+        command.envs(self.secured.iter().flat_map(TlsEndpoints::environment));
         command
     }
 

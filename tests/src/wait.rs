@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 /// The deadline of [`eventually`]: generous, because a loaded 2-core machine elects slowly.
 const EVENTUALLY: Duration = Duration::from_secs(30);
 /// Interval between two polls of the condition.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Polls until `condition` returns a value. Panics with `what` after 30 s.
 pub async fn eventually<T, F>(what: &str, condition: F) -> T
@@ -26,6 +26,6 @@ where
             return value;
         }
         assert!(Instant::now() < deadline, "timed out after {limit:?} waiting for: {what}");
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -8,23 +8,23 @@ use anyhow::{Context, Result, ensure};
 use crate::step::root;
 
 /// The directories of `agent/src` from the lowest layer to the highest, as its lib.rs describes them. Each entry is one
-/// layer, whose directories may import each other only if it is marked `UseOneAnother`.
-const LAYERS: [(&[&str], Mates); 8] = [
-    (&["config", "logging"], Mates::UseOneAnother),
-    (&["metrics"], Mates::AreApart),
-    (&["member"], Mates::AreApart),
-    (&["services", "background"], Mates::AreApart),
-    (&["routes"], Mates::AreApart),
-    (&["process", "admin"], Mates::UseOneAnother),
-    (&["roles"], Mates::AreApart),
-    (&["cli"], Mates::AreApart),
+/// layer, whose directories may import each other only if it is marked `Allowed`.
+const LAYERS: [(&[&str], PeerImports); 8] = [
+    (&["config", "logging"], PeerImports::Allowed),
+    (&["metrics"], PeerImports::Forbidden),
+    (&["member"], PeerImports::Forbidden),
+    (&["services", "background"], PeerImports::Forbidden),
+    (&["routes"], PeerImports::Forbidden),
+    (&["process", "admin"], PeerImports::Allowed),
+    (&["roles"], PeerImports::Forbidden),
+    (&["cli"], PeerImports::Forbidden),
 ];
 
 /// Whether the directories of one layer may import each other.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mates {
-    UseOneAnother,
-    AreApart,
+enum PeerImports {
+    Allowed,
+    Forbidden,
 }
 
 /// Checks every source file except tests.
@@ -38,7 +38,7 @@ pub(crate) fn check() -> Result<()> {
         let path = entry?.path();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         if !["lib", "main", "tests"].contains(&name.as_str()) {
-            look_at(&path, &name, &mut wrong)?;
+            check_path(&path, &name, &mut wrong)?;
         }
     }
     wrong.sort();
@@ -50,10 +50,10 @@ pub(crate) fn check() -> Result<()> {
     Ok(())
 }
 
-fn look_at(path: &Path, layer: &str, wrong: &mut Vec<String>) -> Result<()> {
+fn check_path(path: &Path, layer: &str, wrong: &mut Vec<String>) -> Result<()> {
     if path.is_dir() {
         for entry in fs::read_dir(path)? {
-            look_at(&entry?.path(), layer, wrong)?;
+            check_path(&entry?.path(), layer, wrong)?;
         }
         return Ok(());
     }
@@ -123,7 +123,7 @@ fn may_use(layer: &str, used: &str) -> bool {
     let place = |name: &str| LAYERS.iter().position(|(names, _)| names.contains(&name));
     match (place(layer), place(used)) {
         (Some(own), Some(other)) if own == other => {
-            layer == used || LAYERS[own].1 == Mates::UseOneAnother
+            layer == used || LAYERS[own].1 == PeerImports::Allowed
         }
         (Some(own), Some(other)) => other < own,
         _ => false,

@@ -83,8 +83,10 @@ enum Command {
     #[command(after_help = "Example:\n  docker load --input \"$(cargo xtask image)\"")]
     Image(image::Options),
     /// Deploy the charm on this machine in the Juju simulator, or send a command to the running simulator.
-    #[command(after_help = "Commands of the Juju simulator: cargo xtask model -- --help\n\nExamples:\n  cargo xtask model\n  cargo \
-     xtask model up -n 1\n  cargo xtask model --profile dist")]
+    #[command(
+        after_help = "Commands of the Juju simulator: cargo xtask model -- --help\n\nExamples:\n  cargo xtask model\n  cargo \
+     xtask model up -n 1\n  cargo xtask model --profile dist"
+    )]
     Model(model::Options),
     /// Print the licence notices of the linked crates, which every artefact includes.
     Notices,

@@ -29,10 +29,10 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
     match (deploys_own_charm(&options.args), options.profile) {
         (true, Profile::Dev) => charm::write_tree(Profile::Played, &charm)?,
         (true, profile) => {
-            build_stand_in()?;
+            build_simulator()?;
             charm::write_tree(profile, &charm)?;
         }
-        (false, _) if !is_for_running(&options.args) || !stand_in.exists() => build_stand_in()?,
+        (false, _) if !is_for_running(&options.args) || !stand_in.exists() => build_simulator()?,
         (false, _) => (),
     }
     let mut command = Command::new(stand_in);
@@ -40,7 +40,7 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
 }
 
 /// Builds only `quorate-model`, not the charm's programs.
-fn build_stand_in() -> Result<()> {
+fn build_simulator() -> Result<()> {
     must(&mut cargo(["build", "--locked", "--package", "quorate-model", "--bins"]))
 }
 

@@ -16,7 +16,7 @@ use tokio::net::UnixStream;
 use super::command::Command;
 
 /// Maximum response size: many times the status of the largest cluster.
-const ANSWER_BYTES_MAX: usize = 4 << 20;
+const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
 /// Exit code for a rejected or unanswered request.
 const REFUSED: u8 = 1;
@@ -26,29 +26,31 @@ const UNREACHABLE: u8 = 3;
 
 /// Why there is no answer.
 #[derive(Debug, Error)]
-enum AskError {
-    #[error("no member listens on {path}: {error}; check that the member is running and that this is its admin socket")]
+enum RequestError {
+    #[error(
+        "no member listens on {path}: {error}; check that the member is running and that this is its admin socket"
+    )]
     Unreachable { path: String, error: io::Error },
     #[error("permission denied on {path}: run as root or as the member's user")]
     Denied { path: String },
     #[error("no response on {path} within {seconds} s; the operation may still be running")]
-    Late { path: String, seconds: u64 },
+    TimedOut { path: String, seconds: u64 },
     #[error("incomplete response on {path}: {reason}")]
-    Broken { path: String, reason: String },
+    Incomplete { path: String, reason: String },
 }
 
-impl AskError {
+impl RequestError {
     fn exit_code(&self) -> u8 {
         match self {
             Self::Unreachable { .. } => UNREACHABLE,
-            Self::Denied { .. } | Self::Late { .. } | Self::Broken { .. } => REFUSED,
+            Self::Denied { .. } | Self::TimedOut { .. } | Self::Incomplete { .. } => REFUSED,
         }
     }
 }
 
 /// Sends the request, prints the response and returns the exit code.
 pub fn run(command: &Command) -> ExitCode {
-    match ask_in_time(command) {
+    match request_with_timeout(command) {
         Ok((status, text)) => {
             let mut stdout = io::stdout();
             // Ignore a closed pipe, as when the output goes to `head`.
@@ -75,30 +77,30 @@ fn line(status: StatusCode, text: &str) -> String {
     }
 }
 
-fn ask_in_time(command: &Command) -> Result<(StatusCode, String), AskError> {
+fn request_with_timeout(command: &Command) -> Result<(StatusCode, String), RequestError> {
     let path = command.socket.display().to_string();
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| AskError::Broken { path: path.clone(), reason: error.to_string() })?;
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| {
+            RequestError::Incomplete { path: path.clone(), reason: error.to_string() }
+        })?;
     runtime.block_on(async {
-        let late = || AskError::Late { path, seconds: command.timeout.as_secs() };
+        let late = || RequestError::TimedOut { path, seconds: command.timeout.as_secs() };
         tokio::time::timeout(command.timeout, ask(command)).await.map_err(|_| late())?
     })
 }
 
-async fn ask(command: &Command) -> Result<(StatusCode, String), AskError> {
+async fn ask(command: &Command) -> Result<(StatusCode, String), RequestError> {
     let stream = connect(&command.socket).await?;
     let path = command.socket.display().to_string();
-    exchange(command, stream).await.map_err(|reason| AskError::Broken { path, reason })
+    exchange(command, stream).await.map_err(|reason| RequestError::Incomplete { path, reason })
 }
 
-async fn connect(socket: &Path) -> Result<UnixStream, AskError> {
+async fn connect(socket: &Path) -> Result<UnixStream, RequestError> {
     UnixStream::connect(socket).await.map_err(|error| {
         let path = socket.display().to_string();
         match error.kind() {
-            io::ErrorKind::PermissionDenied => AskError::Denied { path },
-            _ => AskError::Unreachable { path, error },
+            io::ErrorKind::PermissionDenied => RequestError::Denied { path },
+            _ => RequestError::Unreachable { path, error },
         }
     })
 }
@@ -118,10 +120,12 @@ async fn exchange(command: &Command, stream: UnixStream) -> Result<(StatusCode, 
         .body(Full::new(Bytes::from(body)))
         .map_err(|error| error.to_string())?;
     let response = sender.send_request(request).await.map_err(|error| {
-        format!("{error}; the member closes connections from users other than root and its own user")
+        format!(
+            "{error}; the member closes connections from users other than root and its own user"
+        )
     })?;
     let status = response.status();
-    let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX);
+    let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX);
     let bytes = body.collect().await.map_err(|error| error.to_string())?.to_bytes();
     connection.abort();
     Ok((status, String::from_utf8_lossy(&bytes).into_owned()))

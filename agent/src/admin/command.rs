@@ -39,12 +39,12 @@ pub enum Parsed {
     name = "quorate admin",
     bin_name = "quorate admin",
     about = "Inspect and operate a running member through its local admin socket.",
-    after_help = AFTER,
+    after_help = AFTER_HELP,
     disable_version_flag = true,
     disable_help_subcommand = true,
     term_width = 100
 )]
-struct Line {
+struct CommandLine {
     /// The member's --admin-socket. Default: ETCD_ADMIN_SOCKET, else admin-socket in /etc/quorate/quorate.yaml.
     #[arg(long, global = true, value_name = "path", alias = "admin-socket")]
     socket: Option<PathBuf>,
@@ -58,11 +58,11 @@ struct Line {
     )]
     timeout_s: u64,
     #[command(subcommand)]
-    verb: Verb,
+    verb: AdminCommand,
 }
 
 #[derive(Subcommand)]
-enum Verb {
+enum AdminCommand {
     /// Print the member's state, the member list, the leader and alarms.
     Status,
     /// Transfer leadership and remove this member from the cluster. The process keeps running, idle.
@@ -149,10 +149,10 @@ impl Reason {
 /// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(crate) fn definition() -> clap::Command {
-    <Line as clap::CommandFactory>::command()
+    <CommandLine as clap::CommandFactory>::command()
 }
 
-const AFTER: &str = "\
+const AFTER_HELP: &str = "\
 Every command prints the member's response as one line of JSON. Exit status: 0 on success; 1 if the
 member rejects the request (the reason is on stderr and in the JSON); 3 if the member is unreachable.
 
@@ -167,7 +167,7 @@ member rejects the request (the reason is on stderr and in the JSON); 3 if the m
 /// One line that describes the invalid arguments.
 pub fn parse(args: &[String], socket: Option<&str>) -> Result<Parsed, ConfigError> {
     let words = std::iter::once("quorate admin").chain(args.iter().map(String::as_str));
-    let line = match Line::try_parse_from(words) {
+    let line = match CommandLine::try_parse_from(words) {
         Ok(line) => line,
         Err(error) if error.kind() == ErrorKind::DisplayHelp => {
             return Ok(Parsed::Help(error.render().to_string()));
@@ -183,35 +183,37 @@ pub fn parse(args: &[String], socket: Option<&str>) -> Result<Parsed, ConfigErro
     Ok(Parsed::Command(Command { socket, timeout, method, path, body }))
 }
 
-fn request(verb: Verb) -> (Method, String, Option<Value>) {
+fn request(verb: AdminCommand) -> (Method, String, Option<Value>) {
     let post = |path: &str, body| (Method::POST, path.to_owned(), Some(body));
     match verb {
-        Verb::Status => (Method::GET, "/v1/status".to_owned(), None),
-        Verb::Leave => post("/v1/leave", json!({})),
-        Verb::Remove { member, reason } => {
+        AdminCommand::Status => (Method::GET, "/v1/status".to_owned(), None),
+        AdminCommand::Leave => post("/v1/leave", json!({})),
+        AdminCommand::Remove { member, reason } => {
             post("/v1/remove", json!({ "member": member, "reason": reason.as_str() }))
         }
-        Verb::Compact { revision: Some(revision), physical } => {
+        AdminCommand::Compact { revision: Some(revision), physical } => {
             post("/v1/compact", json!({ "revision": revision, "physical": physical }))
         }
-        Verb::Compact { revision: None, physical } => {
+        AdminCommand::Compact { revision: None, physical } => {
             post("/v1/compact", json!({ "physical": physical }))
         }
-        Verb::Defragment => post("/v1/defragment", json!({})),
-        Verb::Disarm => post("/v1/alarms/disarm", json!({})),
-        Verb::ResetPassword { user, v2 } => {
+        AdminCommand::Defragment => post("/v1/defragment", json!({})),
+        AdminCommand::Disarm => post("/v1/alarms/disarm", json!({})),
+        AdminCommand::ResetPassword { user, v2 } => {
             post("/v1/reset-password", json!({ "user": user, "v2": v2 }))
         }
-        Verb::ConfirmMove => post("/v1/confirm-move", json!({})),
-        Verb::Recover { confirm: None, .. } => (Method::GET, "/v1/recovery".to_owned(), None),
-        Verb::Recover { confirm, bump_revision } => {
+        AdminCommand::ConfirmMove => post("/v1/confirm-move", json!({})),
+        AdminCommand::Recover { confirm: None, .. } => {
+            (Method::GET, "/v1/recovery".to_owned(), None)
+        }
+        AdminCommand::Recover { confirm, bump_revision } => {
             post("/v1/recovery", json!({ "confirm": confirm, "bump_revision": bump_revision }))
         }
         // The path keeps the old name for locks, which every release understands.
-        Verb::Lock(Lock::Take { name, ttl_s }) => {
+        AdminCommand::Lock(Lock::Take { name, ttl_s }) => {
             post("/v1/turn", json!({ "name": name, "ttl_s": ttl_s }))
         }
-        Verb::Lock(Lock::Release { name }) => {
+        AdminCommand::Lock(Lock::Release { name }) => {
             (Method::DELETE, format!("/v1/turn?name={name}"), None)
         }
     }
@@ -239,7 +241,7 @@ mod tests {
 
     #[test]
     fn clap_definition_is_valid() {
-        Line::command().debug_assert();
+        CommandLine::command().debug_assert();
     }
 
     #[test]

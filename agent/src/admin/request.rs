@@ -27,9 +27,8 @@ pub async fn json<T: DeserializeOwned>(request: Request<Incoming>) -> Result<T, 
     })?;
     let bytes = body.map_err(|error| unreadable(error.as_ref()))?.to_bytes();
     let text = if bytes.is_empty() { b"{}" } else { bytes.as_ref() };
-    serde_json::from_slice(text).map_err(|error| {
-        AdminError::bad_request(format!("invalid request body: {error}"))
-    })
+    serde_json::from_slice(text)
+        .map_err(|error| AdminError::bad_request(format!("invalid request body: {error}")))
 }
 
 fn unreadable(error: &(dyn std::error::Error + 'static)) -> AdminError {

@@ -33,7 +33,8 @@ pub fn method_not_allowed(allowed: &str) -> Reply {
 }
 
 fn with(status: StatusCode, value: &impl Serialize) -> Reply {
-    let body = serde_json::to_vec(value).expect("admin responses have string keys and finite numbers");
+    let body =
+        serde_json::to_vec(value).expect("admin responses have string keys and finite numbers");
     let mut reply = Response::new(Full::from(body));
     *reply.status_mut() = status;
     reply.headers_mut().insert(CONTENT_TYPE, JSON);

@@ -65,7 +65,10 @@ pub async fn answer(lifecycle: &Arc<Lifecycle>, request: Request<Incoming>) -> R
         Err(_) => response::of::<()>(Err(AdminError::new(
             StatusCode::GATEWAY_TIMEOUT,
             "timeout",
-            format!("timed out after {} s; the operation may still be running", CALL_TIME_MAX.as_secs()),
+            format!(
+                "timed out after {} s; the operation may still be running",
+                CALL_TIME_MAX.as_secs()
+            ),
         ))),
     }
 }

@@ -81,7 +81,7 @@ async fn serve(
             Some(_) = connections.join_next() => continue,
         };
         match accepted {
-            Ok((stream, _)) if may_ask(&stream) => {
+            Ok((stream, _)) if is_authorized(&stream) => {
                 let (lifecycle, stopping) = (lifecycle.clone(), stopping.clone());
                 connections.spawn(async move {
                     connection(stream, lifecycle, stopping).await;
@@ -100,12 +100,15 @@ async fn serve(
 }
 
 /// Allows only root and this process's user. The file mode does the same, but could have been changed.
-fn may_ask(stream: &UnixStream) -> bool {
+fn is_authorized(stream: &UnixStream) -> bool {
     let own = rustix::process::geteuid().as_raw();
     match stream.peer_cred() {
         Ok(peer) if peer.uid() == 0 || peer.uid() == own => true,
         Ok(peer) => {
-            tracing::warn!(uid = peer.uid(), "rejected an admin socket connection from another user");
+            tracing::warn!(
+                uid = peer.uid(),
+                "rejected an admin socket connection from another user"
+            );
             false
         }
         Err(error) => {

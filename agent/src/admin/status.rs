@@ -11,7 +11,7 @@ use store::MemberId;
 
 use crate::member::Member;
 use crate::member::certificates::{Certificates, FileExpiry, now};
-use crate::member::health::{self, Health, View};
+use crate::member::health::{self, Health, HealthInputs};
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::member::transfers::SnapshotTransfer;
 
@@ -138,7 +138,7 @@ pub async fn status(lifecycle: &Arc<Lifecycle>) -> Status {
             if stage.state != State::Member {
                 return status;
             }
-            let (health, advice) = health::judge(&View::of(&member, is_ready));
+            let (health, advice) = health::judge(&HealthInputs::of(&member, is_ready));
             Status { health: Some(health), advice, ..status }
         }
         None => process,

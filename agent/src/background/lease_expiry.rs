@@ -90,7 +90,7 @@ pub async fn run(member: Arc<Member>) {
                 );
             }
             if is_held {
-                member.lessor.reprieve(&expired, &member.store);
+                member.lessor.reset_ttl(&expired, &member.store);
                 continue;
             }
             let count = expired.len();

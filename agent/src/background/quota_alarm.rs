@@ -15,19 +15,21 @@ const RETRY: Duration = Duration::from_secs(1);
 pub async fn run(member: Arc<Member>) {
     let own = AlarmMember { member_id: member.id(), alarm: AlarmType::Nospace.into() };
     let raised = || member.store.read(|store| store.alarms().contains(&own));
-    warn_of_no_room(&member);
+    warn_if_quota_exhausted(&member);
     // Also clear an alarm that this member raised before a restart.
     member.quota.set_full(raised());
     loop {
         member.applied.room.notified().await;
-        let has_room = member.quota.has_room_again(member.applied.bytes_in_use());
+        let has_room = member.quota.can_clear_alarm(member.applied.bytes_in_use());
         if !(has_room && member.quota.is_full() && raised()) {
             continue;
         }
         match quota::propose(&member, AlarmAction::Deactivate).await {
             Ok(()) => {
                 member.quota.set_full(false);
-                tracing::info!("cleared the NOSPACE alarm: space is available and writes are accepted again");
+                tracing::info!(
+                    "cleared the NOSPACE alarm: space is available and writes are accepted again"
+                );
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot clear the NOSPACE alarm; retrying");
@@ -39,7 +41,7 @@ pub async fn run(member: Arc<Member>) {
 }
 
 /// Warns at startup if the quota is already exhausted, rather than at the first write.
-fn warn_of_no_room(member: &Member) {
+fn warn_if_quota_exhausted(member: &Member) {
     let (quota_bytes, in_use_bytes) = (member.quota.bytes(), member.applied.bytes_in_use());
     if member.quota.would_overflow(in_use_bytes, 1) {
         tracing::warn!(

@@ -14,20 +14,20 @@ use store::{MemberId, Op};
 use crate::member::Member;
 
 /// How often the members are compared with the alarms, while there are any.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Clears stale alarms while this member leads, until the node stops. Sleeps while there are no alarms.
 pub async fn run(member: Arc<Member>) {
     let mut alarms = member.applied.alarms.subscribe();
     while alarms.wait_for(|count| *count > 0).await.is_ok() {
         if member.node.status().is_leader {
-            take_back(&member).await;
+            clear_alarm(&member).await;
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }
 
-async fn take_back(member: &Member) {
+async fn clear_alarm(member: &Member) {
     let alarms = member.store.read(|store| store.alarms());
     for alarm in alarms.iter().filter(|alarm| member.node.was_removed(MemberId(alarm.member_id))) {
         let request = AlarmRequest {

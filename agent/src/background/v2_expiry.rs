@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use api::Error;
 use store::Op;
-use store::v2::{Moment, Request, Write};
+use store::v2::{Request, UnixNanos, Write};
 
 use crate::member::Member;
 use crate::member::v2::now;
@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(500);
 
 /// Maximum sleep: expiry uses wall-clock time, and the clock may be changed meanwhile.
-const CLOCK_TRUSTED: Duration = Duration::from_secs(60);
+const SLEEP_MAX: Duration = Duration::from_secs(60);
 
 /// Deletes expired keys while this member leads, until the node stops. Sleeps while no key has a TTL.
 pub async fn run(member: Arc<Member>) {
@@ -28,7 +28,7 @@ pub async fn run(member: Arc<Member>) {
     let mut is_failing = false;
     loop {
         let leads = leadership.borrow_and_update().is_self;
-        let next = member.store.read(|store| store.v2().next_end()).filter(|_| leads);
+        let next = member.store.read(|store| store.v2().next_expiry()).filter(|_| leads);
         if next.is_some_and(|end| end <= now()) {
             let pause = match expire(&member).await {
                 Ok(()) => {
@@ -53,11 +53,11 @@ pub async fn run(member: Arc<Member>) {
     }
 }
 
-async fn until(end: Option<Moment>) {
+async fn until(end: Option<UnixNanos>) {
     match end {
-        Some(Moment(end)) => {
+        Some(UnixNanos(end)) => {
             let left = u64::try_from(end.saturating_sub(now().0)).unwrap_or_default();
-            tokio::time::sleep(Duration::from_nanos(left).min(CLOCK_TRUSTED)).await;
+            tokio::time::sleep(Duration::from_nanos(left).min(SLEEP_MAX)).await;
         }
         None => std::future::pending().await,
     }

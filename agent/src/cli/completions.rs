@@ -43,10 +43,8 @@ fn offered() -> impl Iterator<Item = Arg> {
     let works = |flag: &&Flag| flag.status == Status::Works;
     let file = Arg::new("config-file").long("config-file").value_hint(ValueHint::FilePath);
     let version = Arg::new("version").long("version").action(ArgAction::SetTrue);
-    let general = [
-        file.help("YAML or JSON configuration file"),
-        version.help("Print the version and exit"),
-    ];
+    let general =
+        [file.help("YAML or JSON configuration file"), version.help("Print the version and exit")];
     current.flat_map(|(_, flags)| flags).filter(works).map(argument).chain(general)
 }
 

@@ -56,7 +56,7 @@ https://github.com/quorate/quorate
 fn page() -> String {
     let command = command_line::command();
     let mut page = format!("{HEAD}.SH DESCRIPTION{}.SH OPTIONS", paragraphs(command_line::ABOUT));
-    page += &paragraphs(command_line::AFTER);
+    page += &paragraphs(command_line::AFTER_HELP);
     for title in GROUPS.map(|(group, _)| group.title()) {
         page += &format!(".SS {}\n", escaped(title));
         let of_group = |arg: &&Arg| arg.get_help_heading() == Some(title);

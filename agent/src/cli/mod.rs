@@ -90,9 +90,11 @@ pub fn parse(
         Invocation::Start(flags) => (flags, Request::Start),
         Invocation::Check(flags) => (flags, Request::Check),
         Invocation::Discovery(flags) => {
-            return entered(Entry::Discovery, flags, environment, read_file);
+            return container_entry_request(Entry::Discovery, flags, environment, read_file);
         }
-        Invocation::Boot(flags) => return entered(Entry::Boot, flags, environment, read_file),
+        Invocation::Boot(flags) => {
+            return container_entry_request(Entry::Boot, flags, environment, read_file);
+        }
         Invocation::Admin(args) => return admin_request(args, environment, read_file),
         Invocation::Recover(args) => return recover_request(args, environment, read_file),
         Invocation::Gateway(args) => return Ok(started(gateway::parse(args)?, Request::Gateway)),
@@ -133,7 +135,7 @@ fn recover_request(
 }
 
 /// Parses the container entry points, `boot` and `discovery`.
-fn entered(
+fn container_entry_request(
     entry: Entry,
     flags: &[String],
     environment: &[(String, String)],

@@ -14,18 +14,18 @@ const PROGRAM: &str = "quorate snapshot";
     name = PROGRAM,
     bin_name = PROGRAM,
     about = "Restore a data directory from a snapshot file, or inspect a snapshot file.",
-    after_help = AFTER,
+    after_help = AFTER_HELP,
     disable_version_flag = true,
     disable_help_subcommand = true,
     args_override_self = true,
     term_width = 100
 )]
-struct Line {
+struct CommandLine {
     #[command(subcommand)]
     verb: Snapshot,
 }
 
-const AFTER: &str = "\
+const AFTER_HELP: &str = "\
 Accepts files from etcdctl snapshot save, taken from etcd or Quorate. No running member is needed.
 
   quorate snapshot status backup.db -w table
@@ -35,7 +35,7 @@ Accepts files from etcdctl snapshot save, taken from etcd or Quorate. No running
 /// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(super) fn definition() -> clap::Command {
-    <Line as clap::CommandFactory>::command()
+    <CommandLine as clap::CommandFactory>::command()
 }
 
 /// Parses the arguments after `snapshot`.
@@ -44,7 +44,7 @@ pub(super) fn definition() -> clap::Command {
 /// One line that describes the invalid arguments.
 pub(super) fn parse(args: &[String]) -> Result<Request, ConfigError> {
     let words = std::iter::once(PROGRAM).chain(args.iter().map(String::as_str));
-    match Line::try_parse_from(words) {
+    match CommandLine::try_parse_from(words) {
         Ok(line) => Ok(Request::Snapshot(Box::new(line.verb))),
         Err(error) if error.kind() == ErrorKind::DisplayHelp => {
             Ok(Request::Print(error.render().to_string()))

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jsonwebtoken::Algorithm;
 
-use super::build::Getter;
+use super::build::FlagReader;
 use super::duration;
 use super::error::ConfigError;
 
@@ -49,7 +49,7 @@ pub struct JwtSettings {
 }
 
 /// Reads the three flags.
-pub(super) fn auth(get: &Getter<'_>) -> Result<AuthSettings, ConfigError> {
+pub(super) fn auth(get: &FlagReader<'_>) -> Result<AuthSettings, ConfigError> {
     let text = get.text("auth-token")?;
     let ttl = match get.count("auth-token-ttl")? {
         0 => TTL_DEFAULT,
@@ -57,7 +57,8 @@ pub(super) fn auth(get: &Getter<'_>) -> Result<AuthSettings, ConfigError> {
     };
     let tokens =
         tokens(&text, ttl).map_err(|expected| get.settings.invalid("auth-token", expected))?;
-    let bcrypt_cost = u32::try_from(get.count("bcrypt-cost")?).expect("substitutes.rs limits the bcrypt cost");
+    let bcrypt_cost =
+        u32::try_from(get.count("bcrypt-cost")?).expect("substitutes.rs limits the bcrypt cost");
     Ok(AuthSettings { tokens, bcrypt_cost })
 }
 
@@ -93,7 +94,7 @@ fn jwt<'a>(words: impl Iterator<Item = &'a str>) -> Result<JwtSettings, String> 
         algorithm: algorithm(get("sign-method").ok_or("jwt needs sign-method=<method>")?)?,
         public_key: path("pub-key"),
         private_key: path("priv-key"),
-        ttl: get("ttl").map_or(Ok(TTL_DEFAULT), life)?,
+        ttl: get("ttl").map_or(Ok(TTL_DEFAULT), parse_ttl)?,
     };
     if settings.public_key.is_none() && settings.private_key.is_none() {
         return Err("jwt needs priv-key=<file>, or pub-key=<file> to verify only".to_owned());
@@ -101,7 +102,7 @@ fn jwt<'a>(words: impl Iterator<Item = &'a str>) -> Result<JwtSettings, String> 
     Ok(settings)
 }
 
-fn life(text: &str) -> Result<Duration, String> {
+fn parse_ttl(text: &str) -> Result<Duration, String> {
     duration::parse(text)
         .and_then(|nanoseconds| u64::try_from(nanoseconds).ok())
         .map(Duration::from_nanos)

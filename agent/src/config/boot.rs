@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use raft::BootstrapPolicy;
 
-use super::build::{Getter, TCP};
+use super::build::{FlagReader, TCP};
 use super::error::ConfigError;
 use super::types::{Config, JoinSeeds};
 use super::url::Url;
 
 /// Flags that mean nothing without `quorate boot`.
-const OF_BOOT_ALONE: [&str; 6] = [
+const BOOT_ONLY_FLAGS: [&str; 6] = [
     "other-peers-client-urls",
     "witness",
     "kubernetes-statefulset",
@@ -33,7 +33,7 @@ pub struct Boot {
     /// How many members there are to be.
     pub cluster_size: Option<usize>,
     /// `--witness`; one that `--discovery` implies is not here.
-    pub witness: Option<WitnessPlace>,
+    pub witness: Option<WitnessLocation>,
     /// The StatefulSet of this pod.
     pub kubernetes_statefulset: Option<String>,
     /// The directory with the pod's token, CA certificate and namespace.
@@ -62,7 +62,7 @@ pub struct Boot {
 
 /// Where a witness is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WitnessPlace {
+pub enum WitnessLocation {
     /// A file on a volume that all members share.
     File(PathBuf),
     /// The ConfigMap of this name.
@@ -123,7 +123,7 @@ impl Config {
     }
 }
 
-pub(super) fn boot(get: &Getter<'_>) -> Result<Boot, ConfigError> {
+pub(super) fn boot(get: &FlagReader<'_>) -> Result<Boot, ConfigError> {
     let given = |flag| get.settings.text(flag).filter(|it| !it.is_empty()).map(str::to_owned);
     let dead_after = get.duration("agent-dead-after")?;
     if dead_after < DEAD_AFTER_MIN {
@@ -147,19 +147,21 @@ pub(super) fn boot(get: &Getter<'_>) -> Result<Boot, ConfigError> {
         exits_on_refusal: get.bool("agent-exit-on-refuse")?,
         is_requested: get.bool("self-healing")?,
         has_policy: given("bootstrap-policy").is_some(),
-        given: OF_BOOT_ALONE.into_iter().filter(|flag| given(flag).is_some()).collect(),
+        given: BOOT_ONLY_FLAGS.into_iter().filter(|flag| given(flag).is_some()).collect(),
     })
 }
 
-fn witness(get: &Getter<'_>) -> Result<Option<WitnessPlace>, ConfigError> {
+fn witness(get: &FlagReader<'_>) -> Result<Option<WitnessLocation>, ConfigError> {
     let text = get.text("witness")?;
     let text = text.trim();
     Ok(Some(match text.split_once(':').filter(|(_, rest)| !rest.is_empty()) {
         None if text.is_empty() => return Ok(None),
-        Some(("file", path)) => WitnessPlace::File(path.strip_prefix("//").unwrap_or(path).into()),
-        Some(("kubernetes", name)) => WitnessPlace::Kubernetes(name.to_owned()),
+        Some(("file", path)) => {
+            WitnessLocation::File(path.strip_prefix("//").unwrap_or(path).into())
+        }
+        Some(("kubernetes", name)) => WitnessLocation::Kubernetes(name.to_owned()),
         Some(("http" | "https", rest)) if rest.trim_matches('/').contains('/') => {
-            WitnessPlace::Discovery(text.trim_end_matches('/').to_owned())
+            WitnessLocation::Discovery(text.trim_end_matches('/').to_owned())
         }
         _ => {
             let expected = "expected file:PATH, kubernetes:CONFIGMAP or a discovery token's URL";
@@ -168,7 +170,7 @@ fn witness(get: &Getter<'_>) -> Result<Option<WitnessPlace>, ConfigError> {
     }))
 }
 
-fn scaled_second(get: &Getter<'_>) -> Result<Duration, ConfigError> {
+fn scaled_second(get: &FlagReader<'_>) -> Result<Duration, ConfigError> {
     let scale = get.text("agent-time-scale")?.trim().parse::<f64>().ok();
     let expected = || "expected a number from 0.001 to 100".to_owned();
     let scale = scale.filter(|scale| (0.001..=100.0).contains(scale));

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::error::ConfigError;
-use super::types::{ClusterState, Config, FoundingMember};
+use super::types::{ClusterState, Config, InitialMember};
 use super::url::Url;
 
 /// Reads `name=url,name=url`; a name may come several times, once per address.
-pub(super) fn parse(text: &str) -> Result<Vec<FoundingMember>, String> {
+pub(super) fn parse(text: &str) -> Result<Vec<InitialMember>, String> {
     let mut members = BTreeMap::<String, Vec<Url>>::new();
     for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
         let (name, url) = part
@@ -18,12 +18,12 @@ pub(super) fn parse(text: &str) -> Result<Vec<FoundingMember>, String> {
     }
     let sorted = members.into_iter().map(|(name, mut peer_urls)| {
         peer_urls.sort();
-        FoundingMember { name, peer_urls }
+        InitialMember { name, peer_urls }
     });
     Ok(sorted.collect())
 }
 
-impl FoundingMember {
+impl InitialMember {
     /// Reads a list as `--initial-cluster` has it.
     ///
     /// # Errors
@@ -46,7 +46,7 @@ impl Config {
             // The seeds say who the members are.
             return self.check_unique();
         }
-        let own = self.founding_members.iter().find(|member| member.name == self.name);
+        let own = self.initial_members.iter().find(|member| member.name == self.name);
         let own = own.ok_or_else(|| {
             ConfigError::Rule(format!(
                 "couldn't find local name {:?} in the initial cluster configuration: --name must \
@@ -63,7 +63,7 @@ impl Config {
 
     fn check_unique(&self) -> Result<(), ConfigError> {
         let mut urls: Vec<&Url> =
-            self.founding_members.iter().flat_map(|member| &member.peer_urls).collect();
+            self.initial_members.iter().flat_map(|member| &member.peer_urls).collect();
         urls.sort();
         match urls.windows(2).find(|pair| pair[0] == pair[1]) {
             Some(pair) => {
@@ -73,9 +73,9 @@ impl Config {
         }
     }
 
-    fn check_advertised(&self, own: &FoundingMember) -> Result<(), ConfigError> {
+    fn check_advertised(&self, own: &InitialMember) -> Result<(), ConfigError> {
         let advertised = &self.urls.advertise_peer;
-        let within = |url: &Url, list: &[Url]| list.iter().any(|other| url.same_place(other));
+        let within = |url: &Url, list: &[Url]| list.iter().any(|other| url.same_endpoint(other));
         if let Some(url) = own.peer_urls.iter().find(|url| !within(url, advertised)) {
             return Err(ConfigError::Rule(format!(
                 "--initial-cluster has {}={url} but missing from \

@@ -43,7 +43,7 @@ pub(super) fn build(
     let gates = feature_gates::spread(&mut settings)?;
     settings.settle()?;
     substitutes::apply(&mut settings)?;
-    let get = Getter { settings: &settings };
+    let get = FlagReader { settings: &settings };
     let name = get.text("name")?;
     if name.is_empty() {
         return Err(settings.invalid("name", "expected a name".into()));
@@ -53,7 +53,7 @@ pub(super) fn build(
     let wal_dir = wal_dir(&get, &data_dir)?;
     let mut warnings = if is_proxy(&get)? { Vec::new() } else { unreachable(&get, &urls) };
     let certificates = certificates(&get, &data_dir, &urls, &mut warnings)?;
-    let founding_members = founding_members(&get, &name, &urls)?;
+    let initial_members = initial_members(&get, &name, &urls)?;
     let cluster_state = match get.text("initial-cluster-state")?.as_str() {
         "existing" => ClusterState::Existing,
         _ => ClusterState::New,
@@ -65,7 +65,7 @@ pub(super) fn build(
         memory_lock: get.bool("memory-mlock")?,
         name,
         urls,
-        founding_members,
+        initial_members,
         discovery: discovery(&get)?,
         falls_back_to_proxy: get.text("discovery-fallback")? == "proxy",
         proxy: proxy(&get)?,
@@ -108,14 +108,14 @@ pub(super) fn build(
     })
 }
 
-fn data_dir(get: &Getter<'_>, name: &str) -> PathBuf {
+fn data_dir(get: &FlagReader<'_>, name: &str) -> PathBuf {
     match get.settings.text("data-dir") {
         Some(path) if !path.is_empty() => PathBuf::from(path),
         _ => PathBuf::from(format!("{name}.etcd")),
     }
 }
 
-fn wal_dir(get: &Getter<'_>, data_dir: &Path) -> Result<Option<PathBuf>, ConfigError> {
+fn wal_dir(get: &FlagReader<'_>, data_dir: &Path) -> Result<Option<PathBuf>, ConfigError> {
     let wal_dir = get.path("wal-dir")?;
     match wal_dir.as_ref().filter(|path| paths::is_of_member(data_dir, path)) {
         None => Ok(wal_dir),
@@ -129,7 +129,7 @@ fn wal_dir(get: &Getter<'_>, data_dir: &Path) -> Result<Option<PathBuf>, ConfigE
     }
 }
 
-fn urls(get: &Getter<'_>) -> Result<Urls, ConfigError> {
+fn urls(get: &FlagReader<'_>) -> Result<Urls, ConfigError> {
     // etcd requires this only for flags and variables, and existing configuration files rely on that.
     let listen_given = get.settings.is_given("listen-client-urls");
     if listen_given
@@ -165,7 +165,7 @@ fn urls(get: &Getter<'_>) -> Result<Urls, ConfigError> {
 
 /// Warns if a member listens on all addresses but advertises localhost by default. etcd advertises the
 /// machine's first address in that case.
-fn unreachable(get: &Getter<'_>, urls: &Urls) -> Vec<String> {
+fn unreachable(get: &FlagReader<'_>, urls: &Urls) -> Vec<String> {
     let pairs = [
         ("listen-client-urls", &urls.listen_client, "advertise-client-urls", "clients"),
         ("listen-peer-urls", &urls.listen_peer, "initial-advertise-peer-urls", "members"),
@@ -183,17 +183,17 @@ fn unreachable(get: &Getter<'_>, urls: &Urls) -> Vec<String> {
 }
 
 /// Without `--initial-cluster`, the cluster consists of this member with its own name and URLs.
-fn founding_members(
-    get: &Getter<'_>,
+fn initial_members(
+    get: &FlagReader<'_>,
     name: &str,
     urls: &Urls,
-) -> Result<Vec<super::FoundingMember>, ConfigError> {
+) -> Result<Vec<super::InitialMember>, ConfigError> {
     let flag = "initial-cluster";
     match get.settings.text(flag) {
         Some(text) => {
             bootstrap::parse(text).map_err(|expected| get.settings.invalid(flag, expected))
         }
-        None => Ok(vec![super::FoundingMember {
+        None => Ok(vec![super::InitialMember {
             name: name.to_owned(),
             peer_urls: urls.advertise_peer.clone(),
         }]),
@@ -201,11 +201,11 @@ fn founding_members(
 }
 
 /// A proxy advertises no address.
-fn is_proxy(get: &Getter<'_>) -> Result<bool, ConfigError> {
+fn is_proxy(get: &FlagReader<'_>) -> Result<bool, ConfigError> {
     Ok(get.text("proxy")? != "off")
 }
 
-fn proxy(get: &Getter<'_>) -> Result<ProxySettings, ConfigError> {
+fn proxy(get: &FlagReader<'_>) -> Result<ProxySettings, ConfigError> {
     let duration = |flag| get.count(flag).map(Duration::from_millis);
     let restrictions = [
         ("client-cert-auth", get.bool("client-cert-auth")?),
@@ -226,14 +226,14 @@ fn proxy(get: &Getter<'_>) -> Result<ProxySettings, ConfigError> {
 }
 
 /// Either flag turns joining on; an empty one counts as not given, as for every variable.
-fn join_seeds(get: &Getter<'_>) -> Result<Option<JoinSeeds>, ConfigError> {
+fn join_seeds(get: &FlagReader<'_>) -> Result<Option<JoinSeeds>, ConfigError> {
     let urls = get.reachable("join-seeds", &ANY)?;
     let file = get.path("join-seeds-file")?;
     let is_on = !urls.is_empty() || file.is_some();
     Ok(is_on.then_some(JoinSeeds { urls, file }))
 }
 
-fn timing(get: &Getter<'_>) -> Result<Timing, ConfigError> {
+fn timing(get: &FlagReader<'_>) -> Result<Timing, ConfigError> {
     let timing = Timing {
         heartbeat_ms: get.count("heartbeat-interval")?,
         election_ms: get.count("election-timeout")?,
@@ -249,7 +249,7 @@ fn timing(get: &Getter<'_>) -> Result<Timing, ConfigError> {
     Ok(timing)
 }
 
-fn limits(get: &Getter<'_>) -> Result<Limits, ConfigError> {
+fn limits(get: &FlagReader<'_>) -> Result<Limits, ConfigError> {
     let quota = match get.integer("quota-backend-bytes")? {
         0 => Quota::Bytes(QUOTA_DEFAULT_BYTES),
         bytes => u64::try_from(bytes).map_or(Quota::Unlimited, Quota::Bytes),
@@ -264,7 +264,7 @@ fn limits(get: &Getter<'_>) -> Result<Limits, ConfigError> {
     })
 }
 
-fn tuning(get: &Getter<'_>, read_file: ReadFile<'_>) -> Result<Tuning, ConfigError> {
+fn tuning(get: &FlagReader<'_>, read_file: ReadFile<'_>) -> Result<Tuning, ConfigError> {
     let batch_interval = get.duration_or_never("backend-batch-interval")?;
     let batch_rows = get.size("backend-batch-limit")?;
     let value_cache_bytes = match get.count("value-cache-bytes")? {
@@ -284,7 +284,7 @@ fn tuning(get: &Getter<'_>, read_file: ReadFile<'_>) -> Result<Tuning, ConfigErr
     })
 }
 
-fn lease_checkpoint_interval(get: &Getter<'_>) -> Result<Option<Duration>, ConfigError> {
+fn lease_checkpoint_interval(get: &FlagReader<'_>) -> Result<Option<Duration>, ConfigError> {
     let interval = get.duration("lease-checkpoint-interval")?;
     if interval < Duration::from_secs(1) {
         let expected =
@@ -296,7 +296,7 @@ fn lease_checkpoint_interval(get: &Getter<'_>) -> Result<Option<Duration>, Confi
 
 /// Reads the HTTP settings. A CORS origin must be scheme, host and optional port, as browsers send it;
 /// anything else would never match.
-fn web(get: &Getter<'_>) -> Result<Web, ConfigError> {
+fn web(get: &FlagReader<'_>) -> Result<Web, ConfigError> {
     let origins = get.list("cors")?;
     if let Some(word) = origins.iter().find(|word| *word != "*" && !is_origin(word)) {
         let expected =
@@ -319,7 +319,7 @@ fn is_origin(word: &str) -> bool {
     })
 }
 
-fn checks(get: &Getter<'_>) -> Result<Checks, ConfigError> {
+fn checks(get: &FlagReader<'_>) -> Result<Checks, ConfigError> {
     let every = get.positive_duration("compact-hash-check-time")?;
     let is_on = get.bool("experimental-compact-hash-check-enabled")?;
     Ok(Checks {
@@ -330,7 +330,7 @@ fn checks(get: &Getter<'_>) -> Result<Checks, ConfigError> {
 }
 
 /// A bare number is hours, as in etcd; with `revision` it is revisions.
-fn auto_compaction(get: &Getter<'_>) -> Result<AutoCompaction, ConfigError> {
+fn auto_compaction(get: &FlagReader<'_>) -> Result<AutoCompaction, ConfigError> {
     let flag = "auto-compaction-retention";
     let text = get.text(flag)?;
     let invalid = |expected: &str| get.settings.invalid(flag, expected.to_owned());
@@ -345,7 +345,9 @@ fn auto_compaction(get: &Getter<'_>) -> Result<AutoCompaction, ConfigError> {
             Some(revisions) if i64::try_from(revisions).is_ok() => {
                 Ok(AutoCompaction::Revisions(revisions))
             }
-            _ => Err(invalid("expected a number of revisions, because --auto-compaction-mode is revision")),
+            _ => Err(invalid(
+                "expected a number of revisions, because --auto-compaction-mode is revision",
+            )),
         };
     }
     let nanoseconds = match number {
@@ -361,13 +363,14 @@ fn auto_compaction(get: &Getter<'_>) -> Result<AutoCompaction, ConfigError> {
 
 /// Typed access to settings by flag name. An unknown flag or a wrong type is a bug in this file, which any
 /// test would catch.
-pub(super) struct Getter<'a> {
+pub(super) struct FlagReader<'a> {
     pub(super) settings: &'a Settings,
 }
 
-impl Getter<'_> {
+impl FlagReader<'_> {
     fn value(&self, name: &str) -> Result<Value, ConfigError> {
-        let flag = flags::find(name).expect("build.rs only reads flags that are in the flag tables");
+        let flag =
+            flags::find(name).expect("build.rs only reads flags that are in the flag tables");
         self.settings.value(flag)
     }
 

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 
 use ::tls::{Alpn, CipherSuite, Policy, Version};
 
-use super::build::Getter;
+use super::build::FlagReader;
 use super::error::ConfigError;
 use super::types::Urls;
 use super::url::{Scheme, Url};
 
 /// Where auto TLS keeps its certificates within the data directory, as in etcd.
-const MADE_FOR_CLIENTS: &str = "fixtures/client";
-const MADE_FOR_PEERS: &str = "fixtures/peer";
+const AUTO_TLS_CLIENT_DIR: &str = "fixtures/client";
+const AUTO_TLS_PEER_DIR: &str = "fixtures/peer";
 
 /// The certificates of a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub struct Certificates {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Side {
     /// The server certificate; `None` if this port cannot use TLS.
-    pub shown: Option<Shown>,
+    pub shown: Option<CertificateSource>,
     /// The client certificate for outgoing connections, if it differs from the server certificate.
     pub outgoing: Option<KeyPair>,
     /// The trusted CA file; `None` uses the system's CAs.
@@ -43,7 +43,7 @@ pub struct Side {
 
 /// The source of a server certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Shown {
+pub enum CertificateSource {
     /// Files provided by the operator.
     Files(KeyPair),
     /// A self-signed certificate from auto TLS, which nobody can verify.
@@ -67,7 +67,7 @@ pub struct KeyPair {
 }
 
 /// The flags of one port by their names.
-struct Names {
+struct TlsFlagNames {
     cert: &'static str,
     key: &'static str,
     auth: &'static str,
@@ -82,7 +82,7 @@ struct Names {
     allowed_hostname: &'static str,
 }
 
-const CLIENT: Names = Names {
+const CLIENT: TlsFlagNames = TlsFlagNames {
     cert: "cert-file",
     key: "key-file",
     auth: "client-cert-auth",
@@ -96,7 +96,7 @@ const CLIENT: Names = Names {
     allowed_hostname: "client-cert-allowed-hostname",
 };
 
-const PEER: Names = Names {
+const PEER: TlsFlagNames = TlsFlagNames {
     cert: "peer-cert-file",
     key: "peer-key-file",
     auth: "peer-client-cert-auth",
@@ -112,7 +112,7 @@ const PEER: Names = Names {
 
 /// Reads the flags of both ports; warnings go to `warnings`.
 pub(super) fn certificates(
-    get: &Getter<'_>,
+    get: &FlagReader<'_>,
     data_dir: &Path,
     urls: &Urls,
     warnings: &mut Vec<String>,
@@ -124,15 +124,15 @@ pub(super) fn certificates(
     ];
     let peers = [("listen-peer-urls", &urls.listen_peer)];
     let cipher_suites = cipher_suites(get, warnings)?;
-    let mut reading = Reading { get, warnings, years: years(get)?, cipher_suites };
+    let mut reading = TlsFlagReader { get, warnings, years: years(get)?, cipher_suites };
     let alpn = vec![Alpn::H2, Alpn::Http11];
-    let client = reading.side(&CLIENT, &clients, data_dir.join(MADE_FOR_CLIENTS), alpn)?;
-    let peer = reading.side(&PEER, &peers, data_dir.join(MADE_FOR_PEERS), Vec::new())?;
+    let client = reading.side(&CLIENT, &clients, data_dir.join(AUTO_TLS_CLIENT_DIR), alpn)?;
+    let peer = reading.side(&PEER, &peers, data_dir.join(AUTO_TLS_PEER_DIR), Vec::new())?;
     Ok(Certificates { client, peer })
 }
 
 fn cipher_suites(
-    get: &Getter<'_>,
+    get: &FlagReader<'_>,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<CipherSuite>, ConfigError> {
     let flag = "cipher-suites";
@@ -143,25 +143,25 @@ fn cipher_suites(
     Ok(suites)
 }
 
-fn years(get: &Getter<'_>) -> Result<u32, ConfigError> {
+fn years(get: &FlagReader<'_>) -> Result<u32, ConfigError> {
     let years = get.count("self-signed-cert-validity")?;
     Ok(u32::try_from(years).expect("substitutes.rs limits the validity period"))
 }
 
-type Listening<'a> = (&'static str, &'a Vec<Url>);
+type ListenFlag<'a> = (&'static str, &'a Vec<Url>);
 
-struct Reading<'a, 'b> {
-    get: &'a Getter<'b>,
+struct TlsFlagReader<'a, 'b> {
+    get: &'a FlagReader<'b>,
     warnings: &'a mut Vec<String>,
     years: u32,
     cipher_suites: Vec<CipherSuite>,
 }
 
-impl Reading<'_, '_> {
+impl TlsFlagReader<'_, '_> {
     fn side(
         &mut self,
-        names: &Names,
-        listening: &[Listening<'_>],
+        names: &TlsFlagNames,
+        listening: &[ListenFlag<'_>],
         directory: PathBuf,
         alpn: Vec<Alpn>,
     ) -> Result<Option<Side>, ConfigError> {
@@ -183,11 +183,11 @@ impl Reading<'_, '_> {
         let policy = self.policy(names, alpn)?;
         self.check_urls(names, listening, shown.is_some(), names_users)?;
         if shown.is_none() && outgoing.is_none() && trusted_ca.is_none() {
-            self.warn_of_idle(names, names_users, revoked.is_some())?;
+            self.warn_of_unused_flags(names, names_users, revoked.is_some())?;
             return Ok(None);
         }
         if shown.is_some() && trusted_ca.is_none() && !names_users {
-            self.warn_of_unasked(names, revoked.is_some())?;
+            self.warn_of_unenforced_flags(names, revoked.is_some())?;
         }
         let checks_origin = !self.get.bool("peer-skip-client-san-verification")?;
         Ok(Some(Side { shown, outgoing, trusted_ca, revoked, names_users, checks_origin, policy }))
@@ -209,11 +209,11 @@ impl Reading<'_, '_> {
 
     fn shown(
         &mut self,
-        names: &Names,
+        names: &TlsFlagNames,
         pair: Option<KeyPair>,
-        listening: &[Listening<'_>],
+        listening: &[ListenFlag<'_>],
         directory: PathBuf,
-    ) -> Result<Option<Shown>, ConfigError> {
+    ) -> Result<Option<CertificateSource>, ConfigError> {
         let is_made = self.get.bool(names.auto)?;
         if let Some(pair) = pair {
             if is_made {
@@ -222,7 +222,7 @@ impl Reading<'_, '_> {
                     names.auto, names.cert, names.key
                 ));
             }
-            return Ok(Some(Shown::Files(pair)));
+            return Ok(Some(CertificateSource::Files(pair)));
         }
         let mut hosts: Vec<String> = urls(listening)
             .filter(|url| matches!(url.scheme(), Scheme::Http | Scheme::Https))
@@ -230,10 +230,10 @@ impl Reading<'_, '_> {
             .collect();
         hosts.sort();
         hosts.dedup();
-        Ok(is_made.then_some(Shown::Made { directory, hosts, years: self.years }))
+        Ok(is_made.then_some(CertificateSource::Made { directory, hosts, years: self.years }))
     }
 
-    fn policy(&self, names: &Names, alpn: Vec<Alpn>) -> Result<Policy, ConfigError> {
+    fn policy(&self, names: &TlsFlagNames, alpn: Vec<Alpn>) -> Result<Policy, ConfigError> {
         let list =
             |flag: Option<&str>| flag.map_or_else(|| Ok(Vec::new()), |flag| self.get.list(flag));
         let policy = Policy {
@@ -264,8 +264,8 @@ impl Reading<'_, '_> {
     /// address listed with both schemes accepts both, which is how TLS is enabled on a running cluster.
     fn check_urls(
         &mut self,
-        names: &Names,
-        listening: &[Listening<'_>],
+        names: &TlsFlagNames,
+        listening: &[ListenFlag<'_>],
         has_certificate: bool,
         names_users: bool,
     ) -> Result<(), ConfigError> {
@@ -306,7 +306,11 @@ impl Reading<'_, '_> {
 
     /// Warns about CRL and allowed-name flags, which have no effect unless client certificates are
     /// required. etcd gives no such warning.
-    fn warn_of_unasked(&mut self, names: &Names, has_revoked: bool) -> Result<(), ConfigError> {
+    fn warn_of_unenforced_flags(
+        &mut self,
+        names: &TlsFlagNames,
+        has_revoked: bool,
+    ) -> Result<(), ConfigError> {
         let mut without_effect = if has_revoked { vec![names.crl] } else { Vec::new() };
         for flag in names.allowed_cn.into_iter().chain([names.allowed_hostname]) {
             if !self.get.list(flag)?.is_empty() {
@@ -322,9 +326,9 @@ impl Reading<'_, '_> {
         Ok(())
     }
 
-    fn warn_of_idle(
+    fn warn_of_unused_flags(
         &mut self,
-        names: &Names,
+        names: &TlsFlagNames,
         names_users: bool,
         has_revoked: bool,
     ) -> Result<(), ConfigError> {
@@ -343,6 +347,6 @@ impl Reading<'_, '_> {
     }
 }
 
-fn urls<'a>(listening: &'a [Listening<'_>]) -> impl Iterator<Item = &'a Url> {
+fn urls<'a>(listening: &'a [ListenFlag<'_>]) -> impl Iterator<Item = &'a Url> {
     listening.iter().flat_map(|(_, urls)| urls.iter())
 }

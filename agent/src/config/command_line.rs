@@ -139,7 +139,7 @@ pub(crate) fn command() -> Command {
              quorate recover [flags]\n       quorate discovery [flags]\n       quorate gateway start [flags]\n       \
              quorate grpc-proxy start [flags]",
         )
-        .after_long_help(AFTER)
+        .after_long_help(AFTER_HELP)
         .disable_help_flag(true)
         .disable_help_subcommand(true)
         .args_override_self(true)
@@ -262,7 +262,7 @@ configuration key some-flag. Setting both a flag and its variable is an error. W
 file, flags and variables are ignored.";
 
 /// The help text after the flags.
-pub(crate) const AFTER: &str = "Durations need a unit (100ms, 5s, 1h30m). In a configuration file, a bare number is nanoseconds.";
+pub(crate) const AFTER_HELP: &str = "Durations need a unit (100ms, 5s, 1h30m). In a configuration file, a bare number is nanoseconds.";
 
 #[cfg(test)]
 mod tests {

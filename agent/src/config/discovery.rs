@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::build::Getter;
+use super::build::FlagReader;
 use super::certificates::KeyPair;
 use super::error::ConfigError;
 
@@ -50,7 +50,7 @@ pub struct DiscoveryKeys {
 }
 
 /// Reads the discovery flags. As in etcd, the methods are mutually exclusive.
-pub(super) fn discovery(get: &Getter<'_>) -> Result<Option<Discovery>, ConfigError> {
+pub(super) fn discovery(get: &FlagReader<'_>) -> Result<Option<Discovery>, ConfigError> {
     let ways = ["initial-cluster", "discovery", "discovery-endpoints", "discovery-srv"];
     let is_given = |way: &&&str| get.settings.text(way).is_some_and(|text| !text.trim().is_empty());
     let given: Vec<&str> = ways.iter().filter(is_given).copied().collect();
@@ -72,19 +72,20 @@ pub(super) fn discovery(get: &Getter<'_>) -> Result<Option<Discovery>, ConfigErr
     }
 }
 
-fn registry(get: &Getter<'_>) -> Result<Discovery, ConfigError> {
+fn registry(get: &FlagReader<'_>) -> Result<Discovery, ConfigError> {
     // Normalize the URL, because the member and cluster IDs are derived from it.
     let url = get.text("discovery")?.trim().trim_end_matches('/').to_owned();
     let place = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
     if !place.is_some_and(|place| place.contains('/')) {
-        let expected = "expected a URL from the discovery service's /new endpoint: http://host:port/token";
+        let expected =
+            "expected a URL from the discovery service's /new endpoint: http://host:port/token";
         return Err(get.settings.invalid("discovery", expected.to_owned()));
     }
     let proxy = Some(get.text("discovery-proxy")?).filter(|proxy| !proxy.is_empty());
     Ok(Discovery::Registry { url, proxy })
 }
 
-fn keys(get: &Getter<'_>) -> Result<Discovery, ConfigError> {
+fn keys(get: &FlagReader<'_>) -> Result<Discovery, ConfigError> {
     let token = get.text("discovery-token")?;
     if token.is_empty() {
         let line = "--discovery-endpoints needs --discovery-token, which identifies the cluster to bootstrap";

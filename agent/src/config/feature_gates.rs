@@ -3,7 +3,7 @@
 //! A gate is converted to its flag before flag statuses are applied, so the flag's status in the tables
 //! (works, has no effect, is not available) also holds for the gate.
 
-use super::build::Getter;
+use super::build::FlagReader;
 use super::error::ConfigError;
 use super::settings::Settings;
 use super::types::FeatureGate;
@@ -12,7 +12,7 @@ const FLAG: &str = "feature-gates";
 
 /// What a gate switches.
 #[derive(Clone, Copy)]
-enum Switch {
+enum GateEffect {
     /// The same as this flag.
     Flag(&'static str),
     /// The gate has no effect, for this reason.
@@ -23,7 +23,7 @@ struct Gate {
     name: &'static str,
     stage: &'static str,
     default: bool,
-    switch: Switch,
+    switch: GateEffect,
 }
 
 const ALPHA: &str = "ALPHA";
@@ -41,52 +41,54 @@ const GATES: [Gate; 9] = [
         name: "PriorityRequest",
         stage: ALPHA,
         default: false,
-        switch: Switch::Nothing("requests are not prioritized"),
+        switch: GateEffect::Nothing("requests are not prioritized"),
     },
     Gate {
         name: "TxnModeWriteWithSharedBuffer",
         stage: BETA,
         default: true,
-        switch: Switch::Flag("experimental-txn-mode-write-with-shared-buffer"),
+        switch: GateEffect::Flag("experimental-txn-mode-write-with-shared-buffer"),
     },
     Gate {
         name: "FastLeaseKeepAlive",
         stage: BETA,
         default: true,
-        switch: Switch::Nothing("a keep-alive waits for the raft log only to clear a lease checkpoint"),
+        switch: GateEffect::Nothing(
+            "a keep-alive waits for the raft log only to clear a lease checkpoint",
+        ),
     },
 ];
 
 const fn gate(name: &'static str, flag: &'static str) -> Gate {
-    Gate { name, stage: ALPHA, default: false, switch: Switch::Flag(flag) }
+    Gate { name, stage: ALPHA, default: false, switch: GateEffect::Flag(flag) }
 }
 
 /// Gates that were given, with their values.
-pub(super) type Given = Vec<(&'static str, bool)>;
+pub(super) type ExplicitGates = Vec<(&'static str, bool)>;
 
 /// Turns every gate that is given into a setting of its flag.
 ///
 /// # Errors
 /// On a gate that is unknown or has no value, and when the flag of a gate is given too.
-pub(super) fn spread(settings: &mut Settings) -> Result<Given, ConfigError> {
+pub(super) fn spread(settings: &mut Settings) -> Result<ExplicitGates, ConfigError> {
     let Some(text) = settings.text(FLAG).map(str::to_owned) else { return Ok(Vec::new()) };
     let mut given = Vec::new();
     for word in text.split(',').map(str::trim).filter(|word| !word.is_empty()) {
         let (gate, is_on) = parse(word).map_err(|expected| settings.invalid(FLAG, expected))?;
         match gate.switch {
-            Switch::Flag(flag) if settings.is_given(flag) => {
+            GateEffect::Flag(flag) if settings.is_given(flag) => {
                 return Err(ConfigError::Rule(format!(
                     "{} and the feature gate {} in --{FLAG} are the same setting: keep only the feature gate",
                     settings.place(flag),
                     gate.name
                 )));
             }
-            Switch::Flag(flag) => settings.insert_of(FLAG, flag, is_on.to_string()),
-            Switch::Nothing(reason) if is_on != gate.default => {
+            GateEffect::Flag(flag) => settings.insert_of(FLAG, flag, is_on.to_string()),
+            GateEffect::Nothing(reason) if is_on != gate.default => {
                 let place = settings.place(FLAG);
                 settings.warnings.push(format!("{place}: {} has no effect: {reason}", gate.name));
             }
-            Switch::Nothing(_) => {}
+            GateEffect::Nothing(_) => {}
         }
         given.push((gate.name, is_on));
     }
@@ -108,11 +110,14 @@ fn parse(word: &str) -> Result<(&'static Gate, bool), String> {
 }
 
 /// The effective state of every gate, whether it was set as a gate or through its flag.
-pub(super) fn states(given: &Given, get: &Getter<'_>) -> Result<Vec<FeatureGate>, ConfigError> {
+pub(super) fn states(
+    given: &ExplicitGates,
+    get: &FlagReader<'_>,
+) -> Result<Vec<FeatureGate>, ConfigError> {
     let state = |gate: &Gate| {
         let is_on = match gate.switch {
-            Switch::Flag(flag) => get.bool(flag)?,
-            Switch::Nothing(_) => {
+            GateEffect::Flag(flag) => get.bool(flag)?,
+            GateEffect::Nothing(_) => {
                 let given = given.iter().rfind(|(name, _)| *name == gate.name);
                 given.map_or(gate.default, |(_, is_on)| *is_on)
             }

@@ -37,7 +37,7 @@ const CATCH_UP: (&str, &str) =
 
 /// The only flag for which an empty value does not mean the default: initial members derive their IDs from
 /// it.
-const MEANT_WHEN_EMPTY: &str = "initial-cluster-token";
+const FLAG_THAT_MAY_BE_EMPTY: &str = "initial-cluster-token";
 
 /// Limits on the number and length of unknown keys that get a suggestion; each is compared with every flag.
 const HINTS_MAX: usize = 50;
@@ -51,7 +51,7 @@ pub(super) fn parse(path: &str, read_file: ReadFile<'_>) -> Result<Settings, Con
     let failed = |reason: String| ConfigError::File { path: path.to_owned(), reason };
     let text = read_file(Path::new(path)).map_err(|error| failed(unread(&error)))?;
     let document = yaml::parse(&text).map_err(|error| failed(reason(&error, &text)))?;
-    let mut reading = Reading { path, settings: Settings::default() };
+    let mut reading = FileReader { path, settings: Settings::default() };
     if document.has_more {
         let warning =
             format!("only the first YAML document in {path} is used (the part before ---)");
@@ -79,7 +79,9 @@ pub(super) fn parse(path: &str, read_file: ReadFile<'_>) -> Result<Settings, Con
             }
         }
         _ => {
-            return Err(failed("expected a mapping of flag names to values, such as name: node-1".into()));
+            return Err(failed(
+                "expected a mapping of flag names to values, such as name: node-1".into(),
+            ));
         }
     }
     Ok(reading.settings)
@@ -109,18 +111,20 @@ fn reason(error: &serde_yaml::Error, text: &str) -> String {
     let unbroken = text.lines().position(|line| line.contains('\u{a0}'));
     let remedy = match unbroken {
         _ if is_indented_by_tabs => "; indent with spaces, not with tabs".to_owned(),
-        Some(above) => format!("; line {} has a no-break space, replace it with a normal space", above + 1),
+        Some(above) => {
+            format!("; line {} has a no-break space, replace it with a normal space", above + 1)
+        }
         None => String::new(),
     };
     format!("{reason}{remedy}")
 }
 
-struct Reading<'a> {
+struct FileReader<'a> {
     path: &'a str,
     settings: Settings,
 }
 
-impl Reading<'_> {
+impl FileReader<'_> {
     fn top(&mut self, key: &str, value: &Node) -> Result<(), ConfigError> {
         let name = key.to_ascii_lowercase();
         let Some((_, prefix)) = SECTIONS.iter().find(|(section, _)| *section == name) else {
@@ -133,7 +137,7 @@ impl Reading<'_> {
                 let name = in_section(prefix, &entry.to_ascii_lowercase());
                 self.entry(&format!("{key}.{entry}"), &name, value)
             }),
-            other => Err(self.misshapen(key, other, "expected a mapping")),
+            other => Err(self.wrong_type_error(key, other, "expected a mapping")),
         }
     }
 
@@ -147,10 +151,10 @@ impl Reading<'_> {
             return Ok(());
         };
         let text = text(flag, value).ok_or_else(|| {
-            self.misshapen(key, value, "expected a scalar or a list of scalars")
+            self.wrong_type_error(key, value, "expected a scalar or a list of scalars")
         })?;
         // Sample files list every key with an empty value, which means the default.
-        let is_meant = flag.name == MEANT_WHEN_EMPTY && *value != Node::Null;
+        let is_meant = flag.name == FLAG_THAT_MAY_BE_EMPTY && *value != Node::Null;
         if !text.is_empty() || is_meant {
             let source = Source::Key { key: key.into(), path: self.path.into() };
             self.settings.insert(flag.name, text, source);
@@ -158,7 +162,7 @@ impl Reading<'_> {
         Ok(())
     }
 
-    fn misshapen(&self, key: &str, value: &Node, expected: &str) -> ConfigError {
+    fn wrong_type_error(&self, key: &str, value: &Node, expected: &str) -> ConfigError {
         ConfigError::Value {
             place: format!("key {key} in {}", self.path),
             value: value.to_string(),

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
-use super::build::Getter;
+use super::build::FlagReader;
 use super::error::ConfigError;
 use super::types::{LogConfig, LogFormat, LogLevel, LogOutput, LogRotation};
 
@@ -14,7 +14,7 @@ const OUTPUTS_MAX: usize = 8;
 /// What `maxsize` 0 stands for, as in etcd, megabytes.
 const ROTATION_DEFAULT_MB: u64 = 100;
 
-pub(super) fn log(get: &Getter<'_>) -> Result<LogConfig, ConfigError> {
+pub(super) fn log(get: &FlagReader<'_>) -> Result<LogConfig, ConfigError> {
     get.text("logger")?;
     let level = match get.text("log-level")?.as_str() {
         "debug" => LogLevel::Debug,
@@ -33,7 +33,7 @@ pub(super) fn log(get: &Getter<'_>) -> Result<LogConfig, ConfigError> {
     Ok(LogConfig { level, format, outputs, rotation })
 }
 
-fn outputs(get: &Getter<'_>) -> Result<Vec<LogOutput>, ConfigError> {
+fn outputs(get: &FlagReader<'_>) -> Result<Vec<LogOutput>, ConfigError> {
     let flag = "log-outputs";
     let invalid = |expected: String| get.settings.invalid(flag, expected);
     let words = get.list(flag)?;
@@ -72,7 +72,10 @@ struct RotationJson {
     compress: bool,
 }
 
-fn rotation(get: &Getter<'_>, outputs: &[LogOutput]) -> Result<Option<LogRotation>, ConfigError> {
+fn rotation(
+    get: &FlagReader<'_>,
+    outputs: &[LogOutput],
+) -> Result<Option<LogRotation>, ConfigError> {
     if !get.bool("enable-log-rotation")? {
         return Ok(None);
     }

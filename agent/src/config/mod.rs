@@ -40,17 +40,17 @@ use std::io;
 use std::path::Path;
 
 pub use self::auth::{AuthSettings, JwtSettings, TokenSettings};
-pub use self::boot::{Boot, WitnessPlace};
-pub use self::certificates::{Certificates, KeyPair, Shown, Side};
+pub use self::boot::{Boot, WitnessLocation};
+pub use self::certificates::{CertificateSource, Certificates, KeyPair, Side};
 pub use self::command_line::{help, version};
 pub use self::discovery::{Discovery, DiscoveryKeys};
 pub use self::error::ConfigError;
 pub use self::flags_page::flags_markdown;
 pub use self::text::read as read_text;
 pub use self::types::{
-    AutoCompaction, Checks, ClusterState, Config, FeatureGate, FoundingMember, JoinSeeds,
-    Keepalive, Limits, LogConfig, LogFormat, LogLevel, LogOutput, LogRotation, ProxyMode,
-    ProxySettings, Quota, SlowRequests, Timing, Tuning, Urls, Web,
+    AutoCompaction, Checks, ClusterState, Config, FeatureGate, InitialMember, JoinSeeds, Keepalive,
+    Limits, LogConfig, LogFormat, LogLevel, LogOutput, LogRotation, ProxyMode, ProxySettings,
+    Quota, SlowRequests, Timing, Tuning, Urls, Web,
 };
 pub use self::url::{Scheme, Url};
 pub use self::usage::usage_error;

@@ -1,7 +1,7 @@
 //! Suggestions for mistyped words.
 
 /// The minimum similarity for a suggestion, from 0 to 1.
-const LIKENESS_MIN: f64 = 0.7;
+const SIMILARITY_MIN: f64 = 0.7;
 
 /// The candidate that is most like the word, if one is. Case and the kind of dash do not matter.
 pub(super) fn closest<'a>(
@@ -11,7 +11,7 @@ pub(super) fn closest<'a>(
     let word = word.to_lowercase().replace('_', "-");
     let likeness = |candidate| strsim::normalized_damerau_levenshtein(&word, candidate);
     let rated = candidates.into_iter().map(|candidate| (likeness(candidate), candidate));
-    let alike = rated.filter(|(likeness, _)| *likeness >= LIKENESS_MIN);
+    let alike = rated.filter(|(likeness, _)| *likeness >= SIMILARITY_MIN);
     alike.max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, candidate)| candidate)
 }
 

@@ -33,7 +33,11 @@ const RULES: [(&str, RangeInclusive<u64>, Substitute); 14] = [
     ("watch-progress-notify-interval", 1..=99_999_999, Use("100ms")),
     ("downgrade-check-time", 0..=0, Use("5s")),
     ("max-request-bytes", (1 << 30) + 1..=u64::MAX, Use("1073741824")),
-    ("max-request-bytes", 0..=0, Warn("rejects every write; omit the setting to use the default, 1572864")),
+    (
+        "max-request-bytes",
+        0..=0,
+        Warn("rejects every write; omit the setting to use the default, 1572864"),
+    ),
     (
         "max-txn-ops",
         0..=0,

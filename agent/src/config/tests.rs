@@ -1,7 +1,7 @@
 //! The three sources together: what comes out, and which line each mistake gets.
 
+mod discovery_flags;
 mod flag_table;
-mod founders;
 mod logging;
 mod membership;
 mod mistakes;

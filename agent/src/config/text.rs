@@ -4,9 +4,9 @@
 use std::io;
 use std::path::Path;
 
-const UTF8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
-const UTF16_LITTLE_MARK: &[u8] = &[0xff, 0xfe];
-const UTF16_BIG_MARK: &[u8] = &[0xfe, 0xff];
+const UTF8_BOM: &[u8] = &[0xef, 0xbb, 0xbf];
+const UTF16_LE_BOM: &[u8] = &[0xff, 0xfe];
+const UTF16_BE_BOM: &[u8] = &[0xfe, 0xff];
 
 /// Reads a whole file as text, without its byte-order mark.
 ///
@@ -22,13 +22,13 @@ fn invalid(reason: String) -> io::Error {
 }
 
 fn decode(bytes: Vec<u8>) -> Result<String, String> {
-    if let Some(text) = bytes.strip_prefix(UTF8_MARK) {
+    if let Some(text) = bytes.strip_prefix(UTF8_BOM) {
         return utf8(text.to_vec());
     }
-    if let Some(units) = bytes.strip_prefix(UTF16_LITTLE_MARK) {
+    if let Some(units) = bytes.strip_prefix(UTF16_LE_BOM) {
         return utf16(units, u16::from_le_bytes);
     }
-    if let Some(units) = bytes.strip_prefix(UTF16_BIG_MARK) {
+    if let Some(units) = bytes.strip_prefix(UTF16_BE_BOM) {
         return utf16(units, u16::from_be_bytes);
     }
     // Text has no zero bytes, so a zero next to an ASCII character indicates UTF-16 without a mark.

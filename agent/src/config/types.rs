@@ -27,7 +27,7 @@ pub struct Config {
     /// TLS certificates and trusted CAs.
     pub certificates: Certificates,
     /// The initial members, sorted by name and unique; used only while `data_dir` is empty.
-    pub founding_members: Vec<FoundingMember>,
+    pub initial_members: Vec<InitialMember>,
     /// How to discover the initial members instead.
     pub discovery: Option<Discovery>,
     /// Become a proxy when the cluster that was found is complete without this member.
@@ -118,7 +118,7 @@ pub struct Urls {
 
 /// An initial member, as listed in `--initial-cluster`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FoundingMember {
+pub struct InitialMember {
     /// Its `--name`.
     pub name: String,
     /// Its peer addresses; at least one, sorted.

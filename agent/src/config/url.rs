@@ -145,7 +145,7 @@ impl Url {
     }
 
     /// Whether scheme, host and port are equal, as far as can be told without DNS.
-    pub(super) fn same_place(&self, other: &Self) -> bool {
+    pub(super) fn same_endpoint(&self, other: &Self) -> bool {
         self.scheme == other.scheme && self.same_host_and_port(other)
     }
 

@@ -50,7 +50,7 @@ const START: [&str; 6] = ["start", "server", "serve", "run", "etcd", "quorate"];
 
 /// The commands of `quorate admin`. `lock` is listed by its old name `turn`, because etcdctl has a `lock`
 /// too.
-const OF_ADMIN: [&str; 9] = [
+const ADMIN_COMMANDS: [&str; 9] = [
     "status",
     "leave",
     "remove",
@@ -63,7 +63,7 @@ const OF_ADMIN: [&str; 9] = [
 ];
 
 /// Commands of etcdctl.
-const OF_ETCDCTL: [&str; 22] = [
+const ETCDCTL_COMMANDS: [&str; 22] = [
     "alarm",
     "auth",
     "compaction",
@@ -89,7 +89,7 @@ const OF_ETCDCTL: [&str; 22] = [
 ];
 
 /// What a service manager does.
-const OF_SYSTEMCTL: [&str; 5] = ["stop", "restart", "reload", "enable", "disable"];
+const SYSTEMCTL_COMMANDS: [&str; 5] = ["stop", "restart", "reload", "enable", "disable"];
 
 /// Endings of files with settings.
 const FILES: [&str; 5] = [".yaml", ".yml", ".json", ".conf", ".sample"];
@@ -152,13 +152,13 @@ fn remedy(word: &str, rest: &[String]) -> Option<String> {
         let command = rest.first().map_or("--help", String::as_str);
         return Some(format!("{name} is a separate program: run {name} {command}"));
     }
-    if OF_ETCDCTL.contains(&name) {
+    if ETCDCTL_COMMANDS.contains(&name) {
         return Some(format!("quorate is the server; for client commands run etcdctl {name}"));
     }
-    if OF_ADMIN.contains(&name) {
+    if ADMIN_COMMANDS.contains(&name) {
         return Some(format!("to query a running member, run quorate admin {name}"));
     }
-    if OF_SYSTEMCTL.contains(&name) {
+    if SYSTEMCTL_COMMANDS.contains(&name) {
         return Some(format!("use the service manager: run systemctl {name} quorate"));
     }
     if let Some((flag, _)) = word.split_once('=').filter(|(flag, _)| flags::find(flag).is_some()) {

@@ -78,7 +78,8 @@ fn write(
 }
 
 fn json(value: &(impl serde::Serialize + ?Sized)) -> String {
-    serde_json::to_string(value).expect("strings and maps with string keys always serialize to JSON")
+    serde_json::to_string(value)
+        .expect("strings and maps with string keys always serialize to JSON")
 }
 
 /// The last directory and the file, as zap shortens it.

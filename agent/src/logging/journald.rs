@@ -48,7 +48,7 @@ impl Journal {
         loop {
             match self.socket.send_to(datagram, &self.path) {
                 Ok(_) => return Ok(()),
-                Err(error) if is_away(&error) && retries < RETRIES_MAX => {
+                Err(error) if is_unavailable(&error) && retries < RETRIES_MAX => {
                     retries += 1;
                     thread::sleep(RETRY_PAUSE);
                 }
@@ -72,7 +72,7 @@ impl Sink for Journal {
 
 const MESSAGE_TOO_LONG: i32 = rustix::io::Errno::MSGSIZE.raw_os_error();
 
-fn is_away(error: &io::Error) -> bool {
+fn is_unavailable(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::NotFound)
 }
 

@@ -33,7 +33,7 @@ use self::sink::{Line, Sink, Stream};
 use crate::config::{LogConfig, LogFormat, LogLevel, LogOutput, LogRotation};
 
 /// Verbose dependencies, whose log level is raised by one.
-const CHATTY: [&str; 4] = ["h2", "hyper", "hyper_util", "tonic"];
+const VERBOSE_CRATES: [&str; 4] = ["h2", "hyper", "hyper_util", "tonic"];
 
 /// openraft logs every attempt to reach an unreachable member, several per second, and logs its own
 /// shutdown as an error. The member reports the relevant events once by itself, so openraft's lines are
@@ -174,7 +174,7 @@ fn filter(level: LogLevel) -> Targets {
     };
     let consensus = if own == LevelFilter::DEBUG { LevelFilter::INFO } else { LevelFilter::OFF };
     let targets = Targets::new().with_default(own).with_target(CONSENSUS, consensus);
-    targets.with_targets(CHATTY.map(|target| (target, chatty)))
+    targets.with_targets(VERBOSE_CRATES.map(|target| (target, chatty)))
 }
 
 /// The layer that makes lines of events.
@@ -208,13 +208,13 @@ fn dropped_line(format: LogFormat, dropped: u64) -> Line {
 
 /// The warning that a queue writes when its sink cannot compress or delete rotated files.
 #[track_caller]
-fn trouble_line(format: LogFormat, trouble: String) -> Line {
+fn sink_error_line(format: LogFormat, sink_error: String) -> Line {
     let text = format::of_text(
         format,
         "warn",
         Location::caller(),
         "cannot compress or delete old log files; check the log directory's free space and permissions",
-        &[("error", trouble.into())],
+        &[("error", sink_error.into())],
     );
     Line { level: Level::WARN, text: text.into() }
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use super::sink::{Line, Sink};
-use super::{dropped_line, trouble_line};
+use super::{dropped_line, sink_error_line};
 use crate::config::LogFormat;
 
 /// Lines waiting for one sink. At the usual 200 bytes a line that is under a megabyte.
@@ -91,7 +91,7 @@ impl Writer {
         match self.sink.write(line) {
             Ok(()) => {
                 self.report();
-                self.report_trouble();
+                self.report_sink_error();
             }
             // A log that cannot be written has nowhere to say so; the count is in the metrics.
             Err(_) => {
@@ -101,10 +101,10 @@ impl Writer {
     }
 
     /// Logs a pending background error of the sink, such as a failed cleanup of rotated files.
-    fn report_trouble(&mut self) {
-        if let Some(trouble) = self.sink.trouble() {
+    fn report_sink_error(&mut self) {
+        if let Some(sink_error) = self.sink.sink_error() {
             // There is nowhere else to say it.
-            let _ = self.sink.write(&trouble_line(self.format, trouble));
+            let _ = self.sink.write(&sink_error_line(self.format, sink_error));
         }
     }
 

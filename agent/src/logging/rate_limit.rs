@@ -13,22 +13,22 @@ const COUNT_MASK: u64 = (1 << COUNT_BITS) - 1;
 /// Admits so many lines a second and counts those it does not.
 #[derive(Debug)]
 pub struct Limiter {
-    born: Instant,
+    created: Instant,
     /// The current second, and the number of lines attempted in it.
     current: AtomicU64,
-    unsaid: AtomicU64,
+    suppressed: AtomicU64,
 }
 
 impl Default for Limiter {
     fn default() -> Self {
-        Self { born: Instant::now(), current: AtomicU64::new(0), unsaid: AtomicU64::new(0) }
+        Self { created: Instant::now(), current: AtomicU64::new(0), suppressed: AtomicU64::new(0) }
     }
 }
 
 impl Limiter {
     /// Returns `None` if the line must be suppressed, or else how many were suppressed since the last one.
     pub fn admit(&self) -> Option<u64> {
-        self.admit_at(self.born.elapsed().as_secs())
+        self.admit_at(self.created.elapsed().as_secs())
     }
 
     fn admit_at(&self, second: u64) -> Option<u64> {
@@ -39,9 +39,9 @@ impl Limiter {
         }
         let lines = self.current.fetch_add(1, Relaxed) & COUNT_MASK;
         if lines < LINES_PER_SECOND_MAX {
-            return Some(self.unsaid.swap(0, Relaxed));
+            return Some(self.suppressed.swap(0, Relaxed));
         }
-        self.unsaid.fetch_add(1, Relaxed);
+        self.suppressed.fetch_add(1, Relaxed);
         None
     }
 }

@@ -29,25 +29,25 @@ const DAY: Duration = Duration::from_secs(86_400);
 
 /// The file being written.
 pub(super) struct RotatingFile {
-    names: Names,
+    names: LogFileNames,
     file: File,
     bytes: u64,
     rotation: LogRotation,
     /// Set while the cleanup thread runs.
     tidying: Arc<AtomicBool>,
-    trouble: Arc<Mutex<TidyError>>,
+    sink_error: Arc<Mutex<CleanupError>>,
 }
 
 /// The last error of the cleanup thread. It is reported once, until a cleanup succeeds.
 #[derive(Default)]
-enum TidyError {
+enum CleanupError {
     #[default]
     None,
     Unreported(String),
     Reported,
 }
 
-impl TidyError {
+impl CleanupError {
     fn note(&mut self, outcome: io::Result<()>) {
         match outcome {
             Ok(()) => *self = Self::None,
@@ -57,22 +57,22 @@ impl TidyError {
     }
 
     fn take_report(&mut self) -> Option<String> {
-        let Self::Unreported(trouble) = self else { return None };
-        let trouble = std::mem::take(trouble);
+        let Self::Unreported(sink_error) = self else { return None };
+        let sink_error = std::mem::take(sink_error);
         *self = Self::Reported;
-        Some(trouble)
+        Some(sink_error)
     }
 }
 
 impl RotatingFile {
     /// Opens the file, which may hold something already, and tidies up what an earlier process left.
     pub(super) fn open(path: &Path, rotation: LogRotation) -> io::Result<Self> {
-        let names = Names::of(path);
+        let names = LogFileNames::of(path);
         let file = append_to(path)?;
         let bytes = file.metadata()?.len();
-        let (tidying, trouble) = Default::default();
-        let this = Self { names, file, bytes, rotation, tidying, trouble };
-        this.tidy();
+        let (tidying, sink_error) = Default::default();
+        let this = Self { names, file, bytes, rotation, tidying, sink_error };
+        this.clean_up();
         Ok(this)
     }
 
@@ -80,25 +80,25 @@ impl RotatingFile {
         fs::rename(&self.names.path, self.names.unused(SystemTime::now()))?;
         self.file = append_to(&self.names.path)?;
         self.bytes = 0;
-        self.tidy();
+        self.clean_up();
         Ok(())
     }
 
     /// Starts the cleanup thread unless it is running. Files rotated meanwhile are handled by the next run.
-    fn tidy(&self) {
+    fn clean_up(&self) {
         if self.tidying.swap(true, Ordering::AcqRel) {
             return;
         }
         let (names, rotation) = (self.names.clone(), self.rotation);
-        let (tidying, trouble) = (self.tidying.clone(), self.trouble.clone());
-        let tidy = move || {
+        let (tidying, sink_error) = (self.tidying.clone(), self.sink_error.clone());
+        let clean_up = move || {
             // Clean up before taking the lock: this is slow, and the writer takes the lock after every
             // line.
-            let outcome = names.tidy(&rotation, SystemTime::now());
-            trouble.lock().note(outcome);
+            let outcome = names.clean_up(&rotation, SystemTime::now());
+            sink_error.lock().note(outcome);
             tidying.store(false, Ordering::Release);
         };
-        if thread::Builder::new().name("log-tidy".into()).spawn(tidy).is_err() {
+        if thread::Builder::new().name("log-tidy".into()).spawn(clean_up).is_err() {
             self.tidying.store(false, Ordering::Release);
         }
     }
@@ -115,8 +115,8 @@ impl Sink for RotatingFile {
         Ok(())
     }
 
-    fn trouble(&mut self) -> Option<String> {
-        self.trouble.lock().take_report()
+    fn sink_error(&mut self) -> Option<String> {
+        self.sink_error.lock().take_report()
     }
 }
 
@@ -126,14 +126,14 @@ fn append_to(path: &Path) -> io::Result<File> {
 
 /// The names of a log file and its rotated files.
 #[derive(Clone)]
-struct Names {
+struct LogFileNames {
     path: PathBuf,
     directory: PathBuf,
     stem: String,
     extension: String,
 }
 
-impl Names {
+impl LogFileNames {
     fn of(path: &Path) -> Self {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let (stem, extension) = match name.rfind('.') {
@@ -185,7 +185,7 @@ impl Names {
     }
 
     /// Compresses and deletes rotated files. Continues after a failure, and returns the first error.
-    fn tidy(&self, rotation: &LogRotation, now: SystemTime) -> io::Result<()> {
+    fn clean_up(&self, rotation: &LogRotation, now: SystemTime) -> io::Result<()> {
         let mut outcome = Ok(());
         let oldest = rotation.days_max.and_then(|days| {
             now.checked_sub(DAY.saturating_mul(u32::try_from(days).unwrap_or(u32::MAX)))
@@ -285,7 +285,7 @@ mod tests {
         let long = "a line longer than a file\n";
         assert_eq!(texts, ["1234\n5678\n", "9\n", long, "after a restart\n"]);
         assert_eq!(names[3], "q.log");
-        let names = Names::of(&directory.path().join("q.log"));
+        let names = LogFileNames::of(&directory.path().join("q.log"));
         assert_eq!(names.old_files().unwrap().len(), 3);
     }
 
@@ -308,7 +308,7 @@ mod tests {
     fn lines_are_written_while_an_old_file_is_compressed() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("q.log");
-        let slow = Names::of(&path).unused(SystemTime::UNIX_EPOCH);
+        let slow = LogFileNames::of(&path).unused(SystemTime::UNIX_EPOCH);
         let mode = rustix::fs::Mode::RWXU;
         rustix::fs::mknodat(rustix::fs::CWD, &slow, rustix::fs::FileType::Fifo, mode, 0).unwrap();
         let (sender, written) = std::sync::mpsc::channel();
@@ -321,14 +321,16 @@ mod tests {
             }
             sender.send(file).unwrap();
         });
-        let file = written.recv_timeout(Duration::from_secs(20)).expect("writes must not wait for compression");
+        let file = written
+            .recv_timeout(Duration::from_secs(20))
+            .expect("writes must not wait for compression");
         assert!(file.tidying.load(Ordering::Acquire), "cleanup is still running");
         assert_eq!(fs::read_to_string(&file.names.path).unwrap(), "line   19\n");
 
         fs::write(&slow, "long ago\n").unwrap();
         settle(&file);
         // Clean up the files that were rotated meanwhile.
-        file.tidy();
+        file.clean_up();
         settle(&file);
         let names = names(directory.path());
         assert_eq!(names.iter().filter(|name| name.ends_with(".log.gz")).count(), 20, "{names:?}");
@@ -343,16 +345,16 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = |name: &str| directory.path().join(name);
         let days = |days: u32| SystemTime::UNIX_EPOCH + 100 * DAY - days * DAY;
-        let log = Names::of(&path("q.log"));
+        let log = LogFileNames::of(&path("q.log"));
         for age in [0, 1, 2, 3, 9] {
             fs::write(log.unused(days(age)), "").unwrap();
         }
         let others = ["q.log", "q-notes.log", "r-1970-01-01T00-00-00.000.log", "q-1970.log"];
         others.iter().for_each(|name| fs::write(path(name), "").unwrap());
         let count = || names(directory.path()).len() - others.len();
-        log.tidy(&LogRotation { days_max: Some(5), ..ALL }, days(0)).unwrap();
+        log.clean_up(&LogRotation { days_max: Some(5), ..ALL }, days(0)).unwrap();
         assert_eq!(count(), 4);
-        log.tidy(&LogRotation { files_max: Some(2), ..ALL }, days(0)).unwrap();
+        log.clean_up(&LogRotation { files_max: Some(2), ..ALL }, days(0)).unwrap();
         assert_eq!(count(), 2);
         assert!(others.iter().all(|name| path(name).exists()), "unrelated files are kept");
         let newest = &log.old_files().unwrap()[0].0;
@@ -372,25 +374,25 @@ mod tests {
         let rotation = LogRotation { files_max: Some(0), ..ALL };
         let mut file = RotatingFile::open(&directory.path().join("q.log"), rotation).unwrap();
         settle(&file);
-        let trouble = file.trouble().expect("the error is reported");
-        assert!(trouble.starts_with(stuck.to_str().unwrap()), "{trouble}");
+        let sink_error = file.sink_error().expect("the error is reported");
+        assert!(sink_error.starts_with(stuck.to_str().unwrap()), "{sink_error}");
         assert!(!older.exists());
-        file.tidy();
+        file.clean_up();
         settle(&file);
-        assert_eq!(file.trouble(), None, "the error is reported only once");
+        assert_eq!(file.sink_error(), None, "the error is reported only once");
         fs::remove_dir(&stuck).unwrap();
-        file.tidy();
+        file.clean_up();
         settle(&file);
         fs::create_dir(&stuck).unwrap();
-        file.tidy();
+        file.clean_up();
         settle(&file);
-        assert!(file.trouble().is_some(), "a new error after a success is reported");
+        assert!(file.sink_error().is_some(), "a new error after a success is reported");
     }
 
     #[test]
     fn rotations_at_the_same_instant_get_different_names() {
         let directory = tempfile::tempdir().unwrap();
-        let log = Names::of(&directory.path().join("log"));
+        let log = LogFileNames::of(&directory.path().join("log"));
         let first = log.unused(SystemTime::UNIX_EPOCH);
         assert!(first.ends_with("log-1970-01-01T00-00-00.000"));
         fs::write(&first, "").unwrap();

@@ -18,7 +18,7 @@ pub(super) trait Sink: Send {
     fn write(&mut self, line: &Line) -> io::Result<()>;
 
     /// Takes a background error that has not been reported yet.
-    fn trouble(&mut self) -> Option<String> {
+    fn sink_error(&mut self) -> Option<String> {
         None
     }
 }

@@ -74,12 +74,12 @@ fn open_error_names_the_log_file() {
 }
 
 /// Writes nothing until it is allowed to; then everything goes to `written`.
-struct Stalled {
+struct StalledSink {
     go: Receiver<()>,
     written: Sender<Vec<u8>>,
 }
 
-impl Write for Stalled {
+impl Write for StalledSink {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // Errors once the test has dropped its end: from then on the sink is free.
         let _ = self.go.recv();
@@ -93,15 +93,15 @@ impl Write for Stalled {
 }
 
 /// A sink that accepts every line and reports one background error.
-struct Troubled(Sender<Vec<u8>>, Option<String>);
+struct FailingSink(Sender<Vec<u8>>, Option<String>);
 
-impl Sink for Troubled {
+impl Sink for FailingSink {
     fn write(&mut self, line: &Line) -> io::Result<()> {
         let _ = self.0.send(line.text.to_vec());
         Ok(())
     }
 
-    fn trouble(&mut self) -> Option<String> {
+    fn sink_error(&mut self) -> Option<String> {
         self.1.take()
     }
 }
@@ -109,7 +109,7 @@ impl Sink for Troubled {
 #[test]
 fn sink_error_is_logged_after_the_next_line() {
     let (written, lines) = channel();
-    let sink = Troubled(written, Some("a file stays".to_owned()));
+    let sink = FailingSink(written, Some("a file stays".to_owned()));
     let queue = Queue::start(Box::new(sink), LogFormat::Json).unwrap();
     for _ in 0..2 {
         queue.push(Line { level: Level::INFO, text: Arc::from(&b"line\n"[..]) });
@@ -126,7 +126,8 @@ fn sink_error_is_logged_after_the_next_line() {
 fn stalled_sink_drops_lines_and_never_blocks() {
     let (release, go) = channel::<()>();
     let (written, lines) = channel();
-    let queue = Queue::start(Box::new(Stream(Stalled { go, written })), LogFormat::Json).unwrap();
+    let queue =
+        Queue::start(Box::new(Stream(StalledSink { go, written })), LogFormat::Json).unwrap();
     let pushed = 3 * queue::LINES_MAX;
     for _ in 0..pushed {
         queue.push(Line { level: Level::INFO, text: Arc::from(&b"line\n"[..]) });

@@ -1,7 +1,7 @@
 //! Admission checks that run before a request's message is decoded.
 
 use api::Error;
-use raft::Suffrage;
+use raft::VotingStatus;
 
 use crate::member::Member;
 use transport::rpc::method::Method;
@@ -12,7 +12,7 @@ use transport::rpc::status::Failure;
 /// # Errors
 /// Those of [`admit_voter`]; `NoLeader` if the client requires a leader; `Corrupt` during a CORRUPT alarm.
 pub fn admit(member: &Member, method: Method, requires_leader: bool) -> Result<(), Failure> {
-    serves(method, || member.suffrage()).map_err(|error| member.unprocessed(error))?;
+    serves(method, || member.voting_status()).map_err(|error| member.unprocessed(error))?;
     if requires_leader && !member.has_leader() {
         return Err(Error::NoLeader.into());
     }
@@ -40,7 +40,7 @@ fn touches_keys_or_leases(method: Method) -> bool {
 /// # Errors
 /// Those of [`admit_voter`].
 pub fn admit_read(member: &Member, serializable: bool) -> Result<(), Error> {
-    reads(serializable, || member.suffrage()).map_err(|error| member.unprocessed(error))
+    reads(serializable, || member.voting_status()).map_err(|error| member.unprocessed(error))
 }
 
 /// Admits a request that needs the cluster, which only voters serve. A member that is being removed still
@@ -49,28 +49,28 @@ pub fn admit_read(member: &Member, serializable: bool) -> Result<(), Error> {
 /// # Errors
 /// `NotSupportedForLearner`, `Stopped`.
 pub fn admit_voter(member: &Member) -> Result<(), Error> {
-    votes(member.suffrage())
+    votes(member.voting_status())
 }
 
-fn serves(method: Method, suffrage: impl Fn() -> Suffrage) -> Result<(), Error> {
+fn serves(method: Method, voting_status: impl Fn() -> VotingStatus) -> Result<(), Error> {
     if method.served_by_learner() {
         return Ok(());
     }
-    match suffrage() {
-        Suffrage::Removed | Suffrage::Joiner if method.is_local() => Ok(()),
-        suffrage => votes(suffrage),
+    match voting_status() {
+        VotingStatus::Removed | VotingStatus::Joining if method.is_local() => Ok(()),
+        voting_status => votes(voting_status),
     }
 }
 
-fn reads(serializable: bool, suffrage: impl Fn() -> Suffrage) -> Result<(), Error> {
-    if serializable { Ok(()) } else { votes(suffrage()) }
+fn reads(serializable: bool, voting_status: impl Fn() -> VotingStatus) -> Result<(), Error> {
+    if serializable { Ok(()) } else { votes(voting_status()) }
 }
 
-fn votes(suffrage: Suffrage) -> Result<(), Error> {
-    match suffrage {
-        Suffrage::Voter => Ok(()),
-        Suffrage::Learner | Suffrage::Joiner => Err(Error::NotSupportedForLearner),
-        Suffrage::Removed => Err(Error::Stopped),
+fn votes(voting_status: VotingStatus) -> Result<(), Error> {
+    match voting_status {
+        VotingStatus::Voter => Ok(()),
+        VotingStatus::Learner | VotingStatus::Joining => Err(Error::NotSupportedForLearner),
+        VotingStatus::Removed => Err(Error::Stopped),
     }
 }
 
@@ -79,11 +79,11 @@ mod tests {
     use super::*;
 
     /// Methods that a learner serves.
-    const SHOWS: [Method; 4] =
+    const LEARNER_METHODS: [Method; 4] =
         [Method::Range, Method::RangeStream, Method::Status, Method::Snapshot];
 
     /// Other methods that are served from local state.
-    const KNOWS: [Method; 6] = [
+    const LOCAL_METHODS: [Method; 6] = [
         Method::Watch,
         Method::MemberList,
         Method::Alarm,
@@ -93,7 +93,7 @@ mod tests {
     ];
 
     /// Methods that need consensus.
-    const ASKS: [Method; 9] = [
+    const CONSENSUS_METHODS: [Method; 9] = [
         Method::Put,
         Method::DeleteRange,
         Method::Txn,
@@ -105,31 +105,37 @@ mod tests {
         Method::MoveLeader,
     ];
 
-    fn each(suffrage: Suffrage, refusal: &Result<(), Error>) {
-        for method in SHOWS {
-            assert_eq!(serves(method, || suffrage), Ok(()), "{suffrage:?}: {method:?}");
+    fn each(voting_status: VotingStatus, refusal: &Result<(), Error>) {
+        for method in LEARNER_METHODS {
+            assert_eq!(serves(method, || voting_status), Ok(()), "{voting_status:?}: {method:?}");
         }
-        for method in ASKS {
-            assert_eq!(serves(method, || suffrage), *refusal, "{suffrage:?}: {method:?}");
+        for method in CONSENSUS_METHODS {
+            assert_eq!(serves(method, || voting_status), *refusal, "{voting_status:?}: {method:?}");
         }
-        assert_eq!(reads(true, || suffrage), Ok(()), "{suffrage:?}");
-        assert_eq!(reads(false, || suffrage), *refusal, "{suffrage:?}");
+        assert_eq!(reads(true, || voting_status), Ok(()), "{voting_status:?}");
+        assert_eq!(reads(false, || voting_status), *refusal, "{voting_status:?}");
     }
 
     /// The error must differ from a learner's: it makes clients switch to another member.
     #[test]
     fn removed_member_serves_local_state_and_rejects_consensus_requests() {
-        each(Suffrage::Removed, &Err(Error::Stopped));
-        assert!(KNOWS.iter().all(|method| serves(*method, || Suffrage::Removed).is_ok()));
-        each(Suffrage::Joiner, &Err(Error::NotSupportedForLearner));
-        assert!(KNOWS.iter().all(|method| serves(*method, || Suffrage::Joiner).is_ok()));
+        each(VotingStatus::Removed, &Err(Error::Stopped));
+        assert!(
+            LOCAL_METHODS.iter().all(|method| serves(*method, || VotingStatus::Removed).is_ok())
+        );
+        each(VotingStatus::Joining, &Err(Error::NotSupportedForLearner));
+        assert!(
+            LOCAL_METHODS.iter().all(|method| serves(*method, || VotingStatus::Joining).is_ok())
+        );
     }
 
     #[test]
     fn learner_serves_the_same_methods_as_in_etcd_and_voter_serves_all() {
-        each(Suffrage::Learner, &Err(Error::NotSupportedForLearner));
+        each(VotingStatus::Learner, &Err(Error::NotSupportedForLearner));
         let refused = Err(Error::NotSupportedForLearner);
-        assert!(KNOWS.iter().all(|method| serves(*method, || Suffrage::Learner) == refused));
-        each(Suffrage::Voter, &Ok(()));
+        assert!(
+            LOCAL_METHODS.iter().all(|method| serves(*method, || VotingStatus::Learner) == refused)
+        );
+        each(VotingStatus::Voter, &Ok(()));
     }
 }

@@ -21,19 +21,19 @@ pub struct BusyPoll {
     /// False with a single CPU, where polling would keep the client from running.
     is_possible: bool,
     epoch: Instant,
-    /// Time of the last write response, in nanoseconds since `epoch`; [`NOBODY`] once the next write
+    /// Time of the last write response, in nanoseconds since `epoch`; [`NO_RESPONSE`] once the next write
     /// arrives.
     answered: Arc<AtomicU64>,
 }
 
-const NOBODY: u64 = 0;
+const NO_RESPONSE: u64 = 0;
 
 impl Default for BusyPoll {
     fn default() -> Self {
         Self {
             is_possible: available_parallelism().is_ok_and(|processors| processors.get() > 1),
             epoch: Instant::now(),
-            answered: Arc::new(AtomicU64::new(NOBODY)),
+            answered: Arc::new(AtomicU64::new(NO_RESPONSE)),
         }
     }
 }
@@ -42,8 +42,8 @@ impl BusyPoll {
     /// Stops polling when a write arrives with no other in flight. Returns whether it came quickly enough
     /// to poll again.
     pub fn end(&self) -> bool {
-        match self.answered.swap(NOBODY, Relaxed) {
-            NOBODY => false,
+        match self.answered.swap(NO_RESPONSE, Relaxed) {
+            NO_RESPONSE => false,
             answered => self.is_possible && self.since(answered) < POLL_MAX,
         }
     }
@@ -67,8 +67,8 @@ impl BusyPoll {
     }
 
     fn now(&self) -> u64 {
-        // A u64 holds five centuries of nanoseconds. Never returns the `NOBODY` sentinel.
-        (self.epoch.elapsed().as_nanos() as u64).max(NOBODY + 1)
+        // A u64 holds five centuries of nanoseconds. Never returns the `NO_RESPONSE` sentinel.
+        (self.epoch.elapsed().as_nanos() as u64).max(NO_RESPONSE + 1)
     }
 
     fn since(&self, earlier: u64) -> Duration {

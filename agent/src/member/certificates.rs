@@ -10,11 +10,11 @@ use anyhow::Context;
 use parking_lot::Mutex;
 use tls::make::{self, Usage, Validity};
 use tls::{
-    Client, ClientAuth, ClientFiles, Door, Expiry, RELOAD_INTERVAL, Reloader, Server, ServerFiles,
-    Standing,
+    AcceptPolicy, Client, ClientAuth, ClientFiles, Expiry, ExpiryStage, RELOAD_INTERVAL, Reloader,
+    Server, ServerFiles,
 };
 
-use crate::config::{self, KeyPair, Shown, Url};
+use crate::config::{self, CertificateSource, KeyPair, Url};
 
 /// The certificates that this member presents and the CAs it trusts. Empty without TLS.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub struct Certificates {
     /// The purpose and path of every certificate or CA bundle in use.
     files: Vec<(FileUse, PathBuf)>,
     /// Each listener's accept policy by port name, kept to count rejected connections.
-    doors: Mutex<Vec<(&'static str, Door)>>,
+    doors: Mutex<Vec<(&'static str, AcceptPolicy)>>,
     reloader: Option<Reloader>,
 }
 
@@ -52,11 +52,11 @@ pub struct FileExpiry {
 impl FileExpiry {
     /// Classifies the validity left at `now`: `fine`, `month`, `week` or `expired`.
     pub fn standing(&self, now: i64) -> &'static str {
-        match Standing::at(self.not_after_s, now) {
-            Standing::Fine => "fine",
-            Standing::Month => "month",
-            Standing::Week => "week",
-            Standing::Expired => "expired",
+        match ExpiryStage::at(self.not_after_s, now) {
+            ExpiryStage::Fine => "fine",
+            ExpiryStage::Month => "month",
+            ExpiryStage::Week => "week",
+            ExpiryStage::Expired => "expired",
         }
     }
 }
@@ -100,14 +100,14 @@ impl Certificates {
     pub fn check(config: &config::Certificates) -> anyhow::Result<()> {
         for (side, flags) in [(&config.client, CLIENT_FLAGS), (&config.peer, PEER_FLAGS)] {
             if let Some(side) = side
-                && let Some(Shown::Files(pair)) = &side.shown
+                && let Some(CertificateSource::Files(pair)) = &side.shown
             {
                 server(side, pair, flags)?;
             }
         }
         if let Some(side) = &config.peer {
             let pair = match &side.shown {
-                Some(Shown::Files(pair)) => Some(pair),
+                Some(CertificateSource::Files(pair)) => Some(pair),
                 _ => None,
             };
             outgoing(side, side.outgoing.as_ref().or(pair))?;
@@ -119,15 +119,15 @@ impl Certificates {
     ///
     /// # Errors
     /// If a URL needs TLS but no certificate is loaded, which configuration validation rules out.
-    pub fn door(&self, port: &'static str, urls: &[&Url]) -> anyhow::Result<Door> {
+    pub fn door(&self, port: &'static str, urls: &[&Url]) -> anyhow::Result<AcceptPolicy> {
         let server = if port == "peers" { &self.peers } else { &self.clients };
         let takes_plain = urls.iter().any(|url| !url.speaks_tls());
         let door = match urls.iter().find(|url| url.speaks_tls()) {
-            None => Door::plain(),
+            None => AcceptPolicy::plain(),
             Some(url) => {
                 let server = server.clone();
                 let server = server.with_context(|| format!("no certificate for {url}"))?;
-                Door::tls(server, takes_plain)
+                AcceptPolicy::tls(server, takes_plain)
             }
         };
         self.doors.lock().push((port, door.clone()));
@@ -140,9 +140,9 @@ impl Certificates {
     }
 
     /// Reloads the files now, whether or not they changed.
-    pub fn look_now(&self) {
+    pub fn poll_now(&self) {
         if let Some(reloader) = &self.reloader {
-            reloader.look_now();
+            reloader.poll_now();
         }
     }
 
@@ -155,8 +155,8 @@ impl Certificates {
     /// When the certificates in use last matched their files: the start of the last completed reload check,
     /// in milliseconds since the Unix epoch.
     pub fn read_ms(&self) -> Option<u64> {
-        let looked_at = self.reloader.as_ref()?.looked_at()?;
-        let since = looked_at.duration_since(UNIX_EPOCH).unwrap_or_default();
+        let polled_at = self.reloader.as_ref()?.polled_at()?;
+        let since = polled_at.duration_since(UNIX_EPOCH).unwrap_or_default();
         u64::try_from(since.as_millis()).ok()
     }
 
@@ -224,10 +224,10 @@ fn shown(side: &config::Side) -> anyhow::Result<Option<KeyPair>> {
 ///
 /// # Errors
 /// When the self-signed certificate cannot be written.
-pub fn key_pair(shown: &Shown) -> anyhow::Result<KeyPair> {
+pub fn key_pair(shown: &CertificateSource) -> anyhow::Result<KeyPair> {
     let (directory, hosts, years) = match shown {
-        Shown::Files(pair) => return Ok(pair.clone()),
-        Shown::Made { directory, hosts, years } => (directory, hosts, *years),
+        CertificateSource::Files(pair) => return Ok(pair.clone()),
+        CertificateSource::Made { directory, hosts, years } => (directory, hosts, *years),
     };
     let now = now();
     let made = make::auto(directory, hosts, Usage::Both, Validity::years(now, years), now)
@@ -257,7 +257,8 @@ fn outgoing(side: &config::Side, showing: Option<&KeyPair>) -> anyhow::Result<Cl
         server_name: None,
         // Self-signed certificates cannot be verified: as in etcd, auto TLS only protects against
         // eavesdropping. An explicitly configured CA is still enforced.
-        skip_verify: matches!(side.shown, Some(Shown::Made { .. })) && side.trusted_ca.is_none(),
+        skip_verify: matches!(side.shown, Some(CertificateSource::Made { .. }))
+            && side.trusted_ca.is_none(),
         crl: side.revoked.clone(),
     };
     Client::open(files, side.policy.clone()).with_context(|| format!("certificates ({PEER_FLAGS})"))

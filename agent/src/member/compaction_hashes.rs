@@ -65,7 +65,9 @@ impl CompactionHashes {
             match store.hash_compaction(before, revision, &mut row_taken) {
                 Ok(hash) => push(&mut self.made.lock(), hash),
                 // HashKV then hashes the remaining rows instead.
-                Err(error) => tracing::debug!(revision, ?error, "cannot compute the hash for a compaction"),
+                Err(error) => {
+                    tracing::debug!(revision, ?error, "cannot compute the hash for a compaction")
+                }
             }
         }
     }

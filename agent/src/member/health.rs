@@ -30,7 +30,7 @@ pub enum Health {
 
 /// The inputs of the health verdict. Members are given by name.
 #[derive(Debug, Default)]
-pub struct View {
+pub struct HealthInputs {
     /// Whether there is a quorum, according to [`is_ready`].
     pub is_ready: bool,
     /// Unreachable voters.
@@ -74,7 +74,7 @@ pub fn alarm_name(alarm: &AlarmMember) -> &'static str {
     AlarmType::try_from(alarm.alarm).map_or("UNKNOWN", |kind| kind.as_str_name())
 }
 
-impl View {
+impl HealthInputs {
     /// Collects the view of `member`; `is_ready` is the result of [`is_ready`].
     pub fn of(member: &Member, is_ready: bool) -> Self {
         let mut members = member.node.members();
@@ -104,7 +104,7 @@ impl View {
 }
 
 /// Returns the verdict and one line of advice per problem; none for a healthy cluster.
-pub fn judge(view: &View) -> (Health, Vec<String>) {
+pub fn judge(view: &HealthInputs) -> (Health, Vec<String>) {
     let mut advice = Vec::new();
     if !view.is_ready {
         let first = match view.silent.is_empty() {
@@ -126,7 +126,7 @@ pub fn judge(view: &View) -> (Health, Vec<String>) {
             "member {name} has inconsistent data (alarm CORRUPT): {when}remove it and let it rejoin"
         )
     }));
-    advice.extend(room(view));
+    advice.extend(quota_advice(view));
     advice.extend(view.waits.iter().cloned());
     advice.extend(view.snapshots.iter().filter_map(SnapshotTransfer::advice));
     let health = match (view.is_ready, advice.is_empty()) {
@@ -137,42 +137,62 @@ pub fn judge(view: &View) -> (Health, Vec<String>) {
     (health, advice)
 }
 
-fn room(view: &View) -> Option<String> {
+fn quota_advice(view: &HealthInputs) -> Option<String> {
     let remedy = "delete keys and compact, or raise --quota-backend-bytes";
     if !view.full.is_empty() {
         let names = view.full.join(", ");
-        return Some(format!("writes are refused, database quota exceeded on {names} (alarm NOSPACE): {remedy}"));
+        return Some(format!(
+            "writes are refused, database quota exceeded on {names} (alarm NOSPACE): {remedy}"
+        ));
     }
     let (in_use, quota) = (view.in_use_bytes, view.quota_bytes);
     let is_used_up = quota > 0 && in_use >= quota;
-    is_used_up
-        .then(|| format!("writes are refused, the database uses {in_use} of {quota} bytes of its quota: {remedy}"))
+    is_used_up.then(|| {
+        format!(
+            "writes are refused, the database uses {in_use} of {quota} bytes of its quota: {remedy}"
+        )
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn view() -> View {
-        View { is_ready: true, in_use_bytes: 7, quota_bytes: 1000, ..View::default() }
+    fn view() -> HealthInputs {
+        HealthInputs {
+            is_ready: true,
+            in_use_bytes: 7,
+            quota_bytes: 1000,
+            ..HealthInputs::default()
+        }
     }
 
     #[test]
     fn healthy_cluster_has_no_advice() {
         assert_eq!(judge(&view()), (Health::Healthy, vec![]));
-        assert_eq!(judge(&View { quota_bytes: 0, ..view() }).0, Health::Healthy);
+        assert_eq!(judge(&HealthInputs { quota_bytes: 0, ..view() }).0, Health::Healthy);
     }
 
     #[test]
     fn advice_names_the_member_and_the_remedy() {
         let gone = || vec!["b".to_owned()];
         for (view, health, who, remedy) in [
-            (View { silent: gone(), ..view() }, Health::Degraded, "member b", "start it"),
-            (View { corrupt: gone(), ..view() }, Health::Degraded, "member b", "rejoin"),
-            (View { full: gone(), ..view() }, Health::Degraded, "on b", "compact"),
-            (View { quota_bytes: 7, ..view() }, Health::Degraded, "7 of 7 bytes", "compact"),
-            (View { waits: vec!["b: stop it".into()], ..view() }, Health::Degraded, "b", "stop it"),
-            (View { is_ready: false, ..view() }, Health::Down, "no quorum", "start"),
+            (HealthInputs { silent: gone(), ..view() }, Health::Degraded, "member b", "start it"),
+            (HealthInputs { corrupt: gone(), ..view() }, Health::Degraded, "member b", "rejoin"),
+            (HealthInputs { full: gone(), ..view() }, Health::Degraded, "on b", "compact"),
+            (
+                HealthInputs { quota_bytes: 7, ..view() },
+                Health::Degraded,
+                "7 of 7 bytes",
+                "compact",
+            ),
+            (
+                HealthInputs { waits: vec!["b: stop it".into()], ..view() },
+                Health::Degraded,
+                "b",
+                "stop it",
+            ),
+            (HealthInputs { is_ready: false, ..view() }, Health::Down, "no quorum", "start"),
         ] {
             let (word, advice) = judge(&view);
             assert_eq!((word, advice.len()), (health, 1), "{advice:?}");
@@ -183,7 +203,7 @@ mod tests {
     #[test]
     fn quorum_loss_is_reported_first_followed_by_unreachable_members() {
         let silent = vec!["b".to_owned(), "c".to_owned()];
-        let (word, advice) = judge(&View { is_ready: false, silent, ..view() });
+        let (word, advice) = judge(&HealthInputs { is_ready: false, silent, ..view() });
         assert_eq!((word, advice.len()), (Health::Down, 3), "{advice:?}");
         assert!(advice[0].contains("quorate recover"), "{advice:?}");
         assert!(!advice.concat().contains("remove"), "a removal needs a quorum: {advice:?}");

@@ -20,7 +20,7 @@ pub const WEBSOCKETS_MAX: usize = 1024;
 
 /// HTTP settings of the client port.
 #[derive(Debug)]
-pub struct Rules {
+pub struct HttpRules {
     /// `--cors` and `--host-whitelist`.
     pub access: Access,
     /// `--enable-grpc-gateway`.
@@ -33,7 +33,7 @@ pub struct Rules {
     pub sockets: Arc<Semaphore>,
 }
 
-impl Rules {
+impl HttpRules {
     /// Creates the rules with no WebSocket open.
     pub fn new(access: Access, gateway: bool, v2: bool, discovery: bool) -> Self {
         let sockets = Arc::new(Semaphore::new(WEBSOCKETS_MAX));
@@ -43,12 +43,12 @@ impl Rules {
 
 /// An allowlist of names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Names {
+enum Allowlist {
     All,
     Of(HashSet<String>),
 }
 
-impl Names {
+impl Allowlist {
     /// As in etcd, an empty list or one that contains `*` allows everything.
     fn new(names: &[String]) -> Self {
         if names.is_empty() || names.iter().any(|name| name == "*") {
@@ -68,14 +68,14 @@ impl Names {
 /// `--cors` and `--host-whitelist`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Access {
-    origins: Names,
-    hosts: Names,
+    origins: Allowlist,
+    hosts: Allowlist,
 }
 
 impl Access {
     /// Builds the allowlists from the values of the two flags.
     pub fn new(origins: &[String], hosts: &[String]) -> Self {
-        Self { origins: Names::new(origins), hosts: Names::new(hosts) }
+        Self { origins: Allowlist::new(origins), hosts: Allowlist::new(hosts) }
     }
 
     /// Returns the request's host name if it is not allowed. This detects DNS rebinding, where a web page
@@ -95,7 +95,7 @@ impl Access {
 
     /// `*` if all origins are allowed, otherwise the request's origin if it is listed.
     fn allowed_origin(&self, asked: &HeaderMap) -> Option<HeaderValue> {
-        if self.origins == Names::All {
+        if self.origins == Allowlist::All {
             return Some(ORIGINS);
         }
         let origin = asked.get(ORIGIN)?;

@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 use api::Error;
 use api::etcdserverpb::ResponseHeader;
-use raft::{Leadership, Node, Suffrage};
+use raft::{Leadership, Node, VotingStatus};
 use store::{Command, CommandKind, Op, Outcome, SharedStore};
 use tokio::sync::{Semaphore, watch as channel};
 use tonic::Code;
@@ -87,7 +87,7 @@ pub struct Member {
     /// TLS certificates and trusted CAs.
     pub certificates: Arc<Certificates>,
     /// HTTP settings of the client port.
-    pub web: Arc<http_rules::Rules>,
+    pub web: Arc<http_rules::HttpRules>,
     /// Turns true when the member stops: no new requests, streams end.
     pub stop: channel::Sender<bool>,
     busy_poll: BusyPoll,
@@ -98,7 +98,7 @@ pub struct Member {
 
 /// Components that are created before the node and notified of applied entries.
 #[derive(Clone)]
-pub struct Parts {
+pub struct SharedComponents {
     /// See [`Member::applied`].
     pub applied: Arc<AppliedState>,
     /// See [`Member::lessor`].
@@ -110,7 +110,7 @@ pub struct Parts {
     /// See [`Member::v2`].
     pub v2: Arc<v2::Changes>,
     /// See [`Member::web`].
-    pub web: Arc<http_rules::Rules>,
+    pub web: Arc<http_rules::HttpRules>,
     /// See [`Member::authenticator`].
     pub authenticator: Arc<Authenticator>,
     /// See [`Member::certificates`].
@@ -119,7 +119,7 @@ pub struct Parts {
 
 impl Member {
     /// Puts the parts together around a running node.
-    pub fn new(node: Node, limits: Limits, parts: Parts, watch: WatchService) -> Self {
+    pub fn new(node: Node, limits: Limits, parts: SharedComponents, watch: WatchService) -> Self {
         Self {
             store: node.store().clone(),
             quota: Quota::new(limits.quota_bytes),
@@ -181,12 +181,12 @@ impl Member {
     }
 
     /// Whether this member votes.
-    pub fn suffrage(&self) -> Suffrage {
-        self.node.suffrage()
+    pub fn voting_status(&self) -> VotingStatus {
+        self.node.voting_status()
     }
 
     /// Whether there is disk space for the WAL and the database to grow.
-    pub fn disk_has_room(&self) -> bool {
+    pub fn disk_has_space(&self) -> bool {
         self.node.log().has_room() && self.node.backend().health() == storage::Health::Good
     }
 
@@ -222,7 +222,7 @@ impl Member {
             let refused = access.can_be_renewed().then(|| command.clone());
             match (self.propose_once(command).await, refused) {
                 (Err(Error::AuthOldRevision), Some(refused)) => {
-                    access.still(self)?;
+                    access.check_not_revoked(self)?;
                     command = self.command_of(access, refused.op().clone())?;
                 }
                 (outcome, _) => return outcome,

@@ -19,7 +19,7 @@ const CLEAR_PERCENT: u64 = 90;
 const WARN_PERCENT: u64 = 80;
 
 /// The warning is repeated only after usage has dropped below this percentage.
-const CALM_PERCENT: u64 = 75;
+const WARN_RESET_PERCENT: u64 = 75;
 
 /// The quota of this member.
 #[derive(Debug)]
@@ -56,7 +56,7 @@ impl Quota {
     }
 
     /// Whether `in_use` bytes are few enough to clear the NOSPACE alarm.
-    pub fn has_room_again(&self, in_use: u64) -> bool {
+    pub fn can_clear_alarm(&self, in_use: u64) -> bool {
         !self.reaches(in_use, CLEAR_PERCENT)
     }
 
@@ -77,7 +77,7 @@ impl Quota {
         if self.is_low(in_use) {
             return !self.warned.swap(true, Ordering::Relaxed);
         }
-        if !self.reaches(in_use, CALM_PERCENT) {
+        if !self.reaches(in_use, WARN_RESET_PERCENT) {
             self.warned.store(false, Ordering::Relaxed);
         }
         false
@@ -105,9 +105,9 @@ impl Quota {
 /// `NoSpace` while the alarm is on, when the disk is full, and when the write would cross the
 /// quota; the last raises the alarm for the whole cluster.
 pub async fn admit(member: &Member, cost: u64) -> Result<(), Error> {
-    if !member.disk_has_room() {
+    if !member.disk_has_space() {
         // Log now, not at the next periodic check: the operator will look for the cause of this error.
-        member.applied.note_room_on_disk(false);
+        member.applied.note_disk_space(false);
         return Err(Error::NoSpace);
     }
     if member.applied.is_out_of_space() {
@@ -131,23 +131,23 @@ pub async fn admit(member: &Member, cost: u64) -> Result<(), Error> {
 }
 
 /// Marks the alarm as being raised until dropped, which includes cancellation by the client.
-struct Raising<'a>(&'a AtomicBool);
+struct RaiseGuard<'a>(&'a AtomicBool);
 
-impl<'a> Raising<'a> {
+impl<'a> RaiseGuard<'a> {
     /// Returns `None` if another task is already raising the alarm.
     fn begin(flag: &'a AtomicBool) -> Option<Self> {
         (!flag.swap(true, Ordering::AcqRel)).then(|| Self(flag))
     }
 }
 
-impl Drop for Raising<'_> {
+impl Drop for RaiseGuard<'_> {
     fn drop(&mut self) {
         self.0.store(false, Ordering::Release);
     }
 }
 
 async fn raise(member: &Member) {
-    let Some(_raising) = Raising::begin(&member.quota.raising) else { return };
+    let Some(_raising) = RaiseGuard::begin(&member.quota.raising) else { return };
     member.quota.set_full(true);
     tracing::warn!(
         quota_bytes = member.quota.bytes(),
@@ -182,27 +182,31 @@ mod tests {
         let quota = Quota::new(Some(1000));
         assert!(!quota.would_overflow(900, 100));
         assert!(quota.would_overflow(900, 101));
-        assert!(!quota.has_room_again(900));
-        assert!(quota.has_room_again(899));
+        assert!(!quota.can_clear_alarm(900));
+        assert!(quota.can_clear_alarm(899));
         assert!(!Quota::new(None).would_overflow(u64::MAX, 1));
-        assert!(Quota::new(None).has_room_again(u64::MAX));
+        assert!(Quota::new(None).can_clear_alarm(u64::MAX));
         let small = Quota::new(Some(50));
-        assert!(!small.has_room_again(45));
-        assert!(small.has_room_again(44), "a percentage of a small quota must not round to zero");
+        assert!(!small.can_clear_alarm(45));
+        assert!(small.can_clear_alarm(44), "a percentage of a small quota must not round to zero");
     }
 
     #[tokio::test]
     async fn cancelled_request_does_not_block_raising_the_alarm() {
         let quota = Quota::new(Some(1));
         let mut raising = Box::pin(async {
-            let _raising = Raising::begin(&quota.raising).expect("the alarm is not being raised");
+            let _raising =
+                RaiseGuard::begin(&quota.raising).expect("the alarm is not being raised");
             std::future::pending::<()>().await;
         });
         assert!(futures::poll!(&mut raising).is_pending());
-        assert!(Raising::begin(&quota.raising).is_none(), "one at a time");
-        assert!(Raising::begin(&quota.raising).is_none(), "a rejected attempt must not release the guard");
+        assert!(RaiseGuard::begin(&quota.raising).is_none(), "one at a time");
+        assert!(
+            RaiseGuard::begin(&quota.raising).is_none(),
+            "a rejected attempt must not release the guard"
+        );
         drop(raising);
-        assert!(Raising::begin(&quota.raising).is_some());
+        assert!(RaiseGuard::begin(&quota.raising).is_some());
     }
 
     #[test]

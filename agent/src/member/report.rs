@@ -50,13 +50,13 @@ pub struct Report {
 
 /// The outcome of requesting a member's report.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum ReportOutcome {
     /// The member sent its report.
-    Told(Report),
+    Received(Report),
     /// The member is reachable but sent no usable report, as an older release does.
-    NotKnown,
+    Unsupported,
     /// No response within the timeout.
-    Silent,
+    Unreachable,
 }
 
 impl Report {
@@ -71,7 +71,7 @@ impl Report {
             size_bytes: member.node.backend().size_bytes().max(in_use),
             in_use_bytes: member.applied.bytes_in_use(),
             quota_bytes: member.quota.bytes(),
-            is_disk_full: !member.disk_has_room(),
+            is_disk_full: !member.disk_has_space(),
             certificate_ends_s: ends.min(),
             waits: member.node.waits().messages().into_iter().take(WAITS_MAX).collect(),
         }
@@ -83,30 +83,30 @@ impl Report {
     }
 }
 
-impl Answer {
+impl ReportOutcome {
     fn read(outcome: Result<Bytes, Error>) -> Self {
         match outcome {
             Ok(answer) if answer.len() <= ANSWER_BYTES_MAX => {
-                serde_json::from_slice(&answer).map_or(Self::NotKnown, Self::Told)
+                serde_json::from_slice(&answer).map_or(Self::Unsupported, Self::Received)
             }
             // A member responds with `Internal` to an unknown request type.
-            Ok(_) | Err(Error::Internal(_)) => Self::NotKnown,
-            Err(_) => Self::Silent,
+            Ok(_) | Err(Error::Internal(_)) => Self::Unsupported,
+            Err(_) => Self::Unreachable,
         }
     }
 }
 
 /// Fetches the reports of `ids` concurrently, within a single timeout. `ids` may include this member.
-pub async fn ask(member: &Member, ids: impl IntoIterator<Item = MemberId>) -> Vec<Answer> {
+pub async fn ask(member: &Member, ids: impl IntoIterator<Item = MemberId>) -> Vec<ReportOutcome> {
     join_all(ids.into_iter().map(|id| ask_one(member, id))).await
 }
 
-async fn ask_one(member: &Member, id: MemberId) -> Answer {
+async fn ask_one(member: &Member, id: MemberId) -> ReportOutcome {
     if id == member.node.member_id() {
-        return Answer::Told(Report::of(member));
+        return ReportOutcome::Received(Report::of(member));
     }
     let question = PeerRequest::Report as u8;
-    Answer::read(member.node.call_member(id, question, Bytes::new(), ANSWER_LIMIT).await)
+    ReportOutcome::read(member.node.call_member(id, question, Bytes::new(), ANSWER_LIMIT).await)
 }
 
 #[cfg(test)]
@@ -116,18 +116,19 @@ mod tests {
     #[test]
     fn report_round_trips_and_tolerates_missing_and_unknown_fields() {
         let report = Report { applied_index: 7, certificate_ends_s: Some(9), ..Report::default() };
-        assert_eq!(Answer::read(Ok(report.encode())), Answer::Told(report));
+        assert_eq!(ReportOutcome::read(Ok(report.encode())), ReportOutcome::Received(report));
         let later = Bytes::from_static(br#"{"applied_index":3,"mood":"good"}"#);
         let expected = Report { applied_index: 3, ..Report::default() };
-        assert_eq!(Answer::read(Ok(later)), Answer::Told(expected));
+        assert_eq!(ReportOutcome::read(Ok(later)), ReportOutcome::Received(expected));
     }
 
     #[test]
     fn member_that_does_not_support_reports_is_not_unreachable() {
-        let refused = Error::Internal("peer request 19 is not supported by this release".to_owned());
+        let refused =
+            Error::Internal("peer request 19 is not supported by this release".to_owned());
         for known in [Err(refused), Ok(Bytes::new()), Ok(vec![b' '; 5000].into())] {
-            assert_eq!(Answer::read(known), Answer::NotKnown);
+            assert_eq!(ReportOutcome::read(known), ReportOutcome::Unsupported);
         }
-        assert_eq!(Answer::read(Err(Error::Timeout)), Answer::Silent);
+        assert_eq!(ReportOutcome::read(Err(Error::Timeout)), ReportOutcome::Unreachable);
     }
 }

@@ -19,7 +19,7 @@ pub struct AppliedState {
     corrupt: AtomicBool,
     /// This member's history has forked from the cluster's, so the alarm that names it never reaches it.
     forked: AtomicBool,
-    disk_has_room: AtomicBool,
+    disk_has_space: AtomicBool,
     /// The number of active alarms; notifies on every alarm change.
     pub alarms: watch::Sender<usize>,
     /// Cluster version or downgrade have changed; wakes the task that decides the next step.
@@ -43,7 +43,7 @@ impl Default for AppliedState {
             out_of_space: AtomicBool::new(false),
             corrupt: AtomicBool::new(false),
             forked: AtomicBool::new(false),
-            disk_has_room: AtomicBool::new(true),
+            disk_has_space: AtomicBool::new(true),
             alarms: watch::Sender::new(0),
             version: Notify::new(),
             bytes_in_use: AtomicU64::new(0),
@@ -73,13 +73,13 @@ impl AppliedState {
     }
 
     /// Whether the last disk check found enough free space for the WAL and the database.
-    pub fn disk_has_room(&self) -> bool {
-        self.disk_has_room.load(Ordering::Relaxed)
+    pub fn disk_has_space(&self) -> bool {
+        self.disk_has_space.load(Ordering::Relaxed)
     }
 
     /// Records the result of a disk space check, and logs if it changed.
-    pub fn note_room_on_disk(&self, has_room: bool) {
-        if self.disk_has_room.swap(has_room, Ordering::Relaxed) == has_room {
+    pub fn note_disk_space(&self, has_room: bool) {
+        if self.disk_has_space.swap(has_room, Ordering::Relaxed) == has_room {
             return;
         }
         if has_room {
@@ -132,11 +132,11 @@ impl AppliedState {
         self.corrupt.store(is_corrupt, Ordering::Relaxed);
         self.alarms.send_replace(alarms.len());
         self.version.notify_one();
-        self.weigh(store);
+        self.refresh_size(store);
     }
 
     /// Rereads the bytes in use.
-    pub fn weigh(&self, store: &SharedStore) {
+    pub fn refresh_size(&self, store: &SharedStore) {
         self.bytes_in_use.store(store.read(|store| store.bytes_in_use()), Ordering::Relaxed);
         if self.is_out_of_space() {
             self.room.notify_one();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use store::SharedStore;
-use store::v2::{Applied, Hub, Moment};
+use store::v2::{Applied, Hub, UnixNanos};
 use tokio::sync::Notify;
 
 /// Receives every v2 change, in order.
@@ -33,12 +33,12 @@ impl Changes {
 }
 
 /// The current wall-clock time, in the format used for v2 key expiry.
-pub fn now() -> Moment {
+pub fn now() -> UnixNanos {
     moment(SystemTime::now())
 }
 
 /// Converts `time` to the format used for v2 key expiry.
-pub fn moment(time: SystemTime) -> Moment {
+pub fn moment(time: SystemTime) -> UnixNanos {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
-    Moment(i64::try_from(since.as_nanos()).unwrap_or(i64::MAX))
+    UnixNanos(i64::try_from(since.as_nanos()).unwrap_or(i64::MAX))
 }

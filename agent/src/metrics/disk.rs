@@ -13,19 +13,19 @@ use super::recent_max::RecentMax;
 
 /// The latency of one kind of disk operation.
 #[derive(Debug)]
-pub struct Work {
+pub struct DiskTimings {
     took: Histogram,
     /// The longest operation of the last few seconds.
     pub recent_max: RecentMax,
 }
 
-impl Default for Work {
+impl Default for DiskTimings {
     fn default() -> Self {
         Self { took: latencies::histogram(), recent_max: RecentMax::default() }
     }
 }
 
-impl Work {
+impl DiskTimings {
     /// The latency distribution so far.
     pub fn latencies(&self) -> LatencyCounts {
         LatencyCounts::of([&self.took])
@@ -36,9 +36,9 @@ impl Work {
 #[derive(Debug, Default)]
 pub struct DiskMetrics {
     /// Syncs of the raft log.
-    pub log_syncs: Arc<Work>,
+    pub log_syncs: Arc<DiskTimings>,
     /// Transactions of the database.
-    pub commits: Arc<Work>,
+    pub commits: Arc<DiskTimings>,
 }
 
 impl DiskMetrics {
@@ -51,7 +51,7 @@ impl DiskMetrics {
     }
 }
 
-fn observer(work: &Arc<Work>) -> Observer {
+fn observer(work: &Arc<DiskTimings>) -> Observer {
     let work = work.clone();
     Arc::new(move |took| {
         work.took.took(took);

@@ -80,9 +80,9 @@ impl GrpcMetrics {
     }
 
     /// A call begins; the guard counts how it ends.
-    pub fn start(&self, method: Method) -> Ongoing<'_> {
+    pub fn start(&self, method: Method) -> InFlightCall<'_> {
         self.methods[method as usize].started.fetch_add(1, Relaxed);
-        Ongoing {
+        InFlightCall {
             metrics: self,
             method,
             started: Instant::now(),
@@ -129,7 +129,9 @@ impl GrpcMetrics {
     /// # Errors
     /// Those of the encoder.
     pub fn encode_calls(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
-        self.encode_family(encoder, "grpc_server_started", "Number of RPCs started", |m| &m.started)?;
+        self.encode_family(encoder, "grpc_server_started", "Number of RPCs started", |m| {
+            &m.started
+        })?;
         self.encode_handled(encoder)
     }
 
@@ -203,10 +205,18 @@ impl GrpcMetrics {
 impl Collector for GrpcMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         self.encode_calls(&mut encoder)?;
-        self.encode_family(&mut encoder, "grpc_server_msg_received", "Number of gRPC messages received", |m| {
-            &m.received
-        })?;
-        self.encode_family(&mut encoder, "grpc_server_msg_sent", "Number of gRPC messages sent", |m| &m.sent)?;
+        self.encode_family(
+            &mut encoder,
+            "grpc_server_msg_received",
+            "Number of gRPC messages received",
+            |m| &m.received,
+        )?;
+        self.encode_family(
+            &mut encoder,
+            "grpc_server_msg_sent",
+            "Number of gRPC messages sent",
+            |m| &m.sent,
+        )?;
         self.encode_bytes(&mut encoder)?;
         self.requests.encode(&mut encoder)?;
         self.encode_seconds(&mut encoder)
@@ -224,7 +234,7 @@ fn labels(method: Method) -> [(&'static str, &'static str); 3] {
 
 /// A unary call in progress. Dropped without an end it counts as canceled: the client went away.
 #[derive(Debug)]
-pub struct Ongoing<'a> {
+pub struct InFlightCall<'a> {
     metrics: &'a GrpcMetrics,
     method: Method,
     started: Instant,
@@ -234,7 +244,7 @@ pub struct Ongoing<'a> {
     only_reads: bool,
 }
 
-impl Ongoing<'_> {
+impl InFlightCall<'_> {
     /// The call ended; returns how long it took. `only_reads` says that it was a transaction without
     /// writes.
     pub fn finish(mut self, code: Code, only_reads: bool) -> Duration {
@@ -244,7 +254,7 @@ impl Ongoing<'_> {
     }
 }
 
-impl Drop for Ongoing<'_> {
+impl Drop for InFlightCall<'_> {
     fn drop(&mut self) {
         self.metrics.end(self.method, self.code);
         let took = self.took.unwrap_or_else(|| self.started.elapsed());
@@ -270,7 +280,8 @@ mod tests {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(metrics));
         let mut text = String::new();
-        prometheus_client::encoding::text::encode(&mut text, &registry).expect("writing to a String cannot fail");
+        prometheus_client::encoding::text::encode(&mut text, &registry)
+            .expect("writing to a String cannot fail");
         let put = r#"grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary""#;
         for line in [
             format!("grpc_server_started_total{{{put}}} 2"),

@@ -22,7 +22,7 @@ const CHECKS: [(&str, &str); 6] = [
 ];
 
 #[derive(Debug, Default)]
-struct Checked {
+struct CheckCounters {
     good: AtomicU64,
     bad: AtomicU64,
     was_good: AtomicU64,
@@ -33,7 +33,7 @@ struct Checked {
 pub struct HealthMetrics {
     successes: AtomicU64,
     failures: AtomicU64,
-    checks: [Checked; CHECKS.len()],
+    checks: [CheckCounters; CHECKS.len()],
 }
 
 impl HealthMetrics {
@@ -53,7 +53,7 @@ impl HealthMetrics {
     }
 
     /// The checks that have run at least once.
-    fn made(&self) -> impl Iterator<Item = ((&'static str, &'static str), &Checked)> {
+    fn made(&self) -> impl Iterator<Item = ((&'static str, &'static str), &CheckCounters)> {
         let all = CHECKS.into_iter().zip(&self.checks);
         all.filter(|(_, it)| it.good.load(Relaxed) + it.bad.load(Relaxed) > 0)
     }

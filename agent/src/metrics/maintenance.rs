@@ -37,20 +37,20 @@ impl Default for MaintenanceMetrics {
 
 impl MaintenanceMetrics {
     /// A defragmentation begins; it ends with the guard.
-    pub fn defragments(&self) -> Defragmenting<'_> {
+    pub fn defragments(&self) -> DefragmentGuard<'_> {
         self.defragmenting.fetch_add(1, Relaxed);
-        Defragmenting { metrics: self, since: Instant::now() }
+        DefragmentGuard { metrics: self, since: Instant::now() }
     }
 }
 
 /// A defragmentation under way.
 #[derive(Debug)]
-pub struct Defragmenting<'a> {
+pub struct DefragmentGuard<'a> {
     metrics: &'a MaintenanceMetrics,
     since: Instant,
 }
 
-impl Drop for Defragmenting<'_> {
+impl Drop for DefragmentGuard<'_> {
     fn drop(&mut self) {
         self.metrics.defragment.took(self.since.elapsed());
         self.metrics.defragmenting.fetch_sub(1, Relaxed);

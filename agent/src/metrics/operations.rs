@@ -26,7 +26,7 @@ macro_rules! kinds {
         enum Kind { $($name,)* }
 
         /// The words, in the order of the enum.
-        const WORDS: &[&str] = &[$(stringify!($name),)*];
+        const OPERATION_LABELS: &[&str] = &[$(stringify!($name),)*];
     };
 }
 
@@ -88,7 +88,7 @@ pub struct OperationMetrics {
 
 impl Default for OperationMetrics {
     fn default() -> Self {
-        Self { applied: WORDS.iter().map(|_| outcomes()).collect(), ranges: outcomes() }
+        Self { applied: OPERATION_LABELS.iter().map(|_| outcomes()).collect(), ranges: outcomes() }
     }
 }
 
@@ -112,7 +112,7 @@ impl Collector for OperationMetrics {
         let name = "etcd_server_apply_duration_seconds";
         let help = "Time to apply a committed command, by operation, in seconds";
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
-        for (word, outcomes) in WORDS.iter().zip(&self.applied) {
+        for (word, outcomes) in OPERATION_LABELS.iter().zip(&self.applied) {
             for (success, histogram) in happened(outcomes) {
                 let labels = [("op", *word), ("success", success), ("version", VERSION)];
                 histogram.encode(family.encode_family(&labels)?)?;
@@ -148,7 +148,8 @@ mod tests {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(std::sync::Arc::new(metrics)));
         let mut page = String::new();
-        prometheus_client::encoding::text::encode(&mut page, &registry).expect("writing to a String cannot fail");
+        prometheus_client::encoding::text::encode(&mut page, &registry)
+            .expect("writing to a String cannot fail");
         page
     }
 

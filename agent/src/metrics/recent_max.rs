@@ -13,7 +13,7 @@ const MICROSECONDS_MAX: u64 = (1 << MICROSECOND_BITS) - 1;
 /// The longest duration that ended in each of the last few seconds. Recording takes one atomic operation.
 #[derive(Debug)]
 pub struct RecentMax {
-    born: Instant,
+    created: Instant,
     /// By second modulo the number of slots: that second, then microseconds. A later second is a
     /// larger number, so the maximum of both replaces what is outdated.
     slots: [AtomicU64; SECONDS],
@@ -21,14 +21,14 @@ pub struct RecentMax {
 
 impl Default for RecentMax {
     fn default() -> Self {
-        Self { born: Instant::now(), slots: std::array::from_fn(|_| AtomicU64::new(0)) }
+        Self { created: Instant::now(), slots: std::array::from_fn(|_| AtomicU64::new(0)) }
     }
 }
 
 impl RecentMax {
     /// Something took this long and has just ended.
     pub fn note(&self, took: Duration) {
-        self.note_at(self.born.elapsed(), took);
+        self.note_at(self.created.elapsed(), took);
     }
 
     fn note_at(&self, now: Duration, took: Duration) {
@@ -41,7 +41,7 @@ impl RecentMax {
 
     /// The longest of those that ended within the last `window`, as far back as is remembered.
     pub fn within(&self, window: Duration) -> Duration {
-        self.within_at(self.born.elapsed(), window)
+        self.within_at(self.created.elapsed(), window)
     }
 
     fn within_at(&self, now: Duration, window: Duration) -> Duration {

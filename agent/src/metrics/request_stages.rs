@@ -151,7 +151,10 @@ mod tests {
         let ((_, one), (_, other)) = tokio::join!(one, other);
         let (one, other) = (one.spent, other.spent);
         assert_eq!(one.on(Stage::Read), None);
-        assert!(one.on(Stage::Quota).is_some_and(|ms| ms >= 20), "the request waited while the other one ran");
+        assert!(
+            one.on(Stage::Quota).is_some_and(|ms| ms >= 20),
+            "the request waited while the other one ran"
+        );
         assert_eq!(other.on(Stage::Quota), None);
     }
 

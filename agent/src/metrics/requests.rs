@@ -72,10 +72,10 @@ impl RequestMetrics {
         let name = "etcd_server_request_duration_seconds";
         let help = "Latency of unary requests by outcome, in seconds";
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
-        let methods = ALL.iter().map(|method| word(*method)).zip(&self.by_method);
-        for (word, outcomes) in methods.chain([(READONLY_TXN.into(), &self.readonly_txns)]) {
+        let methods = ALL.iter().map(|method| type_label(*method)).zip(&self.by_method);
+        for (type_label, outcomes) in methods.chain([(READONLY_TXN.into(), &self.readonly_txns)]) {
             for (success, histogram) in happened(outcomes) {
-                let labels = [("success", success), ("type", &*word)];
+                let labels = [("success", success), ("type", &*type_label)];
                 histogram.encode(family.encode_family(&labels)?)?;
             }
         }
@@ -84,7 +84,7 @@ impl RequestMetrics {
 }
 
 /// etcd's name for the proposal that a method makes. Methods without a proposal keep their own name.
-fn word(method: Method) -> Cow<'static, str> {
+fn type_label(method: Method) -> Cow<'static, str> {
     match method {
         Method::Compact => "Compaction".into(),
         _ if method.service() == "etcdserverpb.Auth" && !method.name().starts_with("Auth") => {
@@ -111,7 +111,7 @@ mod tests {
             (Method::RoleGrantPermission, "AuthRoleGrantPermission"),
             (Method::Status, "Status"),
         ] {
-            assert_eq!(word(method), expected);
+            assert_eq!(type_label(method), expected);
         }
     }
 
@@ -128,7 +128,8 @@ mod tests {
     #[test]
     fn request_type_labels_are_unique() {
         let unary = || ALL.iter().filter(|method| method.kind() == Kind::Unary);
-        let words: std::collections::BTreeSet<_> = unary().map(|method| word(*method)).collect();
+        let words: std::collections::BTreeSet<_> =
+            unary().map(|method| type_label(*method)).collect();
         assert_eq!(words.len(), unary().count());
     }
 }

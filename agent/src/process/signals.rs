@@ -7,7 +7,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// Signals this close together count as one: `timeout` signals the process and then its group, and a
 /// wrapper forwards a signal that the terminal has already sent to both.
-const ONE_REQUEST: Duration = Duration::from_secs(1);
+const DUPLICATE_SIGNAL_WINDOW: Duration = Duration::from_secs(1);
 
 /// Subscribes to SIGHUP, which then no longer terminates the process.
 ///
@@ -43,11 +43,11 @@ impl Signals {
     }
 
     /// Exits immediately on a second signal, skipping the graceful shutdown.
-    pub fn exit_on_the_next(mut self) {
+    pub fn exit_on_next_signal(mut self) {
         let asked = Instant::now();
         tokio::spawn(async move {
             self.next().await;
-            while asked.elapsed() < ONE_REQUEST {
+            while asked.elapsed() < DUPLICATE_SIGNAL_WINDOW {
                 self.next().await;
             }
             eprintln!("quorate: received a second signal, exiting immediately");

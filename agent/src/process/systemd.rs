@@ -25,7 +25,10 @@ pub fn stopping() {
 }
 
 /// Publishes the process state to `systemctl status` until `work` completes.
-pub async fn while_shown<T>(stages: watch::Receiver<Stage>, work: impl Future<Output = T>) -> T {
+pub async fn with_status_updates<T>(
+    stages: watch::Receiver<Stage>,
+    work: impl Future<Output = T>,
+) -> T {
     follow(stages, work, status).await
 }
 

@@ -14,7 +14,9 @@ use std::{env, io};
 
 use anyhow::{Context, Result, bail, ensure};
 
-use crate::config::{Config, Discovery, LogOutput, Shown, Side, TokenSettings, WitnessPlace};
+use crate::config::{
+    CertificateSource, Config, Discovery, LogOutput, Side, TokenSettings, WitnessLocation,
+};
 
 /// Set by the image: user and group for a data directory that is yet to be made. 0 keeps root.
 const VARIABLE: &str = "QUORATE_UID";
@@ -27,19 +29,19 @@ const OTHERS_WRITE: u32 = 0o002;
 
 /// Re-executes this process as an unprivileged user, if the image asks for that. If it has to stay root,
 /// adds the reason to the warnings.
-pub fn give_up_root(config: &mut Config) {
+pub fn drop_root(config: &mut Config) {
     let Ok(uid) = env::var(VARIABLE) else { return };
     if uid.is_empty() || uid == "0" || !rustix::process::geteuid().is_root() {
         return;
     }
-    let Err(reason) = start_again(config, &uid);
+    let Err(reason) = exec_as_user(config, &uid);
     config.warnings.push(format!(
         "running as root: {reason:#}; chown the member's files to a non-root user and select that user with \
          --user or runAsUser, or set {VARIABLE}=0"
     ));
 }
 
-fn start_again(config: &Config, uid: &str) -> Result<Infallible> {
+fn exec_as_user(config: &Config, uid: &str) -> Result<Infallible> {
     let uid = uid.parse().with_context(|| format!("{VARIABLE} is not a numeric user ID"))?;
     if let Some(what) = may_need_root(config) {
         bail!("{what} may need root");
@@ -74,7 +76,7 @@ fn may_need_root(config: &Config) -> Option<&'static str> {
         (config.memory_lock, "--memory-mlock"),
         (config.log.outputs.iter().any(|it| matches!(it, LogOutput::File(_))), "a log file"),
         (config.join.as_ref().is_some_and(|join| join.file.is_some()), "--join-seeds-file"),
-        (matches!(boot.witness, Some(WitnessPlace::File(_))), "--witness"),
+        (matches!(boot.witness, Some(WitnessLocation::File(_))), "--witness"),
         (boot.restore_from.is_some(), "--restore-from"),
     ];
     uses.into_iter().find_map(|(is_used, what)| is_used.then_some(what))
@@ -82,7 +84,7 @@ fn may_need_root(config: &Config) -> Option<&'static str> {
 
 fn has_key_files(config: &Config) -> bool {
     let has_files = |side: &Side| {
-        matches!(side.shown, Some(Shown::Files(_)))
+        matches!(side.shown, Some(CertificateSource::Files(_)))
             || side.outgoing.is_some()
             || side.trusted_ca.is_some()
             || side.revoked.is_some()
@@ -95,7 +97,10 @@ fn has_key_files(config: &Config) -> bool {
 
 /// The directory whose owner the member becomes: the data directory, or the one it will be made in.
 fn owner(data_dir: &Path, uid: u32) -> Result<Metadata> {
-    let mut nearest = data_dir.ancestors().find(|path| path.exists()).context("the root directory does not exist")?;
+    let mut nearest = data_dir
+        .ancestors()
+        .find(|path| path.exists())
+        .context("the root directory does not exist")?;
     let metadata = fs::metadata(nearest)?;
     // Create the directory for the user only within the image: data on a root-owned volume stays root's.
     let is_of_image = metadata.uid() == 0 && metadata.dev() == fs::metadata("/")?.dev();

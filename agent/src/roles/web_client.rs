@@ -55,7 +55,9 @@ impl WebClient {
         let proxy = proxy.map(|proxy| {
             let address = proxy.strip_prefix("http://").unwrap_or(proxy).trim_end_matches('/');
             let found = address.parse::<Authority>().ok().filter(|at| at.port().is_some());
-            found.ok_or_else(|| anyhow::anyhow!("expected a proxy URL of the form http://host:port, not {proxy:?}"))
+            found.ok_or_else(|| {
+                anyhow::anyhow!("expected a proxy URL of the form http://host:port, not {proxy:?}")
+            })
         });
         let policy = Policy { alpn: vec![Alpn::Http11], ..Policy::default() };
         let tls = match files == ClientFiles::default() {
@@ -84,8 +86,9 @@ impl WebClient {
             })?;
             let location = page.headers.get(LOCATION).filter(|_| page.status.is_redirection());
             let Some(location) = location else { return Ok(page) };
-            url = beside(&url, location.as_bytes())
-                .ok_or_else(|| format!("{url} redirects to {location:?}, which is not a valid URL"))?;
+            url = redirect_target(&url, location.as_bytes()).ok_or_else(|| {
+                format!("{url} redirects to {location:?}, which is not a valid URL")
+            })?;
         }
         Err(format!("{url}: more than {REDIRECTS_MAX} redirects"))
     }
@@ -190,7 +193,7 @@ where
 }
 
 /// Where a redirect leads: a whole URL, or a path of the same server.
-fn beside(url: &Uri, location: &[u8]) -> Option<Uri> {
+fn redirect_target(url: &Uri, location: &[u8]) -> Option<Uri> {
     let location: Uri = location.try_into().ok()?;
     if location.authority().is_some() {
         return Some(location).filter(|location| location.scheme().is_some());
@@ -265,7 +268,10 @@ mod tests {
     fn redirects_lead_to_other_servers_or_paths() {
         let url: Uri = "http://a:1/b?c".parse().expect("a URL");
         for (location, expected) in [("/d", "http://a:1/d"), ("https://e/f?g", "https://e/f?g")] {
-            assert_eq!(beside(&url, location.as_bytes()).expect("a URL").to_string(), expected);
+            assert_eq!(
+                redirect_target(&url, location.as_bytes()).expect("a URL").to_string(),
+                expected
+            );
         }
     }
 }

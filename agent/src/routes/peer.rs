@@ -6,22 +6,22 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::Bytes;
-use raft::{Answer, Hooks, StopReason};
+use raft::{CallFuture, Hooks, StopReason};
 use store::v2::Action;
 use store::{Change, CheckpointChange, MemberId, Op, Outcome, RowKind, SharedStore};
 use tokio::sync::watch;
 
-use crate::background::corruption::Hashing;
+use crate::background::corruption::PeerHasher;
 use crate::background::disk_full;
 use crate::member::peer_request::PeerRequest;
 use crate::member::report::Report;
-use crate::member::{Member, Parts, version};
+use crate::member::{Member, SharedComponents, version};
 use crate::services::lease;
 
 /// The agent's implementation of the raft hooks.
 pub struct AgentHooks {
-    parts: Parts,
-    hashing: Hashing,
+    parts: SharedComponents,
+    hashing: PeerHasher,
     /// Weak: the store's database holds these hooks, and a process that has left its cluster must
     /// not keep the files open for ever.
     store: OnceLock<(Weak<SharedStore>, MemberId)>,
@@ -32,10 +32,10 @@ pub struct AgentHooks {
 
 impl AgentHooks {
     /// `fatal` receives the reason when the member cannot go on.
-    pub fn new(parts: Parts, fatal: watch::Sender<Option<StopReason>>) -> Self {
+    pub fn new(parts: SharedComponents, fatal: watch::Sender<Option<StopReason>>) -> Self {
         Self {
             parts,
-            hashing: Hashing::default(),
+            hashing: PeerHasher::default(),
             store: OnceLock::new(),
             member: OnceLock::new(),
             fatal,
@@ -108,7 +108,7 @@ impl Hooks for AgentHooks {
         }
         match self.attached() {
             Some((store, own)) if alarms_changed => self.parts.applied.refresh(&store, own),
-            Some((store, _)) => self.parts.applied.weigh(&store),
+            Some((store, _)) => self.parts.applied.refresh_size(&store),
             None => {}
         }
     }
@@ -138,11 +138,12 @@ impl Hooks for AgentHooks {
         self.parts.v2.replaced(&store);
     }
 
-    fn call(&self, _from: MemberId, method: u8, payload: Bytes) -> Answer<'_> {
+    fn call(&self, _from: MemberId, method: u8, payload: Bytes) -> CallFuture<'_> {
         let store = self.attached().map(|(store, _)| store);
         Box::pin(async move {
-            let unknown =
-                || Error::Internal(format!("peer request {method} is not supported by this release"));
+            let unknown = || {
+                Error::Internal(format!("peer request {method} is not supported by this release"))
+            };
             let lessor = &self.parts.lessor;
             match PeerRequest::of(method).ok_or_else(unknown)? {
                 PeerRequest::HashKv => self.hashing.answer(store, payload).await,
@@ -150,7 +151,7 @@ impl Hooks for AgentHooks {
                 // Report no space when fenced: a fenced member would transfer leadership again at once.
                 PeerRequest::HasRoom => {
                     let applied = &self.parts.applied;
-                    Ok(disk_full::answer(applied.disk_has_room() && !applied.is_corrupt()))
+                    Ok(disk_full::answer(applied.disk_has_space() && !applied.is_corrupt()))
                 }
                 PeerRequest::Report => {
                     let member = self.member.get().and_then(Weak::upgrade).ok_or(Error::Stopped)?;
@@ -190,7 +191,7 @@ mod tests {
 
     /// Hooks of another process of the member that has just been started.
     fn starting(member: &Member) -> AgentHooks {
-        let parts = Parts {
+        let parts = SharedComponents {
             applied: Arc::default(),
             lessor: member.lessor.clone(),
             metrics: member.metrics.clone(),
@@ -235,7 +236,10 @@ mod tests {
             // Holding this borrow blocks `attach` right after it has read the alarms.
             let held = applied.alarms.borrow();
             scope.spawn(|| hooks.attach(member.store.clone(), member.node.member_id()));
-            assert!(until(DEADLINE, || applied.is_out_of_space()), "the alarms have not been read yet");
+            assert!(
+                until(DEADLINE, || applied.is_out_of_space()),
+                "the alarms have not been read yet"
+            );
             let applied = scope.spawn(|| hooks.applied(&raise(&member, AlarmType::Corrupt), 1));
             until(Duration::from_millis(300), || applied.is_finished());
             drop(held);

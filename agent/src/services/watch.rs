@@ -10,7 +10,7 @@ use api::etcdserverpb::ResponseHeader;
 use http_body_util::BodyExt;
 use raft::{Leadership, Node};
 use store::HistoryError;
-use store::watch::Past;
+use store::watch::WatchHistory;
 
 use crate::member::Member;
 use crate::member::auth::{self, Access, Credentials};
@@ -35,7 +35,8 @@ pub async fn open(
         // Wait here for a token that has not been replicated yet: checks within the stream cannot wait.
         let _ = auth::identify(member, &credentials).await;
     }
-    let watching = Watching { member: member.clone(), credentials, access: OnceCell::new() };
+    let watching =
+        WatchPermissions { member: member.clone(), credentials, access: OnceCell::new() };
     let guard = Guard::new(Box::new(watching));
     let mut stream = member.watch.open(caller.headers, guard, body)?;
     // The JSON gateway converts whole messages.
@@ -46,14 +47,14 @@ pub async fn open(
 }
 
 /// What the caller of a stream may watch.
-struct Watching {
+struct WatchPermissions {
     member: Arc<Member>,
     credentials: Credentials,
     /// The user, once authenticated.
     access: OnceCell<Access>,
 }
 
-impl Watching {
+impl WatchPermissions {
     /// Authenticates the client and checks that it may watch these keys.
     fn prove(&self, key: &[u8], range_end: &[u8]) -> Result<Access, Error> {
         let access = auth::identify_now(&self.member, &self.credentials)?;
@@ -61,7 +62,7 @@ impl Watching {
     }
 }
 
-impl Permissions for Watching {
+impl Permissions for WatchPermissions {
     fn may_watch(&mut self, key: &[u8], range_end: &[u8]) -> Result<(), Error> {
         if !self.member.store.auth_is_enabled() {
             return Ok(());
@@ -113,7 +114,7 @@ impl MemberSource {
 }
 
 impl WatchSource for MemberSource {
-    fn past(&self) -> &dyn Past {
+    fn past(&self) -> &dyn WatchHistory {
         &self.past
     }
 

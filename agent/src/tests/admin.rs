@@ -289,7 +289,11 @@ async fn lock_has_one_holder_at_a_time() {
     let lock = json!({ "name": "restart", "ttl_s": 60 });
     let taken = (200, json!({ "holder": "one" }));
     assert_eq!(socket.post("/v1/turn", lock.clone()).await, taken);
-    assert_eq!(socket.post("/v1/turn", lock.clone()).await, taken, "taking the lock again renews it");
+    assert_eq!(
+        socket.post("/v1/turn", lock.clone()).await,
+        taken,
+        "taking the lock again renews it"
+    );
     let services = member.lifecycle.member().expect("the member is serving");
     let leases = || services.store.read(|store| store.leases().len());
     assert_eq!(leases(), 1, "the first lease is revoked");

@@ -35,7 +35,8 @@ async fn lease_expiry_deletes_its_keys() {
     let left = asked(long).await;
     assert_eq!((left.granted_ttl, &left.keys[..]), (60, &[bytes::Bytes::from("stays")][..]));
     let short = given("k", 2).await;
-    eventually("the key to be deleted", async || (member.get("k").await.count == 0).then_some(())).await;
+    eventually("the key to be deleted", async || (member.get("k").await.count == 0).then_some(()))
+        .await;
     let left = asked(short).await;
     assert_eq!((left.ttl, left.granted_ttl), (-1, 0));
     assert_eq!(member.get("stays").await.count, 1);

@@ -227,7 +227,10 @@ async fn timed_out_request_leaves_the_queue() {
     let (code, _) = hurried.lock("l", 0).await.expect_err("another client holds the lock");
     assert_eq!(code, 4, "deadline exceeded");
     client.until_queue_is("l", &["l/7"]).await;
-    eventually("the request's lease to be revoked", async || (client.leases().await == 1).then_some(())).await;
+    eventually("the request's lease to be revoked", async || {
+        (client.leases().await == 1).then_some(())
+    })
+    .await;
     member.running.stop().await;
 }
 
@@ -398,7 +401,10 @@ async fn queue_requires_read_permission_and_write_permission_for_the_own_key() {
     let empty = (UNKNOWN, "etcdserver: user name is empty".to_owned());
     assert_eq!(nobody.lock("l", 7).await, Err(empty));
     root.until_queue_is("l", &[]).await;
-    eventually("the automatically granted lease to be revoked", async || (root.leases().await == 1).then_some(())).await;
+    eventually("the automatically granted lease to be revoked", async || {
+        (root.leases().await == 1).then_some(())
+    })
+    .await;
     // The user has all permissions for this queue; revoking them ends the Observe stream.
     let leader = user.campaign(7, "v").await.expect("led");
     let mut observer = user.observe().await;

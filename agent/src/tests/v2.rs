@@ -135,7 +135,10 @@ async fn disconnecting_removes_the_watcher() {
     let (_, events) = watch(&test, "/a?wait=true").await;
     assert_eq!(member.v2.waiters.waiting(), 1);
     drop(events);
-    eventually("the watcher to be removed", async || (member.v2.waiters.waiting() == 0).then_some(())).await;
+    eventually("the watcher to be removed", async || {
+        (member.v2.waiters.waiting() == 0).then_some(())
+    })
+    .await;
     drop(member);
     test.running.stop().await;
 }

@@ -82,8 +82,7 @@ pub fn snapshot(endpoint: &str, sink: &mut dyn std::io::Write) -> Result<u64> {
         }
         Ok(bytes)
     };
-    block_on(async { timeout(SNAPSHOT_MAX, stream).await })?
-        .context("the snapshot timed out")?
+    block_on(async { timeout(SNAPSHOT_MAX, stream).await })?.context("the snapshot timed out")?
 }
 
 /// Compacts the history up to the current revision.
@@ -98,8 +97,7 @@ pub fn compact(endpoint: &str) -> Result<()> {
         channel.call(Method::Compact, encode(&request), Keep::Head).await?;
         Ok(())
     };
-    block_on(async { timeout(SNAPSHOT_MAX, calls).await })?
-        .context("the compaction timed out")?
+    block_on(async { timeout(SNAPSHOT_MAX, calls).await })?.context("the compaction timed out")?
 }
 
 async fn answers(channel: &Channel) -> bool {

@@ -33,7 +33,8 @@ fn counted_in(devices: &Path, path: &Path) -> Result<Option<u64>> {
         return Ok(None);
     };
     let sectors = stat.split_ascii_whitespace().nth(SECTORS_WRITTEN);
-    let sectors: u64 = sectors.context("the block device's stat file has too few fields")?.parse()?;
+    let sectors: u64 =
+        sectors.context("the block device's stat file has too few fields")?.parse()?;
     Ok(Some(sectors * SECTOR_BYTES))
 }
 

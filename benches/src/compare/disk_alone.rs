@@ -10,13 +10,13 @@ use serde::Serialize;
 
 /// The disk's latency, measured from when a write was due until it was synced.
 #[derive(Clone, Debug, Serialize)]
-pub struct DiskAlone {
+pub struct DiskBaseline {
     pub per_s: u64,
     pub p999_us: u128,
     pub max_us: u128,
 }
 
-impl DiskAlone {
+impl DiskBaseline {
     /// Writes one block over and over; all writes that are due share a sync.
     ///
     /// # Errors

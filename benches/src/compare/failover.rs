@@ -99,9 +99,9 @@ async fn probe(channel: Rc<Channel>, acknowledged: Acknowledged) {
 /// Whether a put succeeded after the kill, more than `AROUND` ago. Acknowledgements that the leader sent just before it
 /// died arrive moments later and must not count as recovery.
 fn recovered(killed: Option<Instant>, acknowledged: &[Instant]) -> bool {
-    const LAST_WORDS: Duration = Duration::from_millis(20);
+    const IN_FLIGHT_GRACE: Duration = Duration::from_millis(20);
     let Some(killed) = killed else { return false };
-    let first = acknowledged.iter().find(|&&at| at > killed + LAST_WORDS);
+    let first = acknowledged.iter().find(|&&at| at > killed + IN_FLIGHT_GRACE);
     first.is_some_and(|first| first.elapsed() > AROUND)
 }
 

@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use crate::compare::bars::{Bar, Better, median};
-use crate::compare::disk_alone::DiskAlone;
+use crate::compare::disk_alone::DiskBaseline;
 use crate::compare::figure::Figure;
 use crate::compare::machine::Machine;
 use crate::compare::options::Bench;
@@ -15,7 +15,7 @@ use crate::load::Report;
 
 /// The result of one turn: one measurement window of one case on one server.
 #[derive(Clone, Debug, Serialize)]
-pub struct Turn {
+pub struct RoundResult {
     /// The load generator's report.
     pub report: Report,
     /// Server CPU per operation, microseconds, all members.
@@ -30,12 +30,12 @@ pub struct CaseOutcome {
     /// The case's row label in the table.
     pub label: &'static str,
     /// Each server's turns.
-    pub turns: BTreeMap<ServerKind, Vec<Turn>>,
+    pub turns: BTreeMap<ServerKind, Vec<RoundResult>>,
 }
 
 impl CaseOutcome {
     /// The median over the turns of each server.
-    pub fn medians(&self, measure: impl Fn(&Turn) -> f64) -> BTreeMap<ServerKind, f64> {
+    pub fn medians(&self, measure: impl Fn(&RoundResult) -> f64) -> BTreeMap<ServerKind, f64> {
         let turns = self.turns.iter();
         turns.map(|(&kind, turns)| (kind, median(turns.iter().map(&measure).collect()))).collect()
     }
@@ -47,7 +47,7 @@ pub struct Outcome {
     /// The machine that ran the benchmark.
     pub machine: Machine,
     /// The disk's own write latency, measured as part of the `stalls` case.
-    pub disk_alone: Option<DiskAlone>,
+    pub disk_alone: Option<DiskBaseline>,
     /// Each server's version.
     pub servers: BTreeMap<ServerKind, String>,
     /// Turns per case.

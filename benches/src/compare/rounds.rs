@@ -7,8 +7,8 @@ use crate::compare::cases::{self, Spec};
 use crate::compare::cluster::Cluster;
 use crate::compare::figure::Figure;
 use crate::compare::options::Bench;
-use crate::compare::outcome::{CaseOutcome, Outcome, Turn};
-use crate::load::{self, Edge, Workload};
+use crate::compare::outcome::{CaseOutcome, Outcome, RoundResult};
+use crate::load::{self, WindowBoundary, Workload};
 use crate::process::Usage;
 
 /// Measures every case that was asked for with clusters of this size.
@@ -71,20 +71,25 @@ pub fn load_keys(cluster: &Cluster, workload: &Workload) -> Result<load::Report>
     Ok(report)
 }
 
-fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<Turn> {
+fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<RoundResult> {
     cluster.resume()?;
     let workload = spec.workload(&bench.options, cluster.endpoints()?);
     let (report, used) = std::thread::scope(|scope| {
         let beside = spec.beside(&workload);
         let beside = beside.map(|beside| scope.spawn(move || load::run(&beside, &mut |_| {})));
         let measured = measure(cluster, &workload);
-        beside.map(|beside| beside.join().expect("the thread returns errors and does not panic")).transpose()?;
+        beside
+            .map(|beside| beside.join().expect("the thread returns errors and does not panic"))
+            .transpose()?;
         measured
     })?;
     cluster.pause();
     let label = cluster.server.kind.label();
     ensure!(report.operations > 0, "{label}: {}: {:?}", spec.label, report.error_texts);
-    Ok(Turn { cpu_us_per_op: used.cpu.as_secs_f64() * 1e6 / report.operations as f64, report })
+    Ok(RoundResult {
+        cpu_us_per_op: used.cpu.as_secs_f64() * 1e6 / report.operations as f64,
+        report,
+    })
 }
 
 /// Runs the load, and returns its report and the servers' CPU time within the measurement window.
@@ -92,10 +97,13 @@ fn turn(bench: &Bench, cluster: &Cluster, spec: &Spec) -> Result<Turn> {
 /// # Errors
 /// When the load cannot run or a member has exited.
 pub fn measure(cluster: &Cluster, workload: &Workload) -> Result<(load::Report, Usage)> {
-    let mut at: [Result<Usage>; 2] = [Err(anyhow!("the measurement window was not recorded")), Err(anyhow!("the measurement window was not recorded"))];
+    let mut at: [Result<Usage>; 2] = [
+        Err(anyhow!("the measurement window was not recorded")),
+        Err(anyhow!("the measurement window was not recorded")),
+    ];
     let report = load::run(workload, &mut |edge| match edge {
-        Edge::Start => at[0] = cluster.usage(),
-        Edge::End => at[1] = cluster.usage(),
+        WindowBoundary::Start => at[0] = cluster.usage(),
+        WindowBoundary::End => at[1] = cluster.usage(),
     })?;
     let [before, after] = at;
     Ok((report, after? - before?))
@@ -106,7 +114,7 @@ fn empty(spec: &Spec, members: usize) -> CaseOutcome {
 }
 
 fn figures(spec: &Spec, measured: &CaseOutcome) -> [Figure; 4] {
-    type Measure = fn(&Turn) -> f64;
+    type Measure = fn(&RoundResult) -> f64;
     let figure = |measure, better, of: Measure, bar| Figure {
         members: measured.members,
         case: measured.label.to_owned(),

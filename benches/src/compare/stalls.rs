@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 
 use crate::compare::bars::Bar;
 use crate::compare::cluster::Cluster;
-use crate::compare::disk_alone::DiskAlone;
+use crate::compare::disk_alone::DiskBaseline;
 use crate::compare::footprint::Values;
 use crate::compare::options::Bench;
 use crate::compare::outcome::Outcome;
@@ -22,7 +22,7 @@ const PUTS_PER_S: u64 = 2_000;
 const SETTLE: Duration = Duration::from_secs(8);
 
 const STEADY: Option<Bar> = Some(Bar::new(1.0, 0.5));
-const UPKEEP: Option<Bar> = Some(Bar::new(1.0, 0.7));
+const MAINTENANCE: Option<Bar> = Some(Bar::new(1.0, 0.7));
 
 /// One window of each kind for each server and repeat.
 ///
@@ -37,7 +37,8 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     if outcome.disk_alone.is_none() {
         bench.say("measuring disk latency without a server".to_owned());
         settle();
-        outcome.disk_alone = Some(DiskAlone::measure(bench.directory.path(), PUTS_PER_S, window)?);
+        outcome.disk_alone =
+            Some(DiskBaseline::measure(bench.directory.path(), PUTS_PER_S, window)?);
     }
     for server in (0..bench.options.repeats()).flat_map(|_| &bench.servers) {
         bench.say(format!("{members} x {}: {PUTS_PER_S} puts/s", server.kind.label()));
@@ -49,7 +50,7 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
         let (alone, used) = measure(&cluster, &puts)?;
         let cpu_us = used.cpu.as_secs_f64() * 1e6 / alone.operations as f64;
         cpu.entry(server.kind).or_default().push(cpu_us);
-        let beside = beside_upkeep(&mut cluster, puts, window / 3)?;
+        let beside = during_maintenance(&mut cluster, puts, window / 3)?;
         for (figures, report) in [(&mut steady, alone), (&mut upkeep, beside)] {
             ensure!(report.errors_total() == 0, "puts failed: {:?}", report.error_texts);
             for (values, value) in
@@ -62,7 +63,9 @@ pub fn run(bench: &Bench, members: usize, outcome: &mut Outcome) -> Result<()> {
     let case = format!("{PUTS_PER_S} puts/s");
     outcome.add(members, &case, "server CPU us/op", cpu, STEADY);
     let beside = format!("{case} beside upkeep");
-    for (case, [median, tail, longest], bar) in [(case, steady, STEADY), (beside, upkeep, UPKEEP)] {
+    for (case, [median, tail, longest], bar) in
+        [(case, steady, STEADY), (beside, upkeep, MAINTENANCE)]
+    {
         outcome.add(members, &case, "p50 us", median, None);
         outcome.add(members, &case, "p99.9 us", tail, bar);
         outcome.add(members, &case, "longest us", longest, bar);
@@ -76,7 +79,11 @@ fn settle() {
 }
 
 /// Runs puts during a snapshot, a compaction, and the restart of a follower that was down for both.
-fn beside_upkeep(cluster: &mut Cluster, mut puts: Workload, window: Duration) -> Result<Report> {
+fn during_maintenance(
+    cluster: &mut Cluster,
+    mut puts: Workload,
+    window: Duration,
+) -> Result<Report> {
     (puts.endpoints, puts.limit) = (cluster.endpoints()?, Limit::Duration(window));
     if let [_, .., follower] = &puts.endpoints[..] {
         cluster.killer(follower)?();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use crate::compare::figure::Figure;
-use crate::compare::outcome::{CaseOutcome, Outcome, Turn};
+use crate::compare::outcome::{CaseOutcome, Outcome, RoundResult};
 use crate::compare::server::ServerKind;
 
 /// Both tables: the cases as measured, and every figure with its ratio.
@@ -53,7 +53,7 @@ fn write_cases(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
     writeln!(text, "\nEach cell: {}.\n\n{columns}", labels.join(" / "))?;
     writeln!(text, "|---|---|---|---|---|---|---|---|---|")?;
     for case in &outcome.cases {
-        let cell = |measure: fn(&Turn) -> f64| join(outcome, &case.medians(measure));
+        let cell = |measure: fn(&RoundResult) -> f64| join(outcome, &case.medians(measure));
         writeln!(
             text,
             "| {} | {} | {} | {} | {} | {} | {} | {} | {} |",
@@ -73,7 +73,8 @@ fn write_cases(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
 
 /// Each server's errors, summed rather than averaged, because even a single error matters.
 fn errors(case: &CaseOutcome) -> BTreeMap<ServerKind, f64> {
-    let total = |turns: &[Turn]| turns.iter().map(|turn| turn.report.errors_total()).sum::<u64>();
+    let total =
+        |turns: &[RoundResult]| turns.iter().map(|turn| turn.report.errors_total()).sum::<u64>();
     case.turns.iter().map(|(&kind, turns)| (kind, total(turns) as f64)).collect()
 }
 

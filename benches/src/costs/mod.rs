@@ -13,7 +13,7 @@ use anyhow::{Result, ensure};
 use clap::Parser as _;
 
 use crate::compare::{Processes, median};
-use crate::load::{self, Case, Edge, Keyspace, Limit, Order, Workload};
+use crate::load::{self, Case, Keyspace, Limit, Order, WindowBoundary, Workload};
 use crate::process;
 use member::{Kind, Member};
 use options::Options;
@@ -24,7 +24,7 @@ const AUTH_COST_MAX: f64 = 0.10;
 
 /// The result of one measurement window.
 #[derive(Clone, Copy, Debug)]
-struct Turn {
+struct RoundResult {
     operations_per_s: f64,
     cpu_us_per_op: f64,
 }
@@ -68,20 +68,21 @@ pub fn main() -> Result<()> {
     Ok(())
 }
 
-fn turn(options: &Options, member: &Member, processes: &Processes) -> Result<Turn> {
+fn turn(options: &Options, member: &Member, processes: &Processes) -> Result<RoundResult> {
     processes.resume(member.pid);
     member.wait_until_it_serves(processes)?;
     let mut cpu = Vec::new();
-    let report = load::run(&workload(options, member), &mut |_: Edge| {
+    let report = load::run(&workload(options, member), &mut |_: WindowBoundary| {
         cpu.push(process::usage(&member.pid.to_string()));
     })?;
     processes.pause(member.pid);
     let label = member.kind.label();
     ensure!(report.operations > 0, "{label}: {:?}", report.error_texts);
     ensure!(report.errors_total() == 0, "{label}: {:?}", report.error_texts);
-    let [before, after] = <[_; 2]>::try_from(cpu).map_err(|_| anyhow::anyhow!("the measurement window was not recorded"))?;
+    let [before, after] = <[_; 2]>::try_from(cpu)
+        .map_err(|_| anyhow::anyhow!("the measurement window was not recorded"))?;
     let used = after? - before?;
-    Ok(Turn {
+    Ok(RoundResult {
         operations_per_s: report.ops_per_s,
         cpu_us_per_op: used.cpu.as_secs_f64() * 1e6 / report.operations as f64,
     })
@@ -108,8 +109,9 @@ fn workload(options: &Options, member: &Member) -> Workload {
     }
 }
 
-fn table(turns: &[Vec<Turn>]) -> String {
-    let middle = |index: usize, of: fn(&Turn) -> f64| median(turns[index].iter().map(of).collect());
+fn table(turns: &[Vec<RoundResult>]) -> String {
+    let middle =
+        |index: usize, of: fn(&RoundResult) -> f64| median(turns[index].iter().map(of).collect());
     let plain = middle(0, |turn| turn.operations_per_s);
     let mut text = String::from(
         "| put | ops/s | server CPU us per op | throughput lost | at most | pass |\n\
@@ -147,7 +149,7 @@ mod tests {
 
     #[test]
     fn the_table_says_what_each_feature_costs() {
-        let turn = |operations_per_s| Turn { operations_per_s, cpu_us_per_op: 20.0 };
+        let turn = |operations_per_s| RoundResult { operations_per_s, cpu_us_per_op: 20.0 };
         let turns = [vec![turn(100.0)], vec![turn(80.0)], vec![turn(80.0)]];
         let text = table(&turns);
         assert!(text.contains("| 80 | 20.0 | 20.0 % | 25 % | yes |"), "{text}");

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use crate::compare::Processes;
 use crate::costs::member::{Kind, Member};
 use crate::costs::options::Options;
-use crate::load::{self, Case, Edge, Keyspace, Limit, Order, Workload};
+use crate::load::{self, Case, Keyspace, Limit, Order, WindowBoundary, Workload};
 use crate::process;
 
 /// Watchers on one stream.
@@ -32,7 +32,7 @@ pub fn measure(options: &Options, directory: &Path, processes: &Processes) -> Re
     let before = resident()?;
     let mut with = None;
     run(&member, options.watchers, &mut |edge| {
-        if edge == Edge::Start {
+        if edge == WindowBoundary::Start {
             with = Some(resident());
         }
     })?;
@@ -48,7 +48,7 @@ pub fn measure(options: &Options, directory: &Path, processes: &Processes) -> Re
 }
 
 /// Keeps `watchers` watches open for a half-second window in which they receive no events.
-fn run(member: &Member, watchers: usize, at: &mut dyn FnMut(Edge)) -> Result<()> {
+fn run(member: &Member, watchers: usize, at: &mut dyn FnMut(WindowBoundary)) -> Result<()> {
     let workload = Workload {
         endpoints: vec![member.endpoint.clone()],
         case: Case::Watch { watchers, streams: watchers.div_ceil(PER_STREAM) },

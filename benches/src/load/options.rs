@@ -9,7 +9,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::load::keys::{Keyspace, Order};
 use crate::load::report::Report;
-use crate::load::run::Edge;
+use crate::load::run::WindowBoundary;
 use crate::load::workload::{Case, Limit, Workload};
 use client::{Credentials, block_on};
 
@@ -232,7 +232,7 @@ impl Options {
 /// Those of `work`.
 pub fn with_progress(
     workload: &Workload,
-    work: impl FnOnce(&mut dyn FnMut(Edge)) -> Result<Report>,
+    work: impl FnOnce(&mut dyn FnMut(WindowBoundary)) -> Result<Report>,
 ) -> Result<Report> {
     let bar = ProgressBar::new_spinner();
     let style = ProgressStyle::with_template("{spinner} {elapsed} {msg}");
@@ -241,8 +241,8 @@ pub fn with_progress(
     bar.tick();
     let report = work(&mut |edge| {
         bar.set_message(match edge {
-            Edge::Start => format!("measuring: {:?}", workload.limit),
-            Edge::End => "collecting".to_owned(),
+            WindowBoundary::Start => format!("measuring: {:?}", workload.limit),
+            WindowBoundary::End => "collecting".to_owned(),
         });
         bar.tick();
     });

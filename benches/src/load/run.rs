@@ -26,7 +26,7 @@ const END_MAX: Duration = Duration::from_secs(15);
 
 /// The boundaries of the measurement window, at which the caller can sample the servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Edge {
+pub enum WindowBoundary {
     /// Counting begins.
     Start,
     /// Counting has ended.
@@ -38,7 +38,7 @@ pub enum Edge {
 /// # Errors
 /// When the workload is invalid or clients cannot be set up. Failed operations are not an error here: they are counted
 /// in the report.
-pub fn run(workload: &Workload, edge: &mut dyn FnMut(Edge)) -> Result<Report> {
+pub fn run(workload: &Workload, edge: &mut dyn FnMut(WindowBoundary)) -> Result<Report> {
     workload.check()?;
     let budget = match workload.limit {
         Limit::Operations(operations) => {
@@ -52,7 +52,11 @@ pub fn run(workload: &Workload, edge: &mut dyn FnMut(Edge)) -> Result<Report> {
     outcome
 }
 
-fn lead(workload: &Workload, shared: &Arc<Shared>, edge: &mut dyn FnMut(Edge)) -> Result<Report> {
+fn lead(
+    workload: &Workload,
+    shared: &Arc<Shared>,
+    edge: &mut dyn FnMut(WindowBoundary),
+) -> Result<Report> {
     let shares = Share::divide(workload);
     let (expected, workers) = (shares.iter().map(Share::tasks).sum(), shares.len());
     let callers = shares.iter().filter(|share| share.clients > 0).count();
@@ -80,7 +84,7 @@ fn lead(workload: &Workload, shared: &Arc<Shared>, edge: &mut dyn FnMut(Edge)) -
         shared.enter(Phase::Warmup);
         thread::sleep(workload.warmup);
     }
-    edge(Edge::Start);
+    edge(WindowBoundary::Start);
     let generator = process::usage("self")?;
     let start = Instant::now();
     shared.enter(Phase::Measure);
@@ -89,7 +93,7 @@ fn lead(workload: &Workload, shared: &Arc<Shared>, edge: &mut dyn FnMut(Edge)) -
     shared.enter(Phase::Done);
     let window = start.elapsed();
     let generator = process::usage("self")? - generator;
-    edge(Edge::End);
+    edge(WindowBoundary::End);
 
     for _ in early..workers {
         total.merge(tallies.recv_timeout(END_MAX).context("a worker did not finish in time")?);
@@ -130,7 +134,9 @@ fn wait_for_end(
         match tallies.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
             Ok(tally) => total.merge(tally),
             Err(RecvTimeoutError::Timeout) => return Ok(ended),
-            Err(RecvTimeoutError::Disconnected) => bail!("a worker exited without reporting its results"),
+            Err(RecvTimeoutError::Disconnected) => {
+                bail!("a worker exited without reporting its results")
+            }
         }
     }
     Ok(workers)

@@ -114,18 +114,21 @@ mod tests {
     #[test]
     fn fields_are_found_by_proto_and_json_name() {
         for name in ["range_end", "rangeEnd"] {
-            let (_, field) = ETCDSERVERPB_RANGEREQUEST.by_name(name).expect("the name is in etcd's schema");
+            let (_, field) =
+                ETCDSERVERPB_RANGEREQUEST.by_name(name).expect("the name is in etcd's schema");
             assert_eq!((field.number, field.name), (2, "range_end"));
             assert!(matches!(field.kind, Kind::Bytes) && !field.repeated && field.oneof.is_none());
         }
         // For a field such as `TTL`, the .proto name and the JSON name are equal.
-        let (_, field) = ETCDSERVERPB_LEASEGRANTREQUEST.by_name("TTL").expect("the name is in etcd's schema");
+        let (_, field) =
+            ETCDSERVERPB_LEASEGRANTREQUEST.by_name("TTL").expect("the name is in etcd's schema");
         assert_eq!(field.json_name, "TTL");
     }
 
     #[test]
     fn messages_may_contain_themselves() {
-        let (_, field) = ETCDSERVERPB_REQUESTOP.by_name("request_txn").expect("the name is in etcd's schema");
+        let (_, field) =
+            ETCDSERVERPB_REQUESTOP.by_name("request_txn").expect("the name is in etcd's schema");
         let Kind::Message(txn) = field.kind else { panic!("a message") };
         assert!(std::ptr::eq(txn, &ETCDSERVERPB_TXNREQUEST));
         assert_eq!(field.oneof, Some(0));

@@ -93,6 +93,9 @@ mod tests {
         let version = Version::parse("3.7.1").expect("a version");
         assert_eq!(version.below().map(Version::short).as_deref(), Some("3.6"));
         assert_eq!(Version::parse("4.0.0").and_then(Version::below), None);
-        assert!(Version::parse("3.10.0") > Version::parse("3.9.0"), "versions compare numerically, not as text");
+        assert!(
+            Version::parse("3.10.0") > Version::parse("3.9.0"),
+            "versions compare numerically, not as text"
+        );
     }
 }

@@ -5,14 +5,16 @@ use std::error::Error;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use backup::{BackupFile, Founders, Restore};
+use backup::{BackupFile, InitialCluster, Restore};
 
 const URL: &str = "http://localhost:2380";
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut args = std::env::args().skip(1).map(PathBuf::from);
     let (Some(file), Some(data_dir)) = (args.next(), args.next()) else {
-        return Err("expected two arguments: the snapshot file and the data directory to create".into());
+        return Err(
+            "expected two arguments: the snapshot file and the data directory to create".into()
+        );
     };
     let begin = Instant::now();
     let source = BackupFile::open(&file)?;
@@ -22,12 +24,12 @@ fn main() -> Result<(), Box<dyn Error>> {
     let rows = source.rows()?.filter(Result::is_ok).count();
     println!("{rows} rows read: {:?}", begin.elapsed());
 
-    let founders = Founders::parse("m", &format!("m={URL}"), "t", URL)?;
+    let initial_members = InitialCluster::parse("m", &format!("m={URL}"), "t", URL)?;
     let restore = Restore {
         file,
         data_dir,
         wal_dir: None,
-        founders,
+        initial_members,
         skip_hash_check: false,
         bump_revision: None,
     };

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 
 use crate::error::RestoreError;
-use crate::founders::Founders;
+use crate::initial_members::InitialCluster;
 use crate::restore::{Restore, Restored};
 use crate::status::{Format, Status};
 
@@ -88,7 +88,7 @@ impl Snapshot {
         match self {
             Self::Restore(flags) => {
                 let restored = flags.member.restore(flags.file.clone())?.run()?;
-                Ok(flags.member.told(&restored))
+                Ok(flags.member.summary(&restored))
             }
             Self::Status(flags) => Ok(Status::of(&flags.file)?.to_text(flags.write_out)),
         }
@@ -102,9 +102,9 @@ impl MemberFlags {
     /// When the flags are malformed or contradict each other.
     pub fn restore(&self, file: PathBuf) -> Result<Restore, RestoreError> {
         if self.mark_compacted != (self.bump_revision > 0) {
-            return Err(RestoreError::BumpAlone);
+            return Err(RestoreError::UnpairedBumpFlags);
         }
-        let founders = Founders::parse(
+        let initial_members = InitialCluster::parse(
             &self.name,
             &self.initial_cluster,
             &self.initial_cluster_token,
@@ -114,14 +114,14 @@ impl MemberFlags {
             file,
             data_dir: self.data_dir.clone(),
             wal_dir: self.wal_dir.clone(),
-            founders,
+            initial_members,
             skip_hash_check: self.skip_hash_check,
             bump_revision: Some(self.bump_revision).filter(|bump| *bump > 0),
         })
     }
 
     /// The summary line printed after a successful restore.
-    pub fn told(&self, restored: &Restored) -> String {
+    pub fn summary(&self, restored: &Restored) -> String {
         format!(
             "restored revision {} ({} key versions) into {}: member {} ({}) of cluster {:x}\n",
             restored.revision,

@@ -27,7 +27,8 @@ pub(crate) fn to_backup(file: &Path, scratch: &Path) -> Result<BackupFile, Resto
 fn write_backup(backend: &Backend, file: &Path, path: &Path) -> Result<(), RestoreError> {
     let rows = backend.export(None)?;
     if rows.position().is_none() {
-        let what = "the database is empty; the -wal file next to the original was probably not copied";
+        let what =
+            "the database is empty; the -wal file next to the original was probably not copied";
         return Err(ReadError::content(file, what).into());
     }
     let sink = File::create_new(path).map_err(|error| ReadError::io("making", path, error))?;

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use storage::{BackendError, DataDirError};
 use thiserror::Error;
 
-use crate::founders::FoundersError;
+use crate::disk_space::DiskSpaceShortage;
+use crate::initial_members::InitialClusterError;
 use crate::read::ReadError;
-use crate::room::TooSmall;
 use crate::write::WriteError;
 
 /// A restore failed. No data directory was created, and existing files are unchanged.
@@ -18,10 +18,10 @@ pub enum RestoreError {
     Read(#[from] ReadError),
     /// The flags do not describe a valid initial cluster.
     #[error(transparent)]
-    Founders(#[from] FoundersError),
+    InitialCluster(#[from] InitialClusterError),
     /// The data directory is not empty, or cannot be written.
     #[error(transparent)]
-    Place(#[from] DataDirError),
+    DataDir(#[from] DataDirError),
     /// The database cannot be written.
     #[error(transparent)]
     Database(#[from] BackendError),
@@ -34,7 +34,7 @@ pub enum RestoreError {
          space or choose another disk",
         path.display()
     )]
-    NoRoom {
+    NoDiskSpace {
         /// The data directory.
         path: PathBuf,
         /// Estimated space required, in MB.
@@ -43,7 +43,9 @@ pub enum RestoreError {
         free_mb: u64,
     },
     /// `--bump-revision` would overflow the revision, a signed 64-bit number.
-    #[error("--bump-revision {bump} is too large: adding it to the backup's revision {revision} overflows")]
+    #[error(
+        "--bump-revision {bump} is too large: adding it to the backup's revision {revision} overflows"
+    )]
     Bump {
         /// The requested increase.
         bump: u64,
@@ -52,7 +54,7 @@ pub enum RestoreError {
     },
     /// The backups do not hold the revision.
     #[error("the backups do not contain revision {wanted}; the nearest is {found}")]
-    Unreached {
+    RevisionNotFound {
         /// The requested revision.
         wanted: i64,
         /// The revision that the backups reach.
@@ -60,16 +62,16 @@ pub enum RestoreError {
     },
     /// Only one of `--bump-revision` and `--mark-compacted` was given; etcd requires both.
     #[error("--mark-compacted and a --bump-revision above 0 must be used together")]
-    BumpAlone,
+    UnpairedBumpFlags,
     /// The WAL directory contains unrelated files.
     #[error("--wal-dir {} is not empty; choose an empty directory", .0.display())]
-    LogPlace(PathBuf),
+    WalDirNotEmpty(PathBuf),
 }
 
 const MB: u64 = 1_000_000;
 
-impl From<TooSmall> for RestoreError {
-    fn from(TooSmall { path, needed_bytes, free_bytes }: TooSmall) -> Self {
-        Self::NoRoom { path, needed_mb: needed_bytes.div_ceil(MB), free_mb: free_bytes / MB }
+impl From<DiskSpaceShortage> for RestoreError {
+    fn from(DiskSpaceShortage { path, needed_bytes, free_bytes }: DiskSpaceShortage) -> Self {
+        Self::NoDiskSpace { path, needed_mb: needed_bytes.div_ceil(MB), free_mb: free_bytes / MB }
     }
 }

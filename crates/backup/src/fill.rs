@@ -5,7 +5,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 
 use bytes::Bytes;
-use storage::{BackendError, DatabaseStanding, WholeDatabase, WholeRow};
+use storage::{BackendError, BulkRow, DatabaseBuilder, DatabaseMetadata};
 use store::{LeaseId, MemberAttributes};
 
 use crate::error::RestoreError;
@@ -19,7 +19,7 @@ const BATCH_BYTES: usize = 1 << 20;
 const BATCHES_MAX: usize = 4;
 
 /// The initial state of the new database that does not come from the backup.
-pub(crate) struct Beginning<'a> {
+pub(crate) struct InitialState<'a> {
     /// The membership, as the raft layer stores it.
     pub membership: Bytes,
     /// The members' names and client URLs.
@@ -32,7 +32,7 @@ pub(crate) struct Beginning<'a> {
 
 /// The number of rows written and the resulting revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Filled {
+pub(crate) struct FillSummary {
     pub rows: u64,
     pub revision: i64,
 }
@@ -47,9 +47,9 @@ const FIRST_REVISION: i64 = 1;
 pub(crate) fn fill(
     source: &Source<'_>,
     directory: &Path,
-    beginning: &Beginning<'_>,
-) -> Result<Filled, RestoreError> {
-    let mut database = WholeDatabase::create(directory)?;
+    initial_state: &InitialState<'_>,
+) -> Result<FillSummary, RestoreError> {
+    let mut database = DatabaseBuilder::create(directory)?;
     for (id, ttl_s) in &source.leases {
         database.lease(LeaseId(*id), *ttl_s)?;
     }
@@ -57,33 +57,36 @@ pub(crate) fn fill(
     users.iter().try_for_each(|user| database.user(user))?;
     roles.iter().try_for_each(|role| database.role(role))?;
     database.auth(source.auth.is_enabled, source.auth.revision)?;
-    if beginning.has_alarms {
+    if initial_state.has_alarms {
         source.file.alarms()?.into_iter().try_for_each(|alarm| database.alarm(alarm))?;
     }
-    beginning.members.iter().try_for_each(|member| database.member(member))?;
+    initial_state.members.iter().try_for_each(|member| database.member(member))?;
 
     let written = write_rows(source, &mut database)?;
     let mut compacted = source.compacted;
     // Compaction may have left nothing of the newest revisions.
     let mut current = written.revision.max(compacted.unwrap_or(FIRST_REVISION));
     if let Some(point) = source.point.filter(|point| point.revision != current) {
-        return Err(RestoreError::Unreached { wanted: point.revision, found: current });
+        return Err(RestoreError::RevisionNotFound { wanted: point.revision, found: current });
     }
-    if let Some(bump) = beginning.bump {
+    if let Some(bump) = initial_state.bump {
         let bumped = i64::try_from(bump).ok().and_then(|bump| current.checked_add(bump));
         current = bumped.ok_or(RestoreError::Bump { bump, revision: current })?;
         compacted = Some(current);
     }
-    database.finish(&DatabaseStanding {
+    database.finish(&DatabaseMetadata {
         position: raft::restored_position(),
-        membership: beginning.membership.clone(),
+        membership: initial_state.membership.clone(),
         compacted,
         current,
     })?;
-    Ok(Filled { rows: written.rows, revision: current })
+    Ok(FillSummary { rows: written.rows, revision: current })
 }
 
-fn write_rows(source: &Source<'_>, database: &mut WholeDatabase) -> Result<Filled, RestoreError> {
+fn write_rows(
+    source: &Source<'_>,
+    database: &mut DatabaseBuilder,
+) -> Result<FillSummary, RestoreError> {
     let (sender, batches) = sync_channel(BATCHES_MAX);
     thread::scope(|scope| {
         let reading = scope.spawn(move || read_rows(source, &sender));
@@ -98,7 +101,7 @@ fn write_rows(source: &Source<'_>, database: &mut WholeDatabase) -> Result<Fille
 /// Consecutive rows and their last main revision.
 #[derive(Default)]
 struct Batch {
-    rows: Vec<WholeRow>,
+    rows: Vec<BulkRow>,
     revision: i64,
 }
 
@@ -110,7 +113,7 @@ fn read_rows(source: &Source<'_>, sender: &SyncSender<Batch>) -> Result<(), Read
             Row::Version { revision, kind, record } => {
                 batch.revision = revision.main;
                 bytes += record.len();
-                batch.rows.push(WholeRow { revision, kind, record });
+                batch.rows.push(BulkRow { revision, kind, record });
             }
         }
         if batch.rows.len() == BATCH_ROWS || bytes >= BATCH_BYTES {
@@ -128,9 +131,9 @@ fn read_rows(source: &Source<'_>, sender: &SyncSender<Batch>) -> Result<(), Read
 
 fn write_batches(
     batches: Receiver<Batch>,
-    database: &mut WholeDatabase,
-) -> Result<Filled, BackendError> {
-    let mut filled = Filled { rows: 0, revision: FIRST_REVISION };
+    database: &mut DatabaseBuilder,
+) -> Result<FillSummary, BackendError> {
+    let mut filled = FillSummary { rows: 0, revision: FIRST_REVISION };
     for batch in batches {
         database.rows(&batch.rows)?;
         filled.rows += batch.rows.len() as u64;

@@ -170,7 +170,10 @@ impl Frames {
         let revision = match self.last {
             Some(last) if last.main == main => Revision::new(main, last.sub + 1),
             Some(last) if last.main + 1 != main => {
-                return Err(io::Error::other(format!("revisions are out of order: {main} follows {}", last.main)));
+                return Err(io::Error::other(format!(
+                    "revisions are out of order: {main} follows {}",
+                    last.main
+                )));
             }
             _ => Revision::new(main, 0),
         };

@@ -16,27 +16,27 @@
 
 pub mod command;
 mod database_copy;
+mod disk_space;
 mod error;
 mod etcd_dir;
 mod fill;
-mod founders;
 mod increment;
+mod initial_members;
 pub mod offline;
 mod read;
 mod records;
 mod restore;
-mod room;
 mod source;
 mod status;
 mod write;
 
+pub use disk_space::bytes_free;
 pub use error::RestoreError;
 pub use etcd_dir::{EtcdDir, ImportError, Imported};
-pub use founders::{Founder, Founders, FoundersError};
 pub use increment::{AuthState, Change, Trailer};
-pub use read::{AuthStanding, BackupFile, ReadError, Row, Rows};
+pub use initial_members::{InitialCluster, InitialClusterError, InitialMember};
+pub use read::{AuthSummary, BackupFile, ReadError, Row, Rows};
 pub use restore::{Restore, Restored};
-pub use room::bytes_free;
 pub use source::{PointInTime, UNKNOWN_LEASE_TTL_S};
 pub use status::{Format, Status};
 pub use write::{WriteError, storage_version, write};

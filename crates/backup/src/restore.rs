@@ -12,11 +12,11 @@ use storage::{Backend, StagedDir};
 use store::{MemberAttributes, MemberId};
 
 use crate::error::RestoreError;
-use crate::fill::{Beginning, fill};
-use crate::founders::Founders;
+use crate::fill::{InitialState, fill};
+use crate::initial_members::InitialCluster;
 use crate::read::{BackupFile, ReadError};
 use crate::source::{PointInTime, Source};
-use crate::{database_copy, room};
+use crate::{database_copy, disk_space};
 
 /// Hex digits in the name of a member's subdirectory of the WAL directory.
 const LOG_FOLDER_DIGITS: usize = 32;
@@ -31,7 +31,7 @@ pub struct Restore {
     /// A separate directory for the WAL, typically on a dedicated disk.
     pub wal_dir: Option<PathBuf>,
     /// The members of the new cluster.
-    pub founders: Founders,
+    pub initial_members: InitialCluster,
     /// Accept the file even if its checksum is wrong or missing.
     pub skip_hash_check: bool,
     /// Raise the revision by this amount and mark all earlier revisions as compacted, so that watchers notice and
@@ -68,9 +68,9 @@ impl Restore {
     ///
     /// # Errors
     /// When the data directory is not empty, or the WAL directory contains unrelated files.
-    pub fn check_places(&self) -> Result<(), RestoreError> {
+    pub fn check_directories(&self) -> Result<(), RestoreError> {
         StagedDir::check_is_free(&self.data_dir)?;
-        self.wal_dir.as_deref().map_or(Ok(()), check_log_place)
+        self.wal_dir.as_deref().map_or(Ok(()), check_wal_dir)
     }
 
     /// As [`run`](Self::run), with the state at a point before or after the end of the file.
@@ -78,14 +78,14 @@ impl Restore {
     /// # Errors
     /// Also when the backups do not hold that revision.
     pub fn run_to(&self, point: Option<&PointInTime>) -> Result<Restored, RestoreError> {
-        self.check_places()?;
+        self.check_directories()?;
         let (file, staged) = self.open()?;
         let sum = file.sum(self.skip_hash_check)?;
         let source = Source::open(&file, point)?;
-        room::check(&source, &self.data_dir, room::bytes_free(&self.data_dir)?)??;
+        disk_space::check(&source, &self.data_dir, disk_space::bytes_free(&self.data_dir)?)??;
 
         let staged = staged.map_or_else(|| StagedDir::begin(&self.data_dir), Ok)?;
-        let members = &self.founders.members;
+        let members = &self.initial_members.members;
         // A single member has no peer that could confirm its incarnation, so record the incarnation now.
         let incarnation = if members.len() == 1 { Some(staged.incarnation()?) } else { None };
         let restored = members.iter().map(|member| RestoredMember {
@@ -98,19 +98,19 @@ impl Restore {
             name: member.name.clone(),
             client_urls: Vec::new(),
         });
-        let beginning = Beginning {
+        let initial_state = InitialState {
             membership: restored_membership(&restored.collect::<Vec<_>>()),
             members: &names.collect::<Vec<_>>(),
             bump: self.bump_revision,
             has_alarms: false,
         };
-        let filled = fill(&source, &staged.database_directory(), &beginning)?;
+        let filled = fill(&source, &staged.database_directory(), &initial_state)?;
 
         let ids: Vec<MemberId> = members.iter().map(|member| member.id).collect();
         let cluster = restored_cluster_id(&ids, &self.origin(&sum, point));
-        staged.identify(cluster, self.founders.own, self.wal_dir.as_deref())?;
+        staged.identify(cluster, self.initial_members.own, self.wal_dir.as_deref())?;
         staged.put_in_place()?;
-        let member = self.founders.own;
+        let member = self.initial_members.own;
         let unknown_leases = source.unknown_leases.into_iter().collect();
         Ok(Restored {
             cluster,
@@ -128,7 +128,7 @@ impl Restore {
             return Ok((BackupFile::open(&self.file)?, None));
         }
         if !self.skip_hash_check {
-            return Err(ReadError::NoSum { path: self.file.clone() }.into());
+            return Err(ReadError::MissingChecksum { path: self.file.clone() }.into());
         }
         let staged = StagedDir::begin(&self.data_dir)?;
         let file = database_copy::to_backup(&self.file, &staged.make_scratch_directory()?)?;
@@ -143,7 +143,7 @@ impl Restore {
 }
 
 /// Whether a directory for the log is missing, empty, or only has logs of other members of ours.
-fn check_log_place(path: &Path) -> Result<(), RestoreError> {
+fn check_wal_dir(path: &Path) -> Result<(), RestoreError> {
     let Ok(entries) = fs::read_dir(path) else { return Ok(()) };
     let is_log = |name: &str| {
         name.len() == LOG_FOLDER_DIGITS && name.bytes().all(|byte| byte.is_ascii_hexdigit())
@@ -152,5 +152,5 @@ fn check_log_place(path: &Path) -> Result<(), RestoreError> {
         .flatten()
         .map(|entry| entry.file_name())
         .any(|name| name != "lost+found" && !name.to_str().is_some_and(is_log));
-    if is_other { Err(RestoreError::LogPlace(path.to_owned())) } else { Ok(()) }
+    if is_other { Err(RestoreError::WalDirNotEmpty(path.to_owned())) } else { Ok(()) }
 }

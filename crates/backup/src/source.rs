@@ -101,7 +101,8 @@ impl<'a> Source<'a> {
         let mut missing = HashMap::new();
         for row in self.rows()? {
             let Row::Version { record, .. } = row? else { continue };
-            let view = RecordView::parse(&record).expect("the record was validated when it was read");
+            let view =
+                RecordView::parse(&record).expect("the record was validated when it was read");
             if view.lease != LeaseId::NONE && !self.leases.contains_key(&view.lease.0) {
                 missing.insert(hash(view.key), view.lease.0);
             } else if !missing.is_empty() {

@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use backup::{Founders, Restore, RestoreError, Restored};
+use backup::{InitialCluster, Restore, RestoreError, Restored};
 use bolt::Writer;
 use ring::digest::{SHA256, digest};
 use storage::{Backend, BackendOptions, DataDir};
@@ -73,7 +73,7 @@ impl Fixture {
             file: self.path("backup.db"),
             data_dir: self.path("data"),
             wal_dir: None,
-            founders: Founders::parse("m", &format!("m={URL}"), "t", URL).unwrap(),
+            initial_members: InitialCluster::parse("m", &format!("m={URL}"), "t", URL).unwrap(),
             skip_hash_check: false,
             bump_revision: None,
         }
@@ -185,7 +185,7 @@ fn occupied_directory_is_left_unchanged() {
     assert!(fs::read_link(log).unwrap().starts_with(&logs), "the WAL is in its own directory");
     let running = DataDir::open(place.path("data")).unwrap();
     let error = restore.run().unwrap_err();
-    assert!(matches!(error, RestoreError::Place(_)), "{error}");
+    assert!(matches!(error, RestoreError::DataDir(_)), "{error}");
     assert!(error.to_string().contains("belongs to a member already"), "{error}");
     drop(running);
 }

@@ -55,7 +55,10 @@ fn fewest_children(file: &NamedTempFile) -> Option<u16> {
 /// Writes, reads back, compares and checks the file. Returns its number of pages.
 fn round_trip(buckets: &Buckets) -> u64 {
     let file = write(buckets);
-    assert!(fewest_children(&file).is_none_or(|fewest| fewest >= 2), "bbolt requires two children per branch");
+    assert!(
+        fewest_children(&file).is_none_or(|fewest| fewest >= 2),
+        "bbolt requires two children per branch"
+    );
     let reader = Reader::open(file.path()).unwrap();
     assert!(read(&reader) == *buckets, "the file's contents differ");
     let census = reader.check().unwrap();

@@ -74,14 +74,14 @@ impl Channel {
 
     /// Gives up connecting after this time instead of 2 s.
     #[must_use]
-    pub fn connecting_within(mut self, limit: Duration) -> Self {
+    pub fn with_connect_timeout(mut self, limit: Duration) -> Self {
         self.connect_max = limit;
         self
     }
 
     /// Enables keepalive pings on future connections.
     #[must_use]
-    pub fn kept_alive(mut self, keepalive: KeepAlive) -> Self {
+    pub fn with_keepalive(mut self, keepalive: KeepAlive) -> Self {
         self.keepalive = Some(keepalive);
         self
     }

@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::{Answer, CallError, Channel, Keep, Method, Request, Stream, encode};
 
 /// How long a connection attempt runs before the next endpoint is tried in parallel.
-const HEAD_START: Duration = Duration::from_millis(250);
+const CONNECT_STAGGER: Duration = Duration::from_millis(250);
 
 /// Pause between two attempts of a call.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -99,7 +99,7 @@ impl Client {
                 let place = self.connected_until(&last).await;
                 match self.channels[place].stream(method).await {
                     Err(error) if error.is_transport() => {
-                        self.pass_over(place, &error, &last).await
+                        self.skip_endpoint(place, &error, &last).await
                     }
                     outcome => return outcome,
                 }
@@ -125,15 +125,15 @@ impl Client {
             };
             if !renewed && is_old_token(&error) && self.renew_token(place).await {
                 renewed = true;
-            } else if reads && is_passing(&error) || self.is_for_others(&error) {
-                self.pass_over(place, &error, last).await;
+            } else if reads && is_transient(&error) || self.is_learner_rejection(&error) {
+                self.skip_endpoint(place, &error, last).await;
             } else {
                 return Err(error);
             }
         }
     }
 
-    async fn pass_over(&self, place: usize, error: &CallError, last: &RefCell<String>) {
+    async fn skip_endpoint(&self, place: usize, error: &CallError, last: &RefCell<String>) {
         last.replace(reason(error));
         self.current.set((place + 1) % self.channels.len());
         sleep(RETRY_PAUSE).await;
@@ -159,7 +159,7 @@ impl Client {
             if let Some(place) = places.next() {
                 attempts.push(async move { self.channels[place].connect().await.map(|()| place) });
             }
-            match timeout(HEAD_START, attempts.next()).await {
+            match timeout(CONNECT_STAGGER, attempts.next()).await {
                 Ok(Some(Ok(place))) => {
                     self.current.set(place);
                     return Ok(place);
@@ -172,7 +172,7 @@ impl Client {
     }
 
     /// Whether a learner rejected the call and another endpoint could serve it.
-    fn is_for_others(&self, error: &CallError) -> bool {
+    fn is_learner_rejection(&self, error: &CallError) -> bool {
         let learner = Error::NotSupportedForLearner.text();
         self.channels.len() > 1
             && matches!(error, CallError::Status { message, .. } if message == learner)
@@ -187,14 +187,15 @@ impl Client {
     }
 
     fn use_token(&self, token: &str) -> Result<(), CallError> {
-        let value = HeaderValue::from_str(token).map_err(|_| CallError::Reply("the response has no auth token"))?;
+        let value = HeaderValue::from_str(token)
+            .map_err(|_| CallError::Reply("the response has no auth token"))?;
         self.add_metadata("token", &value);
         self.token.replace(Some(token.to_owned()));
         Ok(())
     }
 }
 
-fn is_passing(error: &CallError) -> bool {
+fn is_transient(error: &CallError) -> bool {
     error.is_transport() || matches!(error, CallError::Status { code: UNAVAILABLE, .. })
 }
 

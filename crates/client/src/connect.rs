@@ -19,24 +19,24 @@ const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
 /// The keepalive settings, and a reference whose count tracks the open streams.
-pub(crate) type Watched = Option<(KeepAlive, Weak<()>)>;
+pub(crate) type KeepAliveState = Option<(KeepAlive, Weak<()>)>;
 
 /// Connects; the connection lives on the `LocalSet` until its last sender is dropped.
 pub(crate) async fn open(
     address: &Address,
     credentials: &Credentials,
-    keepalive: Watched,
+    keepalive: KeepAliveState,
 ) -> Result<SendRequest<Bytes>, CallError> {
     let transport = |error: std::io::Error| CallError::Transport(format!("{address}: {error}"));
     match address {
         Address::Host(host) => {
             let socket = TcpStream::connect(host).await.map_err(transport)?;
             socket.set_nodelay(true).map_err(transport)?;
-            speak(secure(address, credentials, socket).await?, keepalive).await
+            start_http2(secure(address, credentials, socket).await?, keepalive).await
         }
         Address::Socket(path) => {
             let socket = UnixStream::connect(path).await.map_err(transport)?;
-            speak(secure(address, credentials, socket).await?, keepalive).await
+            start_http2(secure(address, credentials, socket).await?, keepalive).await
         }
     }
 }
@@ -57,9 +57,9 @@ where
         .map_err(|error| CallError::Transport(format!("{address}: {error}")))
 }
 
-async fn speak<S>(
+async fn start_http2<S>(
     stream: tls::Stream<S>,
-    keepalive: Watched,
+    keepalive: KeepAliveState,
 ) -> Result<SendRequest<Bytes>, CallError>
 where
     S: AsyncRead + AsyncWrite + Unpin + 'static,

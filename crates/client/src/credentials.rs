@@ -46,7 +46,8 @@ impl Credentials {
         let token = AuthenticateResponse::decode(reply.message).ok().map(|answer| answer.token);
         let token = token.filter(|token| !token.is_empty());
         let token = token.and_then(|token| HeaderValue::from_str(&token).ok());
-        self.token = Some(token.ok_or_else(|| given(format!("{endpoint} returned no auth token")))?);
+        self.token =
+            Some(token.ok_or_else(|| given(format!("{endpoint} returned no auth token")))?);
         Ok(self)
     }
 
@@ -68,7 +69,8 @@ impl Credentials {
             }
         };
         if (scheme == "https") != self.tls.is_some() {
-            let text = format!("endpoint {endpoint}: https requires --cacert, and http does not allow it");
+            let text =
+                format!("endpoint {endpoint}: https requires --cacert, and http does not allow it");
             return Err(given(text));
         }
         Ok((scheme, address))

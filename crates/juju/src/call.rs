@@ -52,8 +52,10 @@ impl<'a> Call<'a> {
     /// Adds a positional name, such as an endpoint. Rejects a name that the tool would parse as an option.
     pub(crate) fn name(self, name: &str) -> Result<Self> {
         if name.is_empty() || name.starts_with('-') {
-            let why =
-                format!("invalid name `{}`: a name must not be empty or begin with `-`", shorten(name));
+            let why = format!(
+                "invalid name `{}`: a name must not be empty or begin with `-`",
+                shorten(name)
+            );
             return Err(Error::Invalid { tool: self.tool, why });
         }
         Ok(self.arg(name))
@@ -90,7 +92,7 @@ impl<'a> Call<'a> {
         let bytes = self.bytes()?;
         let json = if bytes.trim_ascii().is_empty() { b"null" } else { bytes.as_slice() };
         // serde_json's error may quote a value of the wrong type, so this method must never read a secret's content.
-        serde_json::from_slice(json).map_err(|error| Error::NotUnderstood {
+        serde_json::from_slice(json).map_err(|error| Error::UnexpectedOutput {
             tool,
             why: format!("cannot parse the JSON: {error}"),
         })

@@ -112,13 +112,17 @@ pub struct Proxies {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EnvironmentError {
     /// A variable that Juju always sets is missing or empty.
-    #[error("{variable} is not set: this program must be run by a Juju agent, version 2.9 or later")]
+    #[error(
+        "{variable} is not set: this program must be run by a Juju agent, version 2.9 or later"
+    )]
     Missing {
         /// Name of the variable.
         variable: &'static str,
     },
     /// A variable is not UTF-8.
-    #[error("{variable} is not UTF-8: this program must be run by a Juju agent, version 2.9 or later")]
+    #[error(
+        "{variable} is not UTF-8: this program must be run by a Juju agent, version 2.9 or later"
+    )]
     NotUtf8 {
         /// Name of the variable.
         variable: &'static str,

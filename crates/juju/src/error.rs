@@ -41,7 +41,7 @@ pub enum Error {
     },
     /// The tool succeeded, but its output could not be parsed.
     #[error("hook tool `{tool}` returned unexpected output: {why}")]
-    NotUnderstood {
+    UnexpectedOutput {
         /// Name of the tool.
         tool: &'static str,
         /// How the output differs from the expected form.
@@ -83,7 +83,7 @@ impl Error {
             Self::Missing { tool }
             | Self::NotRun { tool, .. }
             | Self::Failed { tool, .. }
-            | Self::NotUnderstood { tool, .. }
+            | Self::UnexpectedOutput { tool, .. }
             | Self::TooMuchOutput { tool, .. }
             | Self::TimedOut { tool, .. }
             | Self::Invalid { tool, .. } => tool,

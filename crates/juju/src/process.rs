@@ -95,14 +95,14 @@ impl Running {
             let bytes_max = limits.stdout_bytes_max;
             let sender: Sender<Stream> = sender.clone();
             spawn("hook-tool-stdout", move || {
-                let bytes = read_over(pipe, bytes_max);
+                let bytes = read_up_to_limit(pipe, bytes_max);
                 drop(sender.send(Stream::Stdout(bytes)));
             })?;
         }
         if let Some(pipe) = self.0.stderr.take() {
             let bytes_max = limits.stderr_bytes_max;
             spawn("hook-tool-stderr", move || {
-                let bytes = read_start(pipe, bytes_max);
+                let bytes = read_prefix_and_drain(pipe, bytes_max);
                 drop(sender.send(Stream::Stderr(bytes)));
             })?;
         }
@@ -135,14 +135,14 @@ fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
 }
 
 /// Reads to the end, but at most `bytes_max + 1` bytes, so that the caller can detect an overflow.
-fn read_over(pipe: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
+fn read_up_to_limit(pipe: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     pipe.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
 /// Keeps the first `bytes_max` bytes and drains the rest, so that the writer does not block.
-fn read_start(mut pipe: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
+fn read_prefix_and_drain(mut pipe: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     pipe.by_ref().take(bytes_max as u64).read_to_end(&mut bytes)?;
     io::copy(&mut pipe, &mut io::sink())?;

@@ -36,7 +36,7 @@ impl Values {
     ///
     /// # Errors
     ///
-    /// [`Error::NotUnderstood`] when the value has another type.
+    /// [`Error::UnexpectedOutput`] when the value has another type.
     pub fn string(&self, name: &str) -> Result<Option<&str>> {
         self.typed(name, "a string", Value::as_str)
     }
@@ -45,7 +45,7 @@ impl Values {
     ///
     /// # Errors
     ///
-    /// [`Error::NotUnderstood`] when the value has another type.
+    /// [`Error::UnexpectedOutput`] when the value has another type.
     pub fn bool(&self, name: &str) -> Result<Option<bool>> {
         self.typed(name, "true or false", Value::as_bool)
     }
@@ -54,7 +54,7 @@ impl Values {
     ///
     /// # Errors
     ///
-    /// [`Error::NotUnderstood`] when the value has another type, has a fraction or exceeds 64 bits.
+    /// [`Error::UnexpectedOutput`] when the value has another type, has a fraction or exceeds 64 bits.
     pub fn int(&self, name: &str) -> Result<Option<i64>> {
         self.typed(name, "a whole number of 64 bits", whole)
     }
@@ -77,7 +77,7 @@ impl Values {
     ) -> Result<Option<T>> {
         let Some(value) = self.get(name) else { return Ok(None) };
         let why = || format!("`{name}` is {}, expected {expected}", kind(value));
-        let error = || Error::NotUnderstood { tool: self.tool, why: why() };
+        let error = || Error::UnexpectedOutput { tool: self.tool, why: why() };
         read(value).map(Some).ok_or_else(error)
     }
 }

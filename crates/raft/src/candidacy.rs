@@ -37,7 +37,7 @@ struct Reasons {
 /// Pauses elections around every write of the vote, until the node stops.
 pub(crate) async fn pause_after_votes(shared: Arc<Shared>) {
     let has_pre_vote = shared.raft.config().enable_pre_vote == Some(true);
-    let mut writes = shared.pulse.vote_write.subscribe();
+    let mut writes = shared.write_progress.vote_write.subscribe();
     while writes.changed().await.is_ok() {
         shared.change_candidacy(|reasons| reasons.is_paused = true);
         let write = *writes.borrow_and_update();

@@ -1,9 +1,9 @@
 //! Checks whether a node could start, without starting it.
 
-use storage::{Backend, DataDir, Standing};
+use storage::{Backend, DataDir, MembershipStatus};
 
 use crate::config::Config;
-use crate::start::{StartError, check_listed, check_may_found, check_name};
+use crate::start::{StartError, check_listed, check_may_bootstrap, check_name};
 
 /// Inspects the data directory without changing it. The configuration needs no listeners.
 ///
@@ -14,14 +14,14 @@ pub fn check(config: &Config) -> Result<(), StartError> {
     let Some(identity) = directory.as_ref().and_then(DataDir::identity) else {
         return match &directory {
             Some(directory) if !config.join_existing && config.join.is_none() => {
-                check_may_found(config, directory)
+                check_may_bootstrap(config, directory)
             }
             _ => check_listed(config),
         };
     };
     match identity.standing {
         // The names that members have published are in the database, which is not read here.
-        Standing::Member => {
+        MembershipStatus::Member => {
             check_name(config, identity.member_id, &[])?;
             let directory = directory.as_ref().expect("the directory has an identity");
             directory.check_log()?;
@@ -30,7 +30,7 @@ pub fn check(config: &Config) -> Result<(), StartError> {
         // A self-managing member rejoins under a new ID, as does a member whose cluster was recovered.
         _ if config.join.is_some() => Ok(()),
         _ if directory.as_ref().map(DataDir::heir).transpose()?.flatten().is_some() => Ok(()),
-        Standing::Removed => Err(StartError::Removed),
-        Standing::Left => Err(StartError::Left),
+        MembershipStatus::Removed => Err(StartError::Removed),
+        MembershipStatus::Left => Err(StartError::Left),
     }
 }

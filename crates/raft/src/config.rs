@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tls::Door;
+use tls::AcceptPolicy;
 
-use crate::founding::BootstrapPolicy;
+use crate::controller_config::ControllerConfig;
 use crate::join::JoinSettings;
+use crate::new_cluster::BootstrapPolicy;
 use crate::observers::Observers;
 use crate::peer::{Dialer, PeerSocket};
-use crate::upkeep::Upkeep;
 
 /// An open peer socket.
 #[derive(Debug)]
@@ -17,7 +17,7 @@ pub struct PeerListener {
     /// The socket.
     pub socket: PeerSocket,
     /// Which connections the socket accepts.
-    pub door: Door,
+    pub door: AcceptPolicy,
     /// When set, a certificate with SANs is accepted only from an address that matches one of them.
     pub origin_check: Option<ReverseLookup>,
 }
@@ -79,7 +79,7 @@ pub struct Config {
     /// Settings for joining a cluster automatically. With `None`, an operator adds members, as in etcd.
     pub join: Option<JoinSettings>,
     /// The settings of the membership controller.
-    pub upkeep: Upkeep,
+    pub controller_config: ControllerConfig,
 }
 
 /// How and where a member writes.

@@ -19,7 +19,7 @@ pub(crate) struct Departure {
 }
 
 /// While this guard is held, no command is in flight and new commands block.
-pub(crate) struct Prepared<'a> {
+pub(crate) struct DepartureGuard<'a> {
     departure: &'a Departure,
     _unneeded: RwLockWriteGuard<'a, ()>,
 }
@@ -38,9 +38,9 @@ impl Departure {
     }
 
     /// Waits for in-flight commands and blocks new ones. Returns `None` if they do not finish by `deadline`.
-    pub(crate) async fn prepare(&self, deadline: Instant) -> Option<Prepared<'_>> {
+    pub(crate) async fn prepare(&self, deadline: Instant) -> Option<DepartureGuard<'_>> {
         let unneeded = timeout_at(deadline, self.needed.write()).await.ok()?;
-        Some(Prepared { departure: self, _unneeded: unneeded })
+        Some(DepartureGuard { departure: self, _unneeded: unneeded })
     }
 
     pub(crate) fn is_over(&self) -> bool {
@@ -48,7 +48,7 @@ impl Departure {
     }
 }
 
-impl Prepared<'_> {
+impl DepartureGuard<'_> {
     /// Records that the member has left.
     pub(crate) fn complete(self) {
         self.departure.is_over.store(true, Ordering::Release);

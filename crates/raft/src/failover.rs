@@ -43,7 +43,7 @@ pub(crate) struct Failover {
 }
 
 /// Checks for an exited leader whenever the leader has been silent for [`bound_for`], until the node stops.
-pub(crate) async fn succeed_ended_leaders(shared: Arc<Shared>) {
+pub(crate) async fn replace_exited_leaders(shared: Arc<Shared>) {
     if shared.raft.config().enable_pre_vote != Some(true) {
         // Without pre-vote, a follower that wrongly released a live leader would depose it at its next short pause.
         return;
@@ -108,7 +108,7 @@ impl Shared {
         };
         let is_free = self.failover.allowed_in.load(Ordering::Acquire) == vote.leader_id().term
             && self.local.silence() >= bound_for(self.election_timeout);
-        (is_free && self.local.has_hung_up(leader)).then_some(vote)
+        (is_free && self.local.has_disconnected(leader)).then_some(vote)
     }
 
     /// One failover round: releases the leader's lease, then starts an election when it is this member's turn.

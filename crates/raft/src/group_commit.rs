@@ -20,7 +20,7 @@ use crate::node::Shared;
 use crate::proposal::ProposalResponder;
 use crate::types::TypeConfig;
 use crate::waiters::BACK_TO_BACK;
-use pace::Pace;
+use pace::GroupPacer;
 
 /// Capacity of the proposal queue. `TAKEN_MAX` is how many proposals the task dequeues at once.
 const QUEUED_MAX: usize = 65_536;
@@ -44,7 +44,11 @@ impl GroupCommit {
         let (sender, queue) = mpsc::channel(QUEUED_MAX);
         (
             Self(sender),
-            GroupCommitTask { queue, in_raft: Arc::default(), pace: Pace::new(Instant::now()) },
+            GroupCommitTask {
+                queue,
+                in_raft: Arc::default(),
+                pace: GroupPacer::new(Instant::now()),
+            },
         )
     }
 
@@ -60,8 +64,8 @@ impl GroupCommit {
 /// The serving side of [`GroupCommit`].
 pub(crate) struct GroupCommitTask {
     queue: mpsc::Receiver<Proposal>,
-    in_raft: Arc<InRaft>,
-    pace: Pace,
+    in_raft: Arc<InFlightProposals>,
+    pace: GroupPacer,
 }
 
 impl GroupCommitTask {
@@ -100,10 +104,10 @@ impl GroupCommitTask {
     async fn submit(&self, shared: &Shared, group: &mut Vec<Proposal>) -> Result<(), Error> {
         let size = group.len();
         for (number, Proposal { command, term, refuse }) in (1..).zip(group.drain(..)) {
-            let counted = (number == size).then(|| Counted::new(self.in_raft.clone(), size));
+            let counted = (number == size).then(|| InFlightGuard::new(self.in_raft.clone(), size));
             let responder = ProposalResponder::new(move |result| {
                 drop(counted);
-                if turned_away(&result) {
+                if rejected(&result) {
                     refuse();
                 }
             });
@@ -120,22 +124,22 @@ impl GroupCommitTask {
 
 /// Proposals that were submitted to raft and have not completed.
 #[derive(Default)]
-struct InRaft {
+struct InFlightProposals {
     count: AtomicUsize,
     fewer: Notify,
 }
 
 /// Counts a group as in flight until raft completes or drops its last proposal.
-struct Counted(Arc<InRaft>, usize);
+struct InFlightGuard(Arc<InFlightProposals>, usize);
 
-impl Counted {
-    fn new(in_raft: Arc<InRaft>, size: usize) -> Self {
+impl InFlightGuard {
+    fn new(in_raft: Arc<InFlightProposals>, size: usize) -> Self {
         in_raft.count.fetch_add(size, Ordering::Relaxed);
         Self(in_raft, size)
     }
 }
 
-impl Drop for Counted {
+impl Drop for InFlightGuard {
     fn drop(&mut self) {
         self.0.count.fetch_sub(self.1, Ordering::Relaxed);
         self.0.fewer.notify_one();
@@ -144,7 +148,7 @@ impl Drop for Counted {
 
 /// Whether a command certainly did not enter the log. A discarded entry may still come back through
 /// another leader, so it does not count.
-fn turned_away(result: &ClientWriteResult<TypeConfig>) -> bool {
+fn rejected(result: &ClientWriteResult<TypeConfig>) -> bool {
     matches!(
         result,
         Err(ClientWriteError::ForwardToLeader(_) | ClientWriteError::ChangeMembershipError(_))

@@ -11,7 +11,7 @@ use store::{Change, MemberId, Op, Outcome};
 use crate::stop_reason::StopReason;
 
 /// The future response to a [`Hooks::call`].
-pub type Answer<'a> = Pin<Box<dyn Future<Output = Result<Bytes, Error>> + Send + 'a>>;
+pub type CallFuture<'a> = Pin<Box<dyn Future<Output = Result<Bytes, Error>> + Send + 'a>>;
 
 /// The agent's side of the consensus layer.
 pub trait Hooks: Send + Sync + 'static {
@@ -41,7 +41,7 @@ pub trait Hooks: Send + Sync + 'static {
 
     /// Handles a request from a member (possibly this one) that only the leader's agent can serve, such as the
     /// remaining TTL of a lease. `method` is defined by the agent and is below [`crate::RESERVED_METHODS`].
-    fn call(&self, from: MemberId, method: u8, payload: Bytes) -> Answer<'_>;
+    fn call(&self, from: MemberId, method: u8, payload: Bytes) -> CallFuture<'_>;
 
     /// The member cannot continue: the process must exit or restart. May be called more than once; the
     /// first reason is the cause and the others follow from it.

@@ -6,7 +6,7 @@ use store::MemberId;
 
 /// The ID of an initial member: the first eight bytes of the SHA-1 of its sorted peer URLs and the cluster token.
 /// All initial members compute the same IDs.
-pub fn founder_id(peer_urls: &[String], token: &str) -> MemberId {
+pub fn initial_member_id(peer_urls: &[String], token: &str) -> MemberId {
     MemberId(first_eight(|hash| {
         sorted(peer_urls).iter().for_each(|url| hash.update(url));
         hash.update(token);
@@ -15,7 +15,7 @@ pub fn founder_id(peer_urls: &[String], token: &str) -> MemberId {
 
 /// The id of a member that is added later. It has a random part, so that an id is never used
 /// twice, even for the same URLs.
-pub fn joiner_id(peer_urls: &[String], cluster: u64) -> MemberId {
+pub fn joining_member_id(peer_urls: &[String], cluster: u64) -> MemberId {
     let random: [u8; 16] = rand::rng().random();
     MemberId(first_eight(|hash| {
         sorted(peer_urls).iter().for_each(|url| hash.update(url));
@@ -51,7 +51,7 @@ mod tests {
     #[test]
     fn initial_member_ids_match_etcd() {
         // What etcd logs for its defaults: member 8e9e05c52164694d of cluster cdf818194e3a8c32.
-        let member = founder_id(&["http://localhost:2380".to_owned()], "etcd-cluster");
+        let member = initial_member_id(&["http://localhost:2380".to_owned()], "etcd-cluster");
         assert_eq!(member.to_string(), "8e9e05c52164694d");
         assert_eq!(format!("{:x}", cluster_id(&[member])), "cdf818194e3a8c32");
     }
@@ -59,6 +59,6 @@ mod tests {
     #[test]
     fn joining_member_ids_are_never_repeated() {
         let urls = ["http://10.0.0.1:2380".to_owned()];
-        assert_ne!(joiner_id(&urls, 1), joiner_id(&urls, 1));
+        assert_ne!(joining_member_id(&urls, 1), joining_member_id(&urls, 1));
     }
 }

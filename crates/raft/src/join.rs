@@ -1,19 +1,17 @@
 //! Prepares the data directory so that a node can start, based on the directory's contents and the peers'
 //! responses. A self-managing member contacts its seeds. Any other member only verifies that no cluster exists
-//! before it bootstraps one ([`crate::founding`]).
+//! before it bootstraps one ([`crate::new_cluster`]).
 //!
-//! - [`mod@comeback`]: rejoining a cluster that was recovered.
+//! - [`mod@rejoin`]: rejoining a cluster that was recovered.
 //! - [`directory`]: the state of the data directory, a pure function of its contents.
 //! - [`mod@decide`]: the next action, a pure function of that state and the peers' responses.
 //! - [`mod@probe`]: querying the seeds and sending the join request.
 //! - [`mod@facts`]: gathering the inputs of the decision.
-//! - [`mod@claiming`], [`mod@witnessed`], [`mod@recovering`], [`mod@superseded`]: carrying decisions out.
+//! - [`mod@requesting`], [`mod@witnessed`], [`mod@recovering`], [`mod@superseded`]: carrying decisions out.
 //! - [`mod@space`]: whether the data fit on the disk; [`mod@long_wait`]: reporting a join that is stuck.
 //! - [`mod@monitor`], [`mod@loss`]: conditions that make a running member stop and join again.
 
 mod boot;
-mod claiming;
-mod comeback;
 mod debounce;
 mod decide;
 mod directory;
@@ -23,6 +21,8 @@ mod loss;
 mod monitor;
 mod probe;
 mod recovering;
+mod rejoin;
+mod requesting;
 mod space;
 mod superseded;
 mod witnessed;
@@ -34,25 +34,25 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::future::BoxFuture;
 use rand::RngExt;
-use storage::{DataDir, DataDirError, Incarnation, KnownCluster, Standing};
+use storage::{DataDir, DataDirError, Incarnation, KnownCluster, MembershipStatus};
 use store::MemberId;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-pub use self::boot::{Backup, Backups, BootSettings, Finding};
+pub use self::boot::{Backup, Backups, BootSettings, RestartCause};
 use self::debounce::Debounce;
-use self::decide::{Action, decide};
+use self::decide::{JoinAction, decide};
 use self::long_wait::{DEFERRED_FOR, LongWait, STUCK_AFTER};
-pub(crate) use self::monitor::Monitor;
+pub(crate) use self::monitor::BootMonitor;
 use crate::config::Config;
 use crate::controller::STANDBY;
 use crate::fail_point::fail_point;
-use crate::founding::{Agreement, Founding};
 use crate::machine::blocking;
-use crate::peer::{Dialer, Reception};
+use crate::new_cluster::{BootstrapAgreement, InitialClusterBootstrap};
+use crate::peer::{Dialer, DiscoveryServer};
 use crate::recovery;
-use crate::refusal::StartFault;
-use crate::start::{StartError, check_may_found};
+use crate::start::{StartError, check_may_bootstrap};
+use crate::start_fault::StartFault;
 
 /// The first pause between two rounds; it doubles up to [`PAUSE_MAX`].
 const PAUSE_FIRST: Duration = Duration::from_secs(1);
@@ -70,7 +70,7 @@ const BOOT_LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
 /// How long to poll the other initial members before checking the seeds again.
-const FOUNDING_ROUND: Duration = Duration::from_secs(5);
+const BOOTSTRAP_ROUND: Duration = Duration::from_secs(5);
 
 /// Returns the seed URLs. Called before every round, on a thread that may block on file I/O.
 pub type SeedSource = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
@@ -85,7 +85,7 @@ pub struct JoinSettings {
     /// Peer URLs of members, as far as known.
     pub seeds: SeedSource,
     /// Why the member's previous run stopped.
-    pub finding: Option<Finding>,
+    pub finding: Option<RestartCause>,
     /// Additional settings under `quorate boot`.
     pub boot: Option<BootSettings>,
 }
@@ -107,7 +107,7 @@ pub enum JoinProgress {
         reason: String,
     },
     /// A join request is in progress.
-    Claiming {
+    Requesting {
         /// Where the request was sent, in one line.
         reason: String,
     },
@@ -137,14 +137,14 @@ pub fn join<'a>(
     config: &'a Config,
     progress: &'a watch::Sender<JoinProgress>,
 ) -> BoxFuture<'a, Result<(), StartError>> {
-    Box::pin(join_or_found(config, progress))
+    Box::pin(join_or_bootstrap(config, progress))
 }
 
-async fn join_or_found(
+async fn join_or_bootstrap(
     config: &Config,
     progress: &watch::Sender<JoinProgress>,
 ) -> Result<(), StartError> {
-    let reception = Reception::new();
+    let discovery_server = DiscoveryServer::new();
     let joining = async {
         if config.join.as_ref().is_some_and(|join| join.boot.is_some()) {
             blocking(|| DataDir::finish_replacement(&config.data_dir))?;
@@ -154,16 +154,16 @@ async fn join_or_found(
             recovery::check_lost(config).await?;
         }
         match &config.join {
-            Some(settings) => join_by(settings, config, progress, &reception).await,
-            None if begin(config, progress, &reception).await? => {
-                join_by(&comeback::settings(config), config, progress, &reception).await
+            Some(settings) => join_by(settings, config, progress, &discovery_server).await,
+            None if begin(config, progress, &discovery_server).await? => {
+                join_by(&rejoin::settings(config), config, progress, &discovery_server).await
             }
             None => Ok(()),
         }
     };
     tokio::select! {
         joined = joining => joined,
-        never = reception.serve(&config.peer_listeners) => match never {},
+        never = discovery_server.serve(&config.peer_listeners) => match never {},
     }
 }
 
@@ -171,15 +171,15 @@ async fn join_by(
     settings: &JoinSettings,
     config: &Config,
     progress: &watch::Sender<JoinProgress>,
-    reception: &Reception,
+    discovery_server: &DiscoveryServer,
 ) -> Result<(), StartError> {
     let dialer = config.dialer();
-    Joiner {
+    JoinProcedure {
         config,
         settings,
         progress,
         dialer,
-        reception,
+        discovery_server,
         debounce: Debounce::default(),
         successor: None,
         started: Instant::now(),
@@ -193,7 +193,7 @@ async fn join_by(
 async fn begin(
     config: &Config,
     progress: &watch::Sender<JoinProgress>,
-    reception: &Reception,
+    discovery_server: &DiscoveryServer,
 ) -> Result<bool, StartError> {
     let directory = blocking(|| DataDir::open(&config.data_dir))?;
     if blocking(|| directory.heir())?.is_some() {
@@ -203,23 +203,23 @@ async fn begin(
         return Ok(false);
     }
     if config.join_existing {
-        return comeback::is_missed(config, &directory).await;
+        return rejoin::is_missed(config, &directory).await;
     }
-    blocking(|| check_may_found(config, &directory))?;
-    let mut founding = Founding::new(config);
+    blocking(|| check_may_bootstrap(config, &directory))?;
+    let mut new_cluster = InitialClusterBootstrap::new(config);
     let wait = |reason| drop(progress.send_replace(JoinProgress::Waiting { reason }));
-    let mut long_wait = LongWait::new(&config.upkeep);
+    let mut long_wait = LongWait::new(&config.controller_config);
     loop {
-        match founding.agree(&directory, reception, FOUNDING_ROUND, wait).await? {
-            Agreement::Reached => return Ok(false),
-            Agreement::Missing(reason) => long_wait.note(&reason, STUCK_AFTER),
-            Agreement::Recovered { cluster, at } => {
+        match new_cluster.agree(&directory, discovery_server, BOOTSTRAP_ROUND, wait).await? {
+            BootstrapAgreement::Reached => return Ok(false),
+            BootstrapAgreement::Missing(reason) => long_wait.note(&reason, STUCK_AFTER),
+            BootstrapAgreement::Recovered { cluster, at } => {
                 let heir = KnownCluster { cluster, peer_urls: vec![at.to_string()] };
-                blocking(|| directory.leave_to(&heir))?;
+                blocking(|| directory.record_successor(&heir))?;
                 return Ok(true);
             }
-            Agreement::Bootstrapped(at) => {
-                let member = comeback::own_id(config, &at).await;
+            BootstrapAgreement::Bootstrapped(at) => {
+                let member = rejoin::own_id(config, &at).await;
                 return Err(StartError::Bootstrapped { member, at: at.to_string() });
             }
         }
@@ -232,7 +232,7 @@ fn about(pause: Duration) -> Duration {
 }
 
 /// The outcome of one join attempt.
-enum Round {
+enum RoundOutcome {
     Done,
     AtOnce,
     Idle,
@@ -247,49 +247,50 @@ enum Round {
     },
 }
 
-impl Round {
+impl RoundOutcome {
     fn after(reason: String) -> Self {
         Self::After { reason, hint: None }
     }
 }
 
-struct Joiner<'a> {
+struct JoinProcedure<'a> {
     config: &'a Config,
     settings: &'a JoinSettings,
     progress: &'a watch::Sender<JoinProgress>,
     dialer: Dialer,
     /// Responds to the other initial members while this member is joining.
-    reception: &'a Reception,
+    discovery_server: &'a DiscoveryServer,
     debounce: Debounce,
     /// The new incarnation that replaces a corrupt data directory.
     successor: Option<Incarnation>,
     started: Instant,
 }
 
-impl Joiner<'_> {
+impl JoinProcedure<'_> {
     async fn join(&mut self) -> Result<(), StartError> {
         self.recover_if_due().await?;
-        let mut founding = Founding::new(self.config);
+        let mut new_cluster = InitialClusterBootstrap::new(self.config);
         let (first, longest) = match self.settings.boot {
-            Some(_) => {
-                (PAUSE_MIN, self.config.upkeep.timers.scaled(BOOT_PAUSE_MAX).max(3 * PAUSE_MIN))
-            }
+            Some(_) => (
+                PAUSE_MIN,
+                self.config.controller_config.timers.scaled(BOOT_PAUSE_MAX).max(3 * PAUSE_MIN),
+            ),
             None => (PAUSE_FIRST, PAUSE_MAX),
         };
-        let (mut pause, mut long_wait) = (first, LongWait::new(&self.config.upkeep));
+        let (mut pause, mut long_wait) = (first, LongWait::new(&self.config.controller_config));
         loop {
             if self.settings.boot.iter().any(|it| it.is_outdated.swap(false, Ordering::AcqRel)) {
                 return Err(StartError::Outdated);
             }
             self.debounce.next_round();
-            match self.round(&mut founding).await? {
-                Round::Done => return Ok(()),
-                Round::AtOnce => pause = first,
-                Round::Idle => {
+            match self.round(&mut new_cluster).await? {
+                RoundOutcome::Done => return Ok(()),
+                RoundOutcome::AtOnce => pause = first,
+                RoundOutcome::Idle => {
                     long_wait.end();
                     tokio::time::sleep(about(longest)).await;
                 }
-                Round::Deferred { reason, pause: asked } => {
+                RoundOutcome::Deferred { reason, pause: asked } => {
                     match reason.starts_with(STANDBY) {
                         true => long_wait.end(),
                         false => long_wait.note(&reason, DEFERRED_FOR),
@@ -298,7 +299,7 @@ impl Joiner<'_> {
                     tokio::time::sleep(about(asked.clamp(PAUSE_MIN, PAUSE_MAX))).await;
                     pause = first;
                 }
-                Round::After { reason, hint } => {
+                RoundOutcome::After { reason, hint } => {
                     long_wait.note(&reason, STUCK_AFTER);
                     self.wait(reason);
                     let wait = hint.unwrap_or(pause).clamp(PAUSE_MIN, PAUSE_MAX);
@@ -309,66 +310,73 @@ impl Joiner<'_> {
         }
     }
 
-    async fn round(&mut self, founding: &mut Founding<'_>) -> Result<Round, StartError> {
+    async fn round(
+        &mut self,
+        new_cluster: &mut InitialClusterBootstrap<'_>,
+    ) -> Result<RoundOutcome, StartError> {
         let directory = self.open().await?;
-        if blocking(|| recovery::is_stand_in(&directory))? {
+        if blocking(|| recovery::is_placeholder(&directory))? {
             return self.archive(directory);
         }
-        let has_member = directory.identity().is_some_and(|it| it.standing == Standing::Member);
+        let has_member =
+            directory.identity().is_some_and(|it| it.standing == MembershipStatus::Member);
         if !has_member && let Some(archive) = blocking(|| directory.unreplaced_archive())? {
             tracing::warn!(archive = %archive.display(), "restoring archived data, because the replacement member never received any data");
             blocking(|| directory.restore_archive(&archive))?;
-            return Ok(Round::AtOnce);
+            return Ok(RoundOutcome::AtOnce);
         }
         let facts = self.gather(&directory).await?;
         // A cluster that no seed points to can be detected only by its incoming connections.
         let listens = facts.boot.is_some() && self.started.elapsed() < self.config.election_timeout;
         let action = decide(&facts.situation(self.config));
-        if !matches!(action, Action::OutliveHeir { .. } | Action::Foreign(_)) {
-            superseded::note_heir(&directory, false)?;
+        if !matches!(action, JoinAction::AwaitRecoveredCluster { .. } | JoinAction::Foreign(_)) {
+            superseded::note_recovered_cluster(&directory, false)?;
         }
         match action {
-            Action::Resume => Ok(Round::Done),
-            Action::Found | Action::Reseed if listens => {
-                let reason = "waiting to see whether an existing cluster contacts this address".to_owned();
-                Ok(Round::After { reason, hint: Some(PAUSE_MIN) })
+            JoinAction::Resume => Ok(RoundOutcome::Done),
+            JoinAction::Bootstrap | JoinAction::Recreate if listens => {
+                let reason =
+                    "waiting to see whether an existing cluster contacts this address".to_owned();
+                Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) })
             }
-            Action::Found => self.found(&directory, founding).await,
-            Action::Propose(ready) => Ok(self.propose(&facts, ready).await),
-            Action::Begin(member) => self.begin_as(&directory, &facts, member),
-            Action::Reseed => self.reseed(directory, &facts).await,
-            Action::StayAway => {
+            JoinAction::Bootstrap => self.found(&directory, new_cluster).await,
+            JoinAction::Propose(ready) => Ok(self.propose(&facts, ready).await),
+            JoinAction::Begin(member) => self.begin_as(&directory, &facts, member),
+            JoinAction::Recreate => self.recreate_cluster(directory, &facts).await,
+            JoinAction::StayOut => {
                 self.tell(JoinProgress::Left);
-                Ok(if facts.boot.is_some() { Round::Idle } else { Round::Done })
+                Ok(if facts.boot.is_some() { RoundOutcome::Idle } else { RoundOutcome::Done })
             }
-            Action::Retire => {
-                blocking(|| directory.retire(Standing::Removed))?;
-                Ok(Round::AtOnce)
+            JoinAction::Retire => {
+                blocking(|| directory.retire(MembershipStatus::Removed))?;
+                Ok(RoundOutcome::AtOnce)
             }
-            Action::Supersede(heir) => {
-                blocking(|| directory.leave_to(&heir))?;
-                blocking(|| directory.retire(Standing::Removed))?;
-                Ok(Round::AtOnce)
+            JoinAction::Supersede(heir) => {
+                blocking(|| directory.record_successor(&heir))?;
+                blocking(|| directory.retire(MembershipStatus::Removed))?;
+                Ok(RoundOutcome::AtOnce)
             }
-            Action::OutliveHeir { recovers } => {
-                self.outlive_heir(directory, &facts, recovers).await
+            JoinAction::AwaitRecoveredCluster { recovers } => {
+                self.await_recovered_cluster(directory, &facts, recovers).await
             }
-            Action::Archive => self.archive(directory),
-            Action::Claim { cluster } => self.claim(directory, cluster, &facts.answers).await,
-            Action::Wait(reason) => Ok(Round::after(reason)),
-            Action::Refuse { found, own } => Err(StartError::OtherCluster { found, own }),
-            Action::UsedToken(reason) => self.refuse_token(reason),
-            Action::Foreign(what) => {
+            JoinAction::Archive => self.archive(directory),
+            JoinAction::JoinRequest { cluster } => {
+                self.join_request(directory, cluster, &facts.answers).await
+            }
+            JoinAction::Wait(reason) => Ok(RoundOutcome::after(reason)),
+            JoinAction::Refuse { found, own } => Err(StartError::OtherCluster { found, own }),
+            JoinAction::UsedToken(reason) => self.refuse_token(reason),
+            JoinAction::Foreign(what) => {
                 let what = format!("{what}; mount the right volume, or correct the settings");
                 Err(DataDirError::Foreign { path: self.config.data_dir.clone(), what }.into())
             }
-            Action::GiveUp => Err(self.beyond_repair()),
+            JoinAction::Unrecoverable => Err(self.unrecoverable_error()),
         }
     }
 
-    fn beyond_repair(&self) -> StartError {
+    fn unrecoverable_error(&self) -> StartError {
         let damage = match &self.settings.finding {
-            Some(Finding::Corrupt(damage)) => damage,
+            Some(RestartCause::Corrupt(damage)) => damage,
             _ => "the data is corrupt",
         };
         let reason =
@@ -379,31 +387,36 @@ impl Joiner<'_> {
     async fn found(
         &self,
         directory: &DataDir,
-        founding: &mut Founding<'_>,
-    ) -> Result<Round, StartError> {
-        blocking(|| check_may_found(self.config, directory))?;
+        new_cluster: &mut InitialClusterBootstrap<'_>,
+    ) -> Result<RoundOutcome, StartError> {
+        blocking(|| check_may_bootstrap(self.config, directory))?;
         let wait = |reason| drop(self.progress.send_replace(JoinProgress::Waiting { reason }));
-        let reason = match founding.agree(directory, self.reception, FOUNDING_ROUND, wait).await? {
-            Agreement::Reached => {
+        let reason = match new_cluster
+            .agree(directory, self.discovery_server, BOOTSTRAP_ROUND, wait)
+            .await?
+        {
+            BootstrapAgreement::Reached => {
                 if self.settings.boot.as_ref().is_some_and(|boot| boot.witness.is_none()) {
                     tracing::warn!(
                         "bootstrapping a new, empty cluster; without --witness, a first start cannot be told \
                          from the loss of all disks"
                     );
                 }
-                return Ok(Round::Done);
+                return Ok(RoundOutcome::Done);
             }
-            Agreement::Missing(reason) => reason,
+            BootstrapAgreement::Missing(reason) => reason,
             // The next round sends a join request to the recovered cluster.
-            Agreement::Recovered { at, .. } => format!("{at} has recovered the cluster"),
-            Agreement::Bootstrapped(at) => format!("{at} reports that this member was already bootstrapped with other data"),
+            BootstrapAgreement::Recovered { at, .. } => format!("{at} has recovered the cluster"),
+            BootstrapAgreement::Bootstrapped(at) => {
+                format!("{at} reports that this member was already bootstrapped with other data")
+            }
         };
-        Ok(Round::After { reason, hint: Some(PAUSE_MIN) })
+        Ok(RoundOutcome::After { reason, hint: Some(PAUSE_MIN) })
     }
 
     /// Opens the data directory, waiting for an exiting process to release the lock.
     async fn open(&self) -> Result<DataDir, StartError> {
-        let of_boot = self.config.upkeep.timers.scaled(BOOT_LOCK_TIMEOUT);
+        let of_boot = self.config.controller_config.timers.scaled(BOOT_LOCK_TIMEOUT);
         let deadline =
             Instant::now() + if self.settings.boot.is_some() { of_boot } else { LOCK_TIMEOUT };
         loop {
@@ -417,12 +430,12 @@ impl Joiner<'_> {
     }
 
     /// Archives the data of the former member in this directory.
-    fn archive(&self, directory: DataDir) -> Result<Round, StartError> {
+    fn archive(&self, directory: DataDir) -> Result<RoundOutcome, StartError> {
         let archive = blocking(|| directory.archive(now_s()))?;
         let archive = archive.display();
         tracing::warn!(%archive, "archived the data of the former member");
         fail_point("claimant:archived");
-        Ok(Round::AtOnce)
+        Ok(RoundOutcome::AtOnce)
     }
 
     fn identify(
@@ -444,7 +457,7 @@ impl Joiner<'_> {
         self.progress.send_if_modified(|known| {
             let is_news = *known != progress;
             if is_news {
-                if let JoinProgress::Waiting { reason } | JoinProgress::Claiming { reason } =
+                if let JoinProgress::Waiting { reason } | JoinProgress::Requesting { reason } =
                     &progress
                 {
                     tracing::info!(reason, "joining");

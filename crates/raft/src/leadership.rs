@@ -28,13 +28,13 @@ pub struct Leadership {
 /// during that time, which says nothing about the peers' health. The time therefore restarts when the process
 /// resumes.
 #[derive(Debug, Default)]
-pub(crate) struct Leading {
+pub(crate) struct LeaderTenure {
     since: Option<StdInstant>,
     /// Deadline for the next update. If it is missed, the process is assumed to have been suspended.
     next_look: Option<StdInstant>,
 }
 
-impl Leading {
+impl LeaderTenure {
     fn note(&mut self, now: StdInstant, leads: bool, next_look_in: Duration) {
         let since = self.since(now).unwrap_or(now);
         self.since = leads.then_some(since);
@@ -76,7 +76,7 @@ impl Shared {
         let metrics = self.raft.metrics();
         let now = metrics.borrow_watched();
         let own = self.local.member;
-        let gave_away = self.given_away.load(Ordering::Acquire);
+        let gave_away = self.stall_until_transfer.load(Ordering::Acquire);
         if now.current_leader != Some(own) || now.current_term <= gave_away {
             return false;
         }
@@ -129,7 +129,7 @@ pub(crate) async fn observe(shared: Arc<Shared>, leadership: watch::Sender<Leade
             let is_only_voter = is_self && membership.voter_ids().eq([shared.local.member]);
             let current = Leadership {
                 // A single voter always has a quorum, even if a learner never connects.
-                leader: leader.filter(|_| is_only_voter || shared.hears_of_leader(is_self)),
+                leader: leader.filter(|_| is_only_voter || shared.has_leader_contact(is_self)),
                 term: now.vote.leader_id().term,
                 is_self,
             };
@@ -164,7 +164,7 @@ impl Shared {
     /// Whether the leader that openraft reports is alive: within two election timeouts, a follower must have heard
     /// from the leader, and a leader from a quorum. openraft keeps reporting a dead leader until another is
     /// elected.
-    fn hears_of_leader(&self, is_self: bool) -> bool {
+    fn has_leader_contact(&self, is_self: bool) -> bool {
         let silence = if is_self {
             let acked = self.raft.metrics().borrow_watched().last_quorum_acked;
             // Without this fallback, a leader whose voters failed before their first acknowledgement would consider
@@ -185,7 +185,7 @@ mod tests {
     #[test]
     fn suspension_restarts_the_leaders_tenure() {
         let second = Duration::from_secs(1);
-        let (began, mut leading) = (StdInstant::now(), Leading::default());
+        let (began, mut leading) = (StdInstant::now(), LeaderTenure::default());
         assert_eq!(leading.since(began), None);
         leading.note(began, true, second);
         leading.note(began + second / 2, true, second);

@@ -13,15 +13,15 @@ mod calls;
 mod candidacy;
 mod check;
 mod codec;
+mod command_support;
 mod config;
 mod controller;
+mod controller_config;
 mod departure;
 mod durations;
 mod fail_point;
 mod failover;
-mod founding;
 mod group_commit;
-mod handover;
 #[cfg(test)]
 #[allow(dead_code, reason = "the integration tests use the rest")]
 #[path = "../tests/members/common/mod.rs"]
@@ -29,12 +29,13 @@ mod harness;
 mod hooks;
 mod ids;
 mod join;
-mod known_to_all;
+mod leader_transfer;
 mod leadership;
 mod log;
 mod machine;
 mod marker;
 mod members;
+mod new_cluster;
 mod node;
 mod observers;
 mod owner;
@@ -43,22 +44,21 @@ mod proposal;
 mod proposals;
 mod read_index;
 mod recovery;
-mod refusal;
 mod restored;
 mod retention;
 mod runtime;
 mod snapshot_trigger;
 mod start;
+mod start_fault;
 mod stop_reason;
 mod successor;
-mod suffrage;
 #[cfg(test)]
 mod suite;
 mod tasks;
 mod timers;
 mod types;
-mod upkeep;
 mod url;
+mod voting_status;
 mod waiters;
 mod waits;
 mod watchdog;
@@ -69,32 +69,32 @@ pub use config::{Config, DiskSettings, PeerListener, ReverseLookup};
 pub use controller::{
     LeaveError, MoveRefused, Operation, OperationKind, RemovalReason, RemoveError, Tombstone,
 };
+pub use controller_config::{ControllerConfig, Platform};
 pub use durations::{DurationCounts, DurationHistogram};
 pub use fail_point::fail_point;
-pub use founding::BootstrapPolicy;
-pub use hooks::{Answer, Hooks};
-pub use ids::founder_id;
+pub use hooks::{CallFuture, Hooks};
+pub use ids::initial_member_id;
 pub use join::{
-    Backup, Backups, BootSettings, Finding, JoinProgress, JoinSettings, SeedSource, join,
+    Backup, Backups, BootSettings, JoinProgress, JoinSettings, RestartCause, SeedSource, join,
 };
 pub use leadership::Leadership;
 pub use machine::FrozenState;
 pub use members::MemberInfo;
+pub use new_cluster::BootstrapPolicy;
 pub use node::{Node, Status};
 pub use observers::{Observer, Observers};
 pub use peer::{ForkStatus, PeerSocket, PeerStats, TransferProgress, TransferStats};
 pub use recovery::{
-    Findings, MemberCondition, Other, REVISIONS_SKIPPED, RecoverError, Recovered, RecoveryPlan,
-    RecoveryVerdict, Situation, Survivor, Testimony, finish_interrupted,
+    MemberCondition, PeerStatus, QuorumAssessment, REVISIONS_SKIPPED, RecoverError, Recovered,
+    RecoveryPlan, RecoveryVerdict, SurveyedMember, Survivor, SurvivorSummary, finish_interrupted,
 };
-pub use refusal::StartFault;
 pub use restored::{RestoredMember, restored_cluster_id, restored_membership, restored_position};
 pub use start::StartError;
+pub use start_fault::StartFault;
 pub use stop_reason::StopReason;
-pub use suffrage::Suffrage;
 pub use timers::Timers;
-pub use upkeep::{Platform, Upkeep};
 pub use url::each_address;
+pub use voting_status::VotingStatus;
 pub use waits::{OperatorWait, OperatorWaits};
 pub use witness::{Witness, WitnessReading};
 

@@ -17,9 +17,9 @@ pub(crate) const WITNESS_TIMEOUT: Duration = Duration::from_secs(5);
 /// An id, in JSON as hexadecimal text: many readers round large numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub(crate) struct Id(pub(crate) u64);
+pub(crate) struct HexId(pub(crate) u64);
 
-impl TryFrom<String> for Id {
+impl TryFrom<String> for HexId {
     type Error = std::num::ParseIntError;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
@@ -27,20 +27,20 @@ impl TryFrom<String> for Id {
     }
 }
 
-impl From<Id> for String {
-    fn from(id: Id) -> Self {
+impl From<HexId> for String {
+    fn from(id: HexId) -> Self {
         format!("{:x}", id.0)
     }
 }
 
 /// A process's name and peer URLs, which identify it regardless of what its disk contains.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Agent {
+pub(crate) struct ProcessIdentity {
     pub(crate) name: String,
     pub(crate) peer_urls: Vec<String>,
 }
 
-impl Agent {
+impl ProcessIdentity {
     pub(crate) fn is_at(&self, peer_urls: &[String]) -> bool {
         self.peer_urls.iter().any(|url| peer_urls.contains(url))
     }
@@ -53,8 +53,8 @@ impl Agent {
 
 /// An initial member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct FirstMember {
-    pub(crate) id: Id,
+pub(crate) struct InitialMember {
+    pub(crate) id: HexId,
     pub(crate) peer_urls: Vec<String>,
     pub(crate) incarnation: [u8; 16],
 }
@@ -62,18 +62,18 @@ pub(crate) struct FirstMember {
 /// Records that a cluster exists and where its members are.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Marker {
-    pub(crate) cluster: Id,
+    pub(crate) cluster: HexId,
     #[serde(default)]
-    pub(crate) members: Vec<Agent>,
+    pub(crate) members: Vec<ProcessIdentity>,
     /// Empty unless the cluster was bootstrapped through this witness.
     #[serde(default)]
-    pub(crate) founders: Vec<FirstMember>,
+    pub(crate) founders: Vec<InitialMember>,
     /// A revision that the cluster has reached.
     #[serde(default)]
     pub(crate) revision: i64,
     /// Clusters that must never run again.
     #[serde(default)]
-    pub(crate) superseded: Vec<Id>,
+    pub(crate) superseded: Vec<HexId>,
     /// A leader has run with `--bootstrap-policy force`, which takes effect only once.
     #[serde(default)]
     pub(crate) is_forced: bool,
@@ -85,12 +85,12 @@ impl Marker {
     }
 
     pub(crate) fn supersedes(&self, cluster: u64) -> bool {
-        self.superseded.contains(&Id(cluster))
+        self.superseded.contains(&HexId(cluster))
     }
 
     pub(crate) fn supersede(&mut self, cluster: u64) {
         if !self.supersedes(cluster) {
-            self.superseded.push(Id(cluster));
+            self.superseded.push(HexId(cluster));
             self.superseded.drain(..self.superseded.len().saturating_sub(SUPERSEDED_MAX));
         }
     }
@@ -101,7 +101,7 @@ impl Marker {
 
     /// The membership that every initial member writes as its first log entry.
     pub(crate) fn first_membership(&self) -> BTreeMap<u64, Peer> {
-        let peer = |founder: &FirstMember| Peer {
+        let peer = |founder: &InitialMember| Peer {
             peer_urls: founder.peer_urls.clone(),
             becomes_voter: true,
             incarnation: Some(founder.incarnation),
@@ -117,7 +117,8 @@ pub(crate) async fn read(
 ) -> Result<(WitnessReading, Option<Marker>), String> {
     let reading = in_time(witness, limit, witness.read()).await?;
     let marker = reading.text.as_deref().map(serde_json::from_str).transpose();
-    let unknown = |error| format!("the witness {} holds an invalid marker: {error}", witness.place());
+    let unknown =
+        |error| format!("the witness {} holds an invalid marker: {error}", witness.place());
     Ok((reading, marker.map_err(unknown)?))
 }
 

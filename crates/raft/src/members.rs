@@ -21,9 +21,9 @@ use store::{MemberAttributes, MemberId};
 use tokio::time::Instant;
 
 use crate::codec::Wire;
-use crate::controller::{Life, Unrecorded, is_majority_alive};
-use crate::ids::joiner_id;
-use crate::known_to_all;
+use crate::command_support;
+use crate::controller::{Liveness, UnrecordedIncarnations, is_majority_alive};
+use crate::ids::joining_member_id;
 use crate::node::Shared;
 use crate::peer::{KNOWS_COMMAND, Method, REACHES, REPORT, TRUSTS_FOR};
 use crate::types::{Peer, StoredMembership, TypeConfig};
@@ -36,7 +36,7 @@ const ASKS_LEADER_BELOW: u8 = 16;
 pub(crate) const PROMOTION_PAUSE: Duration = Duration::from_millis(100);
 
 /// Polling interval while waiting for heartbeat responses.
-const HEARING_PAUSE: Duration = Duration::from_millis(20);
+const CONTACT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A joining member is promoted once it is at most this many entries behind the leader.
 const CAUGHT_UP_ENTRIES: u64 = 1_000;
@@ -113,7 +113,7 @@ impl Shared {
         payload: Bytes,
     ) -> Result<Bytes, Error> {
         match method {
-            KNOWS_COMMAND => return Ok(known_to_all::answer(&payload)),
+            KNOWS_COMMAND => return Ok(command_support::answer(&payload)),
             REACHES => return Ok(self.ping(parse(payload)?).await.to_bytes()),
             TRUSTS_FOR => return Ok(self.trusts_for_ms().to_bytes()),
             REPORT => return Ok(self.report().to_bytes()),
@@ -147,8 +147,10 @@ impl Shared {
                 Method::Remove => self.remove(decode(payload)?).await,
                 Method::Update => self.update(decode(payload)?).await,
                 Method::Promote => self.promote(decode(payload)?).await,
-                Method::Claim => Ok(self.answer_claim(&parse(payload)?).await.to_bytes()),
-                Method::Retire => self.answer_retirement(parse(payload)?).await,
+                Method::JoinRequest => {
+                    Ok(self.handle_join_request(&parse(payload)?).await.to_bytes())
+                }
+                Method::Retire => self.handle_removal_request(parse(payload)?).await,
             }
         })
     }
@@ -169,7 +171,7 @@ impl Shared {
         let id = self.unused_id(&request.peer_ur_ls);
         let becomes_voter = !request.is_learner;
         let peer = Peer { peer_urls: request.peer_ur_ls, becomes_voter, incarnation: None };
-        self.take_in(id, peer).await?;
+        self.add_to_membership(id, peer).await?;
         Ok(id.to_bytes())
     }
 
@@ -180,7 +182,7 @@ impl Shared {
             check_started(&members, Change::Remove(request.id))?;
             self.check_majority_without(request.id).await?;
         }
-        self.take_out(request.id).await.map(|()| Bytes::new())
+        self.remove_from_membership(request.id).await.map(|()| Bytes::new())
     }
 
     async fn update(&self, request: MemberUpdateRequest) -> Result<Bytes, Error> {
@@ -205,8 +207,8 @@ impl Shared {
         }
         // Reject a learner that caught up and then failed, if promoting it would cause quorum loss.
         let voters = self.membership();
-        let voters = voters.voter_ids().chain([request.id]).map(|id| (id, self.life_of(id)));
-        let is_gone = self.life_of(request.id) == Life::Silent;
+        let voters = voters.voter_ids().chain([request.id]).map(|id| (id, self.liveness_of(id)));
+        let is_gone = self.liveness_of(request.id) == Liveness::Silent;
         if is_gone && !is_majority_alive(&voters.collect::<Vec<_>>()) {
             return Err(Error::LearnerNotReady);
         }
@@ -222,7 +224,7 @@ impl Shared {
     /// Performs the next pending membership task, if any: completes a joint configuration left by an earlier
     /// leader, records incarnations, advances the open operation, or promotes a manually added member. Returns
     /// whether to call again soon.
-    pub(crate) async fn tend_members(&self) -> bool {
+    pub(crate) async fn maintain_members(&self) -> bool {
         if self.due().is_nothing() {
             return false;
         }
@@ -231,7 +233,7 @@ impl Shared {
         // removed member would add it back.
         let due = self.due();
         if self.leads_for_certain() {
-            let doing = tokio::time::timeout(self.request_timeout, self.do_what_is_due(due));
+            let doing = tokio::time::timeout(self.request_timeout, self.run_pending_tasks(due));
             if let Ok(Err(error)) = doing.await {
                 tracing::info!(%error, "membership change is not complete yet");
             }
@@ -239,17 +241,17 @@ impl Shared {
         true
     }
 
-    fn due(&self) -> Due {
+    fn due(&self) -> PendingTasks {
         let membership = self.membership();
-        Due {
+        PendingTasks {
             half_done: membership.get_joint_config().len() > 1,
             operation: self.open_operation().is_some(),
-            joiners: joiners(&membership),
+            joining_members: joining_members(&membership),
             unrecorded: self.unrecorded_incarnations(&membership),
         }
     }
 
-    async fn do_what_is_due(&self, due: Due) -> Result<(), Error> {
+    async fn run_pending_tasks(&self, due: PendingTasks) -> Result<(), Error> {
         if due.half_done {
             return self.settle().await;
         }
@@ -260,7 +262,7 @@ impl Shared {
         if due.operation {
             return self.drive().await.map(|_| ());
         }
-        match self.next_voter(&due.joiners) {
+        match self.next_voter(&due.joining_members) {
             Some(id) => self.give_vote(id).await,
             None => Ok(()),
         }
@@ -270,7 +272,9 @@ impl Shared {
     /// alive.
     pub(crate) fn has_caught_up(&self, id: u64) -> bool {
         let (matching, last) = self.progress_of(id);
-        matching > 0 && matching + CAUGHT_UP_ENTRIES >= last && self.life_of(id) == Life::Alive
+        matching > 0
+            && matching + CAUGHT_UP_ENTRIES >= last
+            && self.liveness_of(id) == Liveness::Alive
     }
 
     /// The responsive voters must form a quorum of the cluster including the new member, which does not respond
@@ -317,7 +321,7 @@ impl Shared {
             if elapsed >= self.election_timeout || !self.leadership.borrow().is_self {
                 return false;
             }
-            tokio::time::sleep(HEARING_PAUSE).await;
+            tokio::time::sleep(CONTACT_POLL_INTERVAL).await;
         }
     }
 
@@ -339,8 +343,8 @@ impl Shared {
         let membership = self.local.machine.membership.read();
         loop {
             // With 64 random bits, the first attempt almost always succeeds.
-            let id = joiner_id(urls, self.local.cluster).0;
-            let known = membership.is_buried(id) || membership.stored.get_node(&id).is_some();
+            let id = joining_member_id(urls, self.local.cluster).0;
+            let known = membership.has_tombstone(id) || membership.stored.get_node(&id).is_some();
             if id != 0 && !known {
                 return id;
             }
@@ -349,25 +353,25 @@ impl Shared {
 }
 
 /// The leader's pending membership tasks.
-struct Due {
+struct PendingTasks {
     half_done: bool,
     operation: bool,
-    joiners: Vec<u64>,
-    unrecorded: Unrecorded,
+    joining_members: Vec<u64>,
+    unrecorded: UnrecordedIncarnations,
 }
 
-impl Due {
+impl PendingTasks {
     /// Members that have never connected do not count: their first connection wakes the leader.
     fn is_nothing(&self) -> bool {
         !self.half_done
             && !self.operation
-            && self.joiners.is_empty()
+            && self.joining_members.is_empty()
             && self.unrecorded.known.is_empty()
     }
 }
 
 /// Learners that await automatic promotion.
-fn joiners(membership: &StoredMembership) -> Vec<u64> {
+fn joining_members(membership: &StoredMembership) -> Vec<u64> {
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
     membership
         .nodes()

@@ -25,63 +25,63 @@ use tokio::task::JoinSet;
 use crate::candidacy::Candidacy;
 use crate::codec::Wire;
 use crate::controller::{
-    Hold, LeaveError, MoveRefused, Operation, RemovalReason, RemoveError, Retirement, SlowSyncs,
-    Tombstone, Unchanged,
+    LeaveError, MoveHold, MoveRefused, Operation, RemovalReason, RemovalRequest, RemoveError,
+    SlowSyncs, StabilityTimer, Tombstone,
 };
+use crate::controller_config::ControllerConfig;
 use crate::departure::Departure;
 use crate::failover::Failover;
 use crate::group_commit::GroupCommit;
-use crate::leadership::{Leadership, Leading};
-use crate::log::Pulse;
+use crate::leadership::{LeaderTenure, Leadership};
+use crate::log::WriteProgress;
 use crate::machine::FrozenState;
 use crate::members::MemberInfo;
-use crate::peer::{ForkStatus, Gate, LinkError, Local, Method, PeerStats, Pool};
+use crate::peer::{ForkStatus, InstallLock, LinkError, LinkPool, LocalMember, Method, PeerStats};
 use crate::read_index::ReadIndex;
 use crate::recovery::{RecoverError, Recovered, RecoveryPlan, Survivor};
 use crate::snapshot_trigger::SnapshotTrigger;
 use crate::stop_reason::StopReason;
-use crate::suffrage::Suffrage;
 use crate::types::Raft;
-use crate::upkeep::Upkeep;
+use crate::voting_status::VotingStatus;
 use crate::waits::OperatorWaits;
 
 /// What every part of a running member shares.
 pub(crate) struct Shared {
     pub(crate) raft: Raft,
     pub(crate) group_commit: GroupCommit,
-    pub(crate) local: Arc<Local>,
-    pub(crate) pool: Arc<Pool>,
+    pub(crate) local: Arc<LocalMember>,
+    pub(crate) pool: Arc<LinkPool>,
     pub(crate) log: Log,
     /// Progress of the log's writes. Reading it never blocks on the disk.
-    pub(crate) pulse: Arc<Pulse>,
+    pub(crate) write_progress: Arc<WriteProgress>,
     /// Number of times that a stalled log disk triggered a leadership transfer.
     pub(crate) stalls: AtomicU64,
     pub(crate) leadership: watch::Sender<Leadership>,
     /// The last term in which this member started a leadership transfer; 0 if none.
-    pub(crate) given_away: AtomicU64,
+    pub(crate) stall_until_transfer: AtomicU64,
     pub(crate) failover: Failover,
     pub(crate) candidacy: Candidacy,
     /// The value of [`Self::alone_since`] when a read last caught up with all acknowledged writes; 0 if none has.
     pub(crate) caught_up_alone: AtomicU64,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
     /// Prevents appends from running concurrently with a snapshot installation.
-    pub(crate) gate: Gate,
+    pub(crate) gate: InstallLock,
     /// Membership changes happen one at a time.
     pub(crate) changing: Mutex<()>,
     pub(crate) departure: Departure,
-    pub(crate) hold: Hold,
+    pub(crate) hold: MoveHold,
     /// Since when this member leads.
-    pub(crate) leading: SyncMutex<Leading>,
+    pub(crate) leading: SyncMutex<LeaderTenure>,
     pub(crate) request_timeout: Duration,
     pub(crate) election_timeout: Duration,
     pub(crate) max_learners: usize,
     pub(crate) strict_reconfig_check: bool,
-    pub(crate) upkeep: Upkeep,
+    pub(crate) controller_config: ControllerConfig,
     /// The member is self-managing: it joins by sending join requests.
-    pub(crate) operates_itself: bool,
+    pub(crate) is_self_managing: bool,
     pub(crate) slow_syncs: Arc<SlowSyncs>,
     /// Detects a stalled learner: the term, the joining member's ID and its progress.
-    pub(crate) newcomer_progress: SyncMutex<Unchanged<[u64; 4]>>,
+    pub(crate) newcomer_progress: SyncMutex<StabilityTimer<[u64; 4]>>,
     stopping: AtomicBool,
 }
 
@@ -109,7 +109,7 @@ pub struct Status {
     /// The last index applied here.
     pub applied_index: u64,
     /// Whether this member votes.
-    pub suffrage: Suffrage,
+    pub voting_status: VotingStatus,
     /// This member leads.
     pub is_leader: bool,
 }
@@ -117,7 +117,7 @@ pub struct Status {
 impl Status {
     /// This member has no vote yet.
     pub fn is_learner(&self) -> bool {
-        matches!(self.suffrage, Suffrage::Learner | Suffrage::Joiner)
+        matches!(self.voting_status, VotingStatus::Learner | VotingStatus::Joining)
     }
 }
 
@@ -212,7 +212,7 @@ impl Node {
     /// This member's current view of the raft state.
     pub fn status(&self) -> Status {
         // Call this before borrowing the metrics: a nested borrow can deadlock.
-        let suffrage = self.suffrage();
+        let voting_status = self.voting_status();
         let leadership = *self.leadership.borrow();
         let metrics = self.shared.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -221,7 +221,7 @@ impl Node {
             term: leadership.term,
             committed_index: metrics.local_committed.map_or(0, |log_id| log_id.index),
             applied_index: self.shared.local.machine.applied_index().unwrap_or_default(),
-            suffrage,
+            voting_status,
             is_leader: leadership.is_self,
         }
     }
@@ -233,14 +233,14 @@ impl Node {
     }
 
     /// Whether this member votes.
-    pub fn suffrage(&self) -> Suffrage {
+    pub fn voting_status(&self) -> VotingStatus {
         if self.has_left() {
-            return Suffrage::Removed;
+            return VotingStatus::Removed;
         }
         let metrics = self.shared.raft.metrics();
         let newest = &metrics.borrow_watched().membership_config;
         let machine = &self.shared.local.machine;
-        Suffrage::of(self.shared.local.member, newest, &machine.membership.read())
+        VotingStatus::of(self.shared.local.member, newest, &machine.membership.read())
     }
 
     /// The newest term seen. Cheap enough to call for every response header.
@@ -387,13 +387,13 @@ impl Node {
     }
 
     /// Whether this member is self-managing, that is, joins its cluster automatically.
-    pub fn operates_itself(&self) -> bool {
-        self.shared.operates_itself
+    pub fn is_self_managing(&self) -> bool {
+        self.shared.is_self_managing
     }
 
     /// The conditions of this member that need an operator.
     pub fn waits(&self) -> &OperatorWaits {
-        &self.shared.upkeep.waits
+        &self.shared.controller_config.waits
     }
 
     /// Sets whether this member starts elections. It votes either way.
@@ -478,7 +478,7 @@ impl Node {
         id: MemberId,
         reason: RemovalReason,
     ) -> Result<(), RemoveError> {
-        let asked = Retirement { member: id.0, reason, is_own_wish: false };
+        let asked = RemovalRequest { member: id.0, reason, is_self_requested: false };
         self.shared.remove_in_order(asked).await
     }
 

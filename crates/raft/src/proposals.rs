@@ -15,8 +15,8 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::group_commit::Proposal;
 use crate::node::Shared;
-use crate::peer::{Frame, Kind, ProposalWay};
-use crate::waiters::Signal;
+use crate::peer::{Frame, Kind, LeaderConnection};
+use crate::waiters::WaiterSignal;
 
 /// Commands are rejected when more than this many committed entries are not yet applied here, as in etcd. Accepting
 /// more would only make clients wait.
@@ -26,13 +26,13 @@ const ENTRIES_BEHIND_MAX: u64 = 5000;
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 
 /// How a command gets to the leader.
-enum Way {
+enum ProposalRoute {
     /// This member leads.
     Here,
-    To(ProposalWay),
+    To(LeaderConnection),
 }
 
-impl Way {
+impl ProposalRoute {
     /// Whether the leader can restrict a command to one term. Members of the first release cannot.
     fn keeps_to_term(&self) -> bool {
         match self {
@@ -47,14 +47,14 @@ impl Shared {
     /// command certainly did not enter a leader's log before the deadline.
     pub(crate) async fn propose(&self, mut command: Command) -> Outcome {
         self.check_backlog()?;
-        self.check_known_to_all(&command).await?;
+        self.check_command_support(&command).await?;
         let deadline = Instant::now() + self.request_timeout;
         let term = self.leadership.borrow().term;
         loop {
             match self.propose_once(&command, deadline).await? {
-                Some(Signal::Applied(outcome)) => return outcome,
-                Some(Signal::TimedOut) => return Err(self.timeout_since(term)),
-                Some(Signal::NotProposed) => command = self.renamed(&command),
+                Some(WaiterSignal::Applied(outcome)) => return outcome,
+                Some(WaiterSignal::TimedOut) => return Err(self.timeout_since(term)),
+                Some(WaiterSignal::NotProposed) => command = self.renamed(&command),
                 None => {}
             }
             tokio::time::sleep(RETRY_PAUSE).await;
@@ -69,10 +69,10 @@ impl Shared {
     pub(crate) async fn propose_as_leader(&self, command: Command, term: u64) -> Outcome {
         self.check_backlog()?;
         let deadline = Instant::now() + self.request_timeout;
-        match self.send_and_wait(&command, &Way::Here, term, deadline).await? {
-            Some(Signal::Applied(outcome)) => outcome,
-            Some(Signal::TimedOut) => Err(self.timeout_since(term)),
-            Some(Signal::NotProposed) | None => Err(Error::NotLeader),
+        match self.send_and_wait(&command, &ProposalRoute::Here, term, deadline).await? {
+            Some(WaiterSignal::Applied(outcome)) => outcome,
+            Some(WaiterSignal::TimedOut) => Err(self.timeout_since(term)),
+            Some(WaiterSignal::NotProposed) | None => Err(Error::NotLeader),
         }
     }
 
@@ -86,7 +86,7 @@ impl Shared {
     /// Rejects commands while the applied index lags too far behind the commit index.
     fn check_backlog(&self) -> Result<(), Error> {
         let applied = self.local.machine.applied_index().unwrap_or_default();
-        if self.pulse.committed() > applied + ENTRIES_BEHIND_MAX {
+        if self.write_progress.committed() > applied + ENTRIES_BEHIND_MAX {
             return Err(Error::TooManyRequests);
         }
         Ok(())
@@ -98,10 +98,10 @@ impl Shared {
         &self,
         command: &Command,
         deadline: Instant,
-    ) -> Result<Option<Signal>, Error> {
+    ) -> Result<Option<WaiterSignal>, Error> {
         let found = async {
             let (leader, term) = self.wait_for_leader_and_term().await;
-            (self.way_to(leader).await, term)
+            (self.route_to(leader).await, term)
         };
         let Ok((Some(way), term)) = timeout_at(deadline, found).await else {
             return Ok(None);
@@ -113,10 +113,10 @@ impl Shared {
     async fn send_and_wait(
         &self,
         command: &Command,
-        way: &Way,
+        way: &ProposalRoute,
         term: u64,
         deadline: Instant,
-    ) -> Result<Option<Signal>, Error> {
+    ) -> Result<Option<WaiterSignal>, Error> {
         let only_in = way.keeps_to_term().then_some(term);
         let waiters = &self.local.machine.waiters;
         let mut waiting =
@@ -126,25 +126,25 @@ impl Shared {
             (_, Ok(Ok(true))) => {}
             (_, Ok(Err(error))) => return Err(error),
             // A timeout on the full queue to a peer means that the command was not queued.
-            (_, Ok(Ok(false))) | (Way::To(_), Err(_)) => return Ok(None),
-            (Way::Here, Err(_)) => return Ok(Some(Signal::TimedOut)),
+            (_, Ok(Ok(false))) | (ProposalRoute::To(_), Err(_)) => return Ok(None),
+            (ProposalRoute::Here, Err(_)) => return Ok(Some(WaiterSignal::TimedOut)),
         }
         (&mut waiting.receiver).await.map(Some).map_err(|_| Error::Stopped)
     }
 
     /// Returns the route to the leader, or `None` if the leader is unreachable.
-    async fn way_to(&self, leader: u64) -> Option<Way> {
+    async fn route_to(&self, leader: u64) -> Option<ProposalRoute> {
         if leader == self.local.member {
-            return Some(Way::Here);
+            return Some(ProposalRoute::Here);
         }
-        self.pool.proposals(leader).for_proposal().await.map(Way::To).ok()
+        self.pool.proposals(leader).for_proposal().await.map(ProposalRoute::To).ok()
     }
 
     /// Sends a command to the leader; false when it certainly did not get there.
-    async fn send(&self, command: &Command, way: &Way, term: u64) -> Result<bool, Error> {
+    async fn send(&self, command: &Command, way: &ProposalRoute, term: u64) -> Result<bool, Error> {
         match way {
-            Way::Here => self.propose_here(command.clone(), term).await.map(|()| true),
-            Way::To(leader) => Ok(leader.propose(command, term).await),
+            ProposalRoute::Here => self.propose_here(command.clone(), term).await.map(|()| true),
+            ProposalRoute::To(leader) => Ok(leader.propose(command, term).await),
         }
     }
 

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Health;
 
-use self::catch_up::{CatchUps, Follower};
+use self::catch_up::{CatchUpTracker, Follower};
 use crate::config::Config;
 use crate::node::Shared;
 
@@ -32,7 +32,7 @@ const FREE_BYTES_MIN: u64 = 256 << 20;
 
 /// The kind of operator wait for a member that cannot catch up, and how often it is checked without writes.
 const DISK_SPACE_WAIT: &str = "catch_up_disk_space";
-const STARVED_LOOK_PERIOD: Duration = Duration::from_secs(5);
+const STARVED_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How much log is kept for a member that is down.
 #[derive(Clone, Copy, Debug)]
@@ -51,12 +51,12 @@ impl LogLimits {
 
 /// Makes a snapshot whenever one is due and purges the log behind it, until the node stops.
 pub(crate) async fn make_snapshots(shared: Arc<Shared>, limits: LogLimits) {
-    let mut catch_ups = CatchUps::default();
+    let mut catch_ups = CatchUpTracker::default();
     loop {
         let is_starved = catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index));
         tokio::select! {
             () = shared.snapshot_trigger.wait() => {}
-            () = tokio::time::sleep(STARVED_LOOK_PERIOD), if is_starved => {}
+            () = tokio::time::sleep(STARVED_CHECK_INTERVAL), if is_starved => {}
         }
         let applied = shared.local.machine.applied_index();
         shared.snapshot_trigger.reset(applied.unwrap_or_default());
@@ -88,14 +88,18 @@ fn snapshot_index(shared: &Shared) -> Option<u64> {
 /// The whole log when disk space is low; a follower that still needs it gets a snapshot.
 fn for_disk_space(shared: &Shared) -> Option<u64> {
     let health = shared.local.machine.backend.health();
-    (shared.log.is_short_of_room() || health != Health::Good).then_some(u64::MAX)
+    (shared.log.is_low_on_space() || health != Health::Good).then_some(u64::MAX)
 }
 
 /// The last index that the limits allow to be purged and that no member that is catching up needs.
-fn beyond_limits(shared: &Shared, limits: LogLimits, catch_ups: &mut CatchUps) -> Option<u64> {
+fn beyond_limits(
+    shared: &Shared,
+    limits: LogLimits,
+    catch_ups: &mut CatchUpTracker,
+) -> Option<u64> {
     let slowest = catch_ups.slowest(&followers(shared), Instant::now());
     if !catch_ups.is_any_starved(shared.log.state().0.map(|purged| purged.index)) {
-        shared.upkeep.waits.clear(DISK_SPACE_WAIT);
+        shared.controller_config.waits.clear(DISK_SPACE_WAIT);
     }
     let by_entries = snapshot_index(shared).and_then(|index| index.checked_sub(limits.entries));
     let upto = by_entries.max(by_bytes(shared, limits.bytes))?;
@@ -108,7 +112,7 @@ fn beyond_limits(shared: &Shared, limits: LogLimits, catch_ups: &mut CatchUps) -
     }
     catch_ups.give_up(slowest.member);
     let member = slowest.member;
-    shared.upkeep.waits.report(
+    shared.controller_config.waits.report(
         DISK_SPACE_WAIT,
         format!(
             "not enough disk space to keep the raft log that member {member} needs to catch up; \

@@ -6,24 +6,24 @@ use std::sync::Arc;
 
 use storage::{
     Backend, BackendOptions, BootRecord, DataDir, Identity, Incarnation, Log, LogOptions,
-    ShortOfRoom, Standing,
+    LowSpaceObserver, MembershipStatus,
 };
 use store::{MemberId, SharedStore};
 use thiserror::Error;
 
 use crate::config::Config;
-use crate::founding::BootstrapPolicy;
 use crate::hooks::Hooks;
-use crate::ids::{cluster_id, founder_id};
-use crate::log::{LogStore, Pulse};
+use crate::ids::{cluster_id, initial_member_id};
+use crate::log::{LogStore, WriteProgress};
 use crate::machine::{ClusterMembership, MachineState, stored_membership};
 use crate::marker::Marker;
 use crate::members::{MemberInfo, listed};
+use crate::new_cluster::BootstrapPolicy;
 use crate::owner::Owner;
 use crate::peer::{DiscoverError, Discovered, DiscoveredMember, discover};
 use crate::recovery;
-use crate::refusal::StartFault;
 use crate::snapshot_trigger::SnapshotTrigger;
+use crate::start_fault::StartFault;
 use crate::types::Peer;
 use crate::url::PeerAddress;
 use crate::waiters::Waiters;
@@ -78,7 +78,7 @@ pub enum StartError {
     Left,
     /// The membership records a different incarnation for this member.
     #[error("{0}")]
-    Disowned(String),
+    IncarnationMismatch(String),
     /// The seeds belong to a different cluster than this data directory.
     #[error(
         "the cluster at the seeds is {found:x}, but this directory belonged to a member of {own:x}; correct --join-seeds, or choose an empty data directory"
@@ -109,7 +109,7 @@ pub enum StartError {
         "{} holds the archived data of an earlier member and must not bootstrap a cluster again; join the \
          existing cluster (--join-seeds, --initial-cluster-state existing), or choose an empty data directory", path.display()
     )]
-    HasPast {
+    PreviouslyUsed {
         /// The data directory.
         path: std::path::PathBuf,
     },
@@ -118,7 +118,7 @@ pub enum StartError {
         "{} was initialized to join an existing cluster and has no data yet; start it with \
          --initial-cluster-state existing, or choose an empty data directory", path.display()
     )]
-    NotAFounder {
+    NotAnInitialMember {
         /// The data directory.
         path: std::path::PathBuf,
     },
@@ -129,13 +129,13 @@ pub enum StartError {
          start this one; to keep the original cluster, replace member with member.before-recovery-... in \
          this data directory"
     )]
-    ParentLives {
+    OriginalClusterRunning {
         /// How many members of the original cluster are running.
         running: usize,
     },
     /// `--force-new-cluster` was given, but the cluster has not lost its quorum.
     #[error("--force-new-cluster would create a second cluster: {0}")]
-    NotLost(String),
+    QuorumNotLost(String),
     /// A self-managing member cannot continue without an operator.
     #[error("{reason}")]
     Refused {
@@ -156,14 +156,14 @@ pub enum StartError {
 }
 
 /// A member's opened storage and the state loaded from it.
-pub(crate) struct Opened {
+pub(crate) struct OpenedStorage {
     pub(crate) cluster: u64,
     pub(crate) member: MemberId,
     pub(crate) incarnation: Incarnation,
     pub(crate) data_dir: Arc<DataDir>,
     pub(crate) log: Log,
     pub(crate) log_store: LogStore,
-    pub(crate) pulse: Arc<Pulse>,
+    pub(crate) write_progress: Arc<WriteProgress>,
     pub(crate) machine: Arc<MachineState>,
     pub(crate) raft_config: Arc<openraft::Config>,
     pub(crate) snapshot_trigger: Arc<SnapshotTrigger>,
@@ -171,23 +171,23 @@ pub(crate) struct Opened {
     pub(crate) founders: Option<BTreeMap<u64, Peer>>,
 }
 
-impl Opened {
+impl OpenedStorage {
     pub(crate) async fn open(config: &Config, hooks: Arc<dyn Hooks>) -> Result<Self, StartError> {
         let data_dir = DataDir::open(&config.data_dir)?;
-        let (identity, may_found) = match data_dir.identity() {
-            Some(identity) => (identity, data_dir.has_offered_to_found()?),
+        let (identity, may_bootstrap) = match data_dir.identity() {
+            Some(identity) => (identity, data_dir.has_offered_to_bootstrap()?),
             None => (new_identity(config, &data_dir).await?, true),
         };
         match identity.standing {
-            Standing::Member if recovery::is_stand_in(&data_dir)? => {
+            MembershipStatus::Member if recovery::is_placeholder(&data_dir)? => {
                 return Err(StartError::Removed);
             }
-            Standing::Member => {}
-            Standing::Removed => return Err(StartError::Removed),
-            Standing::Left => return Err(StartError::Left),
+            MembershipStatus::Member => {}
+            MembershipStatus::Removed => return Err(StartError::Removed),
+            MembershipStatus::Left => return Err(StartError::Left),
         }
         let snapshot_trigger = Arc::new(SnapshotTrigger::new(config.snapshot_count, 0));
-        let on_short: ShortOfRoom = {
+        let on_short: LowSpaceObserver = {
             let trigger = snapshot_trigger.clone();
             Arc::new(move || trigger.hurry())
         };
@@ -210,8 +210,8 @@ impl Opened {
         let store = Arc::new(SharedStore::new(backend.load(config.store.clone())?, history));
         snapshot_trigger.reset(backend.position().map_or(0, |position| position.index));
         let membership = stored_membership(backend.membership())?;
-        if membership.is_buried(identity.member_id.0) {
-            data_dir.retire(Standing::Removed)?;
+        if membership.has_tombstone(identity.member_id.0) {
+            data_dir.retire(MembershipStatus::Removed)?;
             return Err(StartError::Removed);
         }
         let members = listed(&membership.stored, &store.read(|store| store.members()));
@@ -229,8 +229,8 @@ impl Opened {
             false => None,
         };
         // The peers would mistake this member for its former self from before the disk loss, or for a new member.
-        if !may_found && founders.as_ref().is_some_and(|founders| founders.len() > 1) {
-            return Err(StartError::NotAFounder { path: config.data_dir.clone() });
+        if !may_bootstrap && founders.as_ref().is_some_and(|founders| founders.len() > 1) {
+            return Err(StartError::NotAnInitialMember { path: config.data_dir.clone() });
         }
         let machine = Arc::new(MachineState::new(
             store,
@@ -253,7 +253,7 @@ impl Opened {
             member: identity.member_id,
             incarnation: identity.incarnation,
             data_dir: Arc::new(data_dir),
-            pulse: log_store.pulse(),
+            write_progress: log_store.write_progress(),
             log_store,
             log,
             machine,
@@ -270,8 +270,8 @@ async fn new_identity(config: &Config, data_dir: &DataDir) -> Result<Identity, S
         check_listed(config)?;
         joiner(config, &discover(&config.dialer(), &peers(config)).await?)?
     } else {
-        check_may_found(config, data_dir)?;
-        founder_identity(config)
+        check_may_bootstrap(config, data_dir)?;
+        initial_member_identity(config)
     };
     Ok(data_dir.create_identity(cluster, member)?)
 }
@@ -285,7 +285,7 @@ pub(crate) fn check_listed(config: &Config) -> Result<(), StartError> {
 }
 
 /// Checks that this data directory, which belongs to no member, may bootstrap a cluster if the peers agree.
-pub(crate) fn check_may_found(config: &Config, data_dir: &DataDir) -> Result<(), StartError> {
+pub(crate) fn check_may_bootstrap(config: &Config, data_dir: &DataDir) -> Result<(), StartError> {
     check_listed(config)?;
     if config.bootstrap_policy == BootstrapPolicy::Never {
         let fault =
@@ -293,7 +293,7 @@ pub(crate) fn check_may_found(config: &Config, data_dir: &DataDir) -> Result<(),
         return Err(StartError::Bootstrap(fault.to_owned()));
     }
     match data_dir.past()? {
-        Some(_) => Err(StartError::HasPast { path: config.data_dir.clone() }),
+        Some(_) => Err(StartError::PreviouslyUsed { path: config.data_dir.clone() }),
         None => Ok(()),
     }
 }
@@ -345,8 +345,8 @@ pub(crate) fn check_name(
 
 /// The directory's owner according to `--initial-cluster`, if that lists this member's name under another ID.
 fn listed_owner(config: &Config, own: MemberId) -> Option<&str> {
-    let is_other = founders_of(config).any(|(id, name, _)| name == config.name && id != own);
-    let mut founders = founders_of(config);
+    let is_other = initial_members_of(config).any(|(id, name, _)| name == config.name && id != own);
+    let mut founders = initial_members_of(config);
     let (_, owner, _) = founders.find(|(id, name, _)| *id == own && *name != config.name)?;
     is_other.then_some(owner)
 }
@@ -387,7 +387,7 @@ fn founders(config: &Config, identity: &Identity) -> Option<BTreeMap<u64, Peer>>
     // All initial members must write the same entry, and they do not know each other's incarnations. Only a
     // single-member cluster can record one.
     let is_alone = config.initial_cluster.len() == 1;
-    let founders: BTreeMap<u64, Peer> = founders_of(config)
+    let founders: BTreeMap<u64, Peer> = initial_members_of(config)
         .map(|(id, _, urls)| {
             let incarnation = is_alone.then_some(identity.incarnation.0);
             (id.0, Peer { peer_urls: urls.clone(), becomes_voter: true, incarnation })
@@ -410,19 +410,24 @@ fn witnessed(
 }
 
 /// The cluster ID and member ID that this member has as an initial member.
-pub(crate) fn founder_identity(config: &Config) -> (u64, MemberId) {
-    let ids: Vec<MemberId> = founders_of(config).map(|(id, ..)| id).collect();
+pub(crate) fn initial_member_identity(config: &Config) -> (u64, MemberId) {
+    let ids: Vec<MemberId> = initial_members_of(config).map(|(id, ..)| id).collect();
     // Prefer the URLs in `--initial-cluster`: the advertised URLs may spell the same address differently.
-    let listed = founders_of(config).find(|(_, name, _)| *name == config.name).map(|(id, ..)| id);
-    let advertised = || founder_id(&config.advertise_peer_urls, &config.initial_cluster_token);
+    let listed =
+        initial_members_of(config).find(|(_, name, _)| *name == config.name).map(|(id, ..)| id);
+    let advertised =
+        || initial_member_id(&config.advertise_peer_urls, &config.initial_cluster_token);
     (cluster_id(&ids), listed.unwrap_or_else(advertised))
 }
 
 /// The IDs, names and peer URLs of the initial members.
-pub(crate) fn founders_of(config: &Config) -> impl Iterator<Item = (MemberId, &str, &Vec<String>)> {
+pub(crate) fn initial_members_of(
+    config: &Config,
+) -> impl Iterator<Item = (MemberId, &str, &Vec<String>)> {
     let founders = config.initial_cluster.iter();
-    founders
-        .map(|(name, urls)| (founder_id(urls, &config.initial_cluster_token), name.as_str(), urls))
+    founders.map(|(name, urls)| {
+        (initial_member_id(urls, &config.initial_cluster_token), name.as_str(), urls)
+    })
 }
 
 /// The peer URLs in `--initial-cluster`, except this member's.

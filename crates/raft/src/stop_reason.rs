@@ -26,7 +26,9 @@ pub enum StopReason {
     )]
     RolledBack,
     /// This member stops in order to recover its cluster from quorum loss.
-    #[error("quorum is lost: a majority of members lost their data, and this member has the newest copy")]
+    #[error(
+        "quorum is lost: a majority of members lost their data, and this member has the newest copy"
+    )]
     QuorumLost,
     /// The database or the raft log was read and is damaged. A self-healing member is rebuilt from the others.
     #[error("{0}")]

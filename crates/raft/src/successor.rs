@@ -16,7 +16,7 @@ mod tests;
 
 /// The leader's view of a voter. `P` is the voter's replication progress.
 #[derive(Clone, Copy, Debug)]
-struct Candidate<P> {
+struct SuccessorCandidate<P> {
     id: u64,
     /// Time since the last contact.
     silence: Option<Duration>,
@@ -35,7 +35,7 @@ impl Shared {
             let id = MemberId(*id);
             !avoid.contains(&id) && !fenced.contains(&id)
         });
-        let candidates = allowed.map(|id| Candidate {
+        let candidates = allowed.map(|id| SuccessorCandidate {
             id,
             silence: self.local.last_heard(id),
             progress: progress.get(&id).copied().flatten(),
@@ -56,7 +56,7 @@ impl Shared {
 /// from during this leadership (the last `led`) take priority: the previous leader was also heard from recently,
 /// but its failure may be the reason for this leadership.
 fn best<P: Ord>(
-    candidates: impl Iterator<Item = Candidate<P>>,
+    candidates: impl Iterator<Item = SuccessorCandidate<P>>,
     led: Duration,
     limit: Duration,
     mut draw: impl FnMut() -> u32,

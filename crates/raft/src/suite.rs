@@ -9,7 +9,7 @@ use storage::{Backend, BackendOptions, Log, LogOptions};
 use store::{MemberId, SharedStore};
 use tempfile::TempDir;
 
-use crate::hooks::{Answer, Hooks};
+use crate::hooks::{CallFuture, Hooks};
 use crate::log::LogStore;
 use crate::machine::{Machine, MachineState, stored_membership};
 use crate::snapshot_trigger::SnapshotTrigger;
@@ -21,7 +21,7 @@ pub(crate) struct NoHooks;
 impl Hooks for NoHooks {
     fn applied(&self, _: &[store::Change], _: i64) {}
     fn replaced(&self) {}
-    fn call(&self, _: MemberId, _: u8, _: bytes::Bytes) -> Answer<'_> {
+    fn call(&self, _: MemberId, _: u8, _: bytes::Bytes) -> CallFuture<'_> {
         Box::pin(std::future::ready(Err(api::Error::Stopped)))
     }
     fn fatal(&self, reason: crate::StopReason) {

@@ -18,10 +18,10 @@ pub(crate) async fn expire_proposals(shared: Arc<Shared>) {
 }
 
 /// Runs the leader's membership tasks whenever any are pending.
-pub(crate) async fn tend_members(shared: Arc<Shared>) {
+pub(crate) async fn maintain_members(shared: Arc<Shared>) {
     loop {
         shared.local.machine.members_to_tend.notified().await;
-        while shared.leadership.borrow().is_self && shared.tend_members().await {
+        while shared.leadership.borrow().is_self && shared.maintain_members().await {
             tokio::time::sleep(PROMOTION_PAUSE).await;
         }
     }
@@ -35,7 +35,7 @@ pub(crate) async fn follow_membership(shared: Arc<Shared>) {
         for (id, peer) in membership.nodes() {
             shared.pool.learn(*id, peer);
         }
-        if let Some(reason) = shared.local.disowned(&membership) {
+        if let Some(reason) = shared.local.incarnation_mismatch(&membership) {
             return shared.stopped(StopReason::Failed(reason));
         }
         shared.pool.retain(|id| membership.get_node(&id).is_some());

@@ -60,7 +60,7 @@ impl Timers {
     }
 
     /// Time without contact after which a joining member is removed.
-    pub(crate) fn newcomer_silence(&self) -> Duration {
+    pub(crate) fn joining_member_silence(&self) -> Duration {
         self.scaled(LEARNER_SILENCE_MAX).max(10 * SECOND)
     }
 
@@ -93,7 +93,7 @@ mod tests {
     fn the_scale_shortens_timers_down_to_their_floors() {
         let quick = Timers::new(60 * SECOND, 0.25);
         assert_eq!((quick.dead_after(), quick.learner_stall()), (15 * SECOND, 75 * SECOND));
-        assert_eq!(quick.newcomer_silence(), 10 * SECOND);
+        assert_eq!(quick.joining_member_silence(), 10 * SECOND);
         assert_eq!(Timers::new(SECOND, f64::NAN).dead_after(), SECOND);
     }
 }

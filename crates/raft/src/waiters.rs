@@ -35,7 +35,7 @@ const SHARDS: usize = 16;
 
 /// The notification that a waiting client receives.
 #[derive(Debug)]
-pub(crate) enum Signal {
+pub(crate) enum WaiterSignal {
     /// The command was applied here.
     Applied(Outcome),
     /// The command did not enter the log, for certain: it may be proposed again.
@@ -46,7 +46,7 @@ pub(crate) enum Signal {
 
 /// One waiting client.
 struct Waiter {
-    sender: oneshot::Sender<Signal>,
+    sender: oneshot::Sender<WaiterSignal>,
     deadline: Instant,
     /// The only term in which the command can enter the log; `None` if that is not certain.
     only_in: Option<u64>,
@@ -137,7 +137,7 @@ impl Waiters {
     /// Delivers an outcome to its local waiter, if any. Most commands come from other members.
     pub(crate) fn complete(&self, id: CommandId, outcome: Outcome) {
         if id.member == self.member {
-            self.signal(id.sequence, Signal::Applied(outcome));
+            self.signal(id.sequence, WaiterSignal::Applied(outcome));
         }
     }
 
@@ -152,7 +152,7 @@ impl Waiters {
                 |_: &u64, waiter: &mut Waiter| waiter.only_in.is_some_and(|only_in| only_in < term);
             for (_, waiter) in shard.lock().extract_if(is_void) {
                 // The client may have given up in this very moment.
-                let _ = waiter.sender.send(Signal::NotProposed);
+                let _ = waiter.sender.send(WaiterSignal::NotProposed);
             }
         }
     }
@@ -167,10 +167,10 @@ impl Waiters {
 
     /// Tells the waiter that its command was rejected before it entered the log.
     pub(crate) fn not_proposed(&self, sequence: u64) {
-        self.signal(sequence, Signal::NotProposed);
+        self.signal(sequence, WaiterSignal::NotProposed);
     }
 
-    fn signal(&self, sequence: u64, signal: Signal) {
+    fn signal(&self, sequence: u64, signal: WaiterSignal) {
         if let Some(waiter) = self.shard(sequence).lock().remove(&sequence) {
             // The client may have given up in this very moment.
             let _ = waiter.sender.send(signal);
@@ -194,7 +194,7 @@ impl Waiters {
             let late = |_: &u64, waiter: &mut Waiter| waiter.deadline <= now;
             for (_, waiter) in shard.lock().extract_if(late) {
                 // The client may have given up in this very moment.
-                let _ = waiter.sender.send(Signal::TimedOut);
+                let _ = waiter.sender.send(WaiterSignal::TimedOut);
             }
         }
     }
@@ -220,7 +220,7 @@ pub(crate) struct Waiting<'a> {
     sequence: u64,
     bytes: usize,
     /// Resolves when the command has been applied here, or refused.
-    pub(crate) receiver: oneshot::Receiver<Signal>,
+    pub(crate) receiver: oneshot::Receiver<WaiterSignal>,
 }
 
 impl Drop for Waiting<'_> {
@@ -251,7 +251,7 @@ mod tests {
             () = waiters.expire() => unreachable!("it never ends"),
             told = &mut late.receiver => told,
         };
-        assert!(matches!(told, Ok(Signal::TimedOut)));
+        assert!(matches!(told, Ok(WaiterSignal::TimedOut)));
         assert!(soon <= Instant::now() && Instant::now() <= soon + EXPIRY_PAUSE);
         assert!(patient.receiver.try_recv().is_err());
     }
@@ -283,10 +283,10 @@ mod tests {
         waiters.applied_in(3);
         assert!(over.receiver.try_recv().is_err());
         waiters.applied_in(4);
-        assert!(matches!(over.receiver.try_recv(), Ok(Signal::NotProposed)));
+        assert!(matches!(over.receiver.try_recv(), Ok(WaiterSignal::NotProposed)));
         assert!(current.receiver.try_recv().is_err() && unknown.receiver.try_recv().is_err());
         let mut late = register(Some(3));
-        assert!(matches!(late.receiver.try_recv(), Ok(Signal::NotProposed)));
+        assert!(matches!(late.receiver.try_recv(), Ok(WaiterSignal::NotProposed)));
         waiters.may_be_in_snapshot();
         waiters.applied_in(5);
         assert!(current.receiver.try_recv().is_err());
@@ -340,7 +340,10 @@ mod tests {
         drop(first);
         let third = register(half).expect("below the limit again");
         drop((second, third));
-        assert!(register(PROPOSAL_BYTES_IN_FLIGHT_MAX + 1).is_ok(), "a single command is never rejected");
+        assert!(
+            register(PROPOSAL_BYTES_IN_FLIGHT_MAX + 1).is_ok(),
+            "a single command is never rejected"
+        );
         assert_eq!(waiters.bytes_in_flight.load(Ordering::Relaxed), 0);
     }
 }

@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 use openraft::async_runtime::watch::WatchReceiver;
 use store::MemberId;
 
-use crate::log::Stethoscope;
+use crate::log::StallDetector;
 use crate::node::Shared;
 
 /// Number of checks within the stall timeout.
-const LOOKS: u32 = 4;
+const CHECKS_PER_TIMEOUT: u32 = 4;
 
 /// Pause after a transfer attempt, so that leadership does not keep rotating when all members' disks hang.
 const PAUSE_AFTER: Duration = Duration::from_secs(10);
@@ -44,13 +44,13 @@ fn has_other_voters(shared: &Shared) -> bool {
 
 async fn watch_while_leading(shared: &Shared) {
     let limit = stalled_after(shared.election_timeout);
-    let pause = limit / LOOKS;
-    let mut ear = Stethoscope::default();
+    let pause = limit / CHECKS_PER_TIMEOUT;
+    let mut ear = StallDetector::default();
     while shared.leadership.borrow().is_self {
         tokio::time::sleep(pause).await;
-        let silence = ear.listen(&shared.pulse, Instant::now(), pause);
+        let silence = ear.listen(&shared.write_progress, Instant::now(), pause);
         if silence >= limit {
-            give_away(shared, silence).await;
+            transfer_leadership(shared, silence).await;
             tokio::time::sleep(PAUSE_AFTER.max(10 * limit)).await;
             return;
         }
@@ -63,7 +63,7 @@ fn stalled_after(election_timeout: Duration) -> Duration {
     2 * election_timeout
 }
 
-async fn give_away(shared: &Shared, silence: Duration) {
+async fn transfer_leadership(shared: &Shared, silence: Duration) {
     if !shared.leadership.borrow().is_self {
         return;
     }

@@ -105,7 +105,9 @@ impl Spent {
         let written = io.lines().find_map(|line| line.strip_prefix("write_bytes: "));
         Ok(Self {
             processor: Duration::try_from(clock_gettime(ClockId::ProcessCPUTime))?,
-            written: written.ok_or("the kernel does not report write_bytes for this process")?.parse()?,
+            written: written
+                .ok_or("the kernel does not report write_bytes for this process")?
+                .parse()?,
         })
     }
 

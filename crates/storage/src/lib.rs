@@ -10,7 +10,7 @@
 //! - [`SnapshotReader`], [`SnapshotWriter`]: the state as a stream of logical records.
 //! - [`Export`]: the state at one moment, row by row, to be written in another form.
 //! - [`DataDir`]: lock, identity and the pinned incarnations of peers.
-//! - [`StagedDir`], [`WholeDatabase`]: a data directory and a database built from imported or restored data.
+//! - [`StagedDir`], [`DatabaseBuilder`]: a data directory and a database built from imported or restored data.
 
 mod backend;
 #[cfg(test)]
@@ -27,17 +27,17 @@ mod sample;
 mod snapshot;
 
 pub use backend::{
-    Backend, BackendError, BackendOptions, Batch, Batching, CommitObserver, DatabaseStanding,
-    FailureObserver, FlushDone, Health, StoredState, WholeDatabase, WholeRow,
+    Backend, BackendError, BackendOptions, Batch, Batching, BulkRow, CommitObserver,
+    DatabaseBuilder, DatabaseMetadata, FailureObserver, FlushDone, Health, StoredState,
 };
 pub use data_dir::{
     ARCHIVES_KEPT, BootRecord, DataDir, DataDirError, DiskSpace, Identity, Incarnation,
-    KnownCluster, Note, Past, PinMismatch, Replacement, StagedDir, Standing,
+    KnownCluster, MembershipStatus, Note, PinMismatch, PriorMembership, Replacement, StagedDir,
 };
 pub use export::{Export, ExportedAuth, ExportedRow};
 pub use log::{
-    Done, ENTRY_BYTES_MAX, Log, LogError, LogOptions, LogRecord, LogState, ShortOfRoom, StoredLog,
-    SyncObserver,
+    Done, ENTRY_BYTES_MAX, Log, LogError, LogOptions, LogRecord, LogState, LowSpaceObserver,
+    StoredLog, SyncObserver,
 };
 pub use position::LogPosition;
 pub use snapshot::{SnapshotReader, SnapshotWriter};

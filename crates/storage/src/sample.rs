@@ -4,7 +4,7 @@ use std::sync::{Arc, mpsc};
 
 use api::etcdserverpb::AlarmMember;
 use bytes::Bytes;
-use store::v2::{Moment, New, Path, Request, Tree, Write};
+use store::v2::{New, Path, Request, Tree, UnixNanos, Write};
 use store::{
     AuthChange, Change, LeaseId, MemberAttributes, MemberId, Options, PasswordHash, Revision, Role,
     User,
@@ -58,7 +58,7 @@ fn batches() -> Vec<Batch> {
         let password = PasswordHash(Bytes::from_static(b"hash"));
         let user = User { name: name.clone(), password, no_password: false, roles: <_>::default() };
         let write = Write::Set(Path::parse(&format!("/{name}")).unwrap(), New::default());
-        let applied = tree.apply(&Request { at: Moment(5), write }).unwrap();
+        let applied = tree.apply(&Request { at: UnixNanos(5), write }).unwrap();
         changes.extend(applied.into_iter().map(|applied| Change::V2(Arc::new(applied))));
         changes.extend([
             Change::AlarmRaised(AlarmMember { member_id: number, alarm: 1 }),

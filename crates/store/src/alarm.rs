@@ -123,7 +123,7 @@ mod tests {
     }
 
     fn v2_write(write: v2::Write) -> Op {
-        Op::V2(v2::Request { at: v2::Moment(1), write })
+        Op::V2(v2::Request { at: v2::UnixNanos(1), write })
     }
 
     #[test]
@@ -145,7 +145,7 @@ mod tests {
             Op::Compact(CompactionRequest::default()),
             Op::LeaseRevoke(vec![]),
             Op::Auth(AuthOp::RoleAdd { name: "r".to_owned() }),
-            v2_write(v2::Write::Delete(v2::Path::root().child("a"), v2::Reach::File)),
+            v2_write(v2::Write::Delete(v2::Path::root().child("a"), v2::DeleteScope::File)),
             v2_write(v2::Write::Expire(1)),
         ] {
             assert_eq!(alarms.check(&op), Ok(()));

@@ -83,7 +83,7 @@ fn check_op(op: &RequestOp, ops_max: usize) -> Result<(), Error> {
 
 /// What a list of operations writes and deletes.
 #[derive(Default)]
-struct Touched<'a> {
+struct TouchedKeys<'a> {
     puts: BTreeSet<&'a [u8]>,
     deletes: Vec<Deleted<'a>>,
 }
@@ -107,8 +107,8 @@ impl Deleted<'_> {
 /// Rejects keys that would be modified twice. Checks in etcd's order: this level's deletions, then each nested
 /// transaction, then this level's puts. So a put in one nested transaction followed by a deletion in a later one is
 /// accepted, while the reverse order is rejected.
-fn touched(ops: &[RequestOp]) -> Result<Touched<'_>, Error> {
-    let mut level = Touched { puts: BTreeSet::new(), deletes: deletes(ops).collect() };
+fn touched(ops: &[RequestOp]) -> Result<TouchedKeys<'_>, Error> {
+    let mut level = TouchedKeys { puts: BTreeSet::new(), deletes: deletes(ops).collect() };
     for op in ops {
         if let Some(Request::RequestTxn(nested)) = &op.request {
             level.take_in(nested)?;
@@ -131,7 +131,7 @@ fn deletes(ops: &[RequestOp]) -> impl Iterator<Item = Deleted<'_>> {
     })
 }
 
-impl<'a> Touched<'a> {
+impl<'a> TouchedKeys<'a> {
     fn put(&mut self, key: &'a [u8]) -> Result<(), Error> {
         let deleted = self.deletes.iter().any(|deleted| deleted.contains(key));
         if deleted || !self.puts.insert(key) {

@@ -445,7 +445,7 @@ mod tests {
             Op::Downgrade(Some("3.6.0".to_owned())),
             Op::Downgrade(None),
             Op::Auth(AuthOp::RoleAdd { name: "r".to_owned() }),
-            Op::V2(v2::Request { at: v2::Moment(5), write: v2::Write::Expire(7) }),
+            Op::V2(v2::Request { at: v2::UnixNanos(5), write: v2::Write::Expire(7) }),
         ];
         for op in ops {
             for origin in origins() {

@@ -9,13 +9,13 @@ use std::collections::VecDeque;
 /// revision; a tombstone needs only the latter. Both revisions are known at write time, so a compaction only has to sum
 /// precomputed amounts.
 #[derive(Default)]
-pub(crate) struct Ledger {
+pub(crate) struct UsageLedger {
     in_use: u64,
     /// Main revision and the bytes that compaction at that revision gives back, ascending.
     doomed: VecDeque<(i64, u64)>,
 }
 
-impl Ledger {
+impl UsageLedger {
     pub fn in_use(&self) -> u64 {
         self.in_use
     }
@@ -27,7 +27,7 @@ impl Ledger {
 
     /// Records that compaction at `main` will free `bytes`. Calls arrive nearly in order: `main` is at most two below
     /// the greatest revision seen.
-    pub fn doom(&mut self, main: i64, bytes: u64) {
+    pub fn free_at_compaction(&mut self, main: i64, bytes: u64) {
         let later = self.doomed.iter().rev().take_while(|(other, _)| *other > main).count();
         let position = self.doomed.len() - later;
         match position.checked_sub(1).map(|before| &mut self.doomed[before]) {
@@ -54,12 +54,12 @@ mod tests {
 
     #[test]
     fn replaced_bytes_are_freed_when_compaction_reaches_the_replacement() {
-        let mut ledger = Ledger::default();
+        let mut ledger = UsageLedger::default();
         ledger.written(10);
         ledger.written(7);
-        ledger.doom(3, 10);
-        ledger.doom(4, 7);
-        ledger.doom(3, 1);
+        ledger.free_at_compaction(3, 10);
+        ledger.free_at_compaction(4, 7);
+        ledger.free_at_compaction(3, 1);
         ledger.written(1);
         ledger.compacted(2);
         assert_eq!(ledger.in_use(), 18);

@@ -9,9 +9,9 @@ use crate::ids::LeaseId;
 /// Deadlines of all leases. The caller supplies all times, in milliseconds of a monotonic clock.
 #[derive(Default)]
 pub struct Lessor {
-    leases: BTreeMap<LeaseId, Held>,
+    leases: BTreeMap<LeaseId, TrackedLease>,
     /// The next expiry check of each lease, soonest first. A renewal does not update the queue: if the deadline has
-    /// moved when the check is due, the lease is queued again. Entries that do not match `Held::look_ms` are stale
+    /// moved when the check is due, the lease is queued again. Entries that do not match `TrackedLease::next_check_ms` are stale
     /// leftovers of removed leases.
     queue: BinaryHeap<Reverse<(u64, LeaseId)>>,
     /// Leases whose deadline is in the log, or may get there.
@@ -21,10 +21,10 @@ pub struct Lessor {
     primary: bool,
 }
 
-struct Held {
+struct TrackedLease {
     ttl_s: i64,
     deadline_ms: u64,
-    look_ms: u64,
+    next_check_ms: u64,
     /// When the lease was granted, last renewed, or taken over from another leader.
     renewed_ms: u64,
 }
@@ -53,7 +53,8 @@ impl Lessor {
 
     /// After [`Self::promote`]: brings a lease's deadline forward to that of its checkpoint.
     pub fn restore_checkpoint(&mut self, id: LeaseId, deadline_ms: u64) {
-        if let Some(&Held { ttl_s, deadline_ms: latest_ms, renewed_ms, .. }) = self.leases.get(&id)
+        if let Some(&TrackedLease { ttl_s, deadline_ms: latest_ms, renewed_ms, .. }) =
+            self.leases.get(&id)
         {
             self.insert(id, ttl_s, deadline_ms.min(latest_ms), renewed_ms);
             self.checkpointed.insert(id);
@@ -79,7 +80,10 @@ impl Lessor {
     }
 
     fn insert(&mut self, id: LeaseId, ttl_s: i64, deadline_ms: u64, renewed_ms: u64) {
-        self.leases.insert(id, Held { ttl_s, deadline_ms, look_ms: deadline_ms, renewed_ms });
+        self.leases.insert(
+            id,
+            TrackedLease { ttl_s, deadline_ms, next_check_ms: deadline_ms, renewed_ms },
+        );
         self.queue.push(Reverse((deadline_ms, id)));
         self.bound_queue();
     }
@@ -94,7 +98,7 @@ impl Lessor {
     fn bound_queue(&mut self) {
         if self.queue.len() > 2 * self.leases.len() + QUEUE_SLACK {
             self.queue =
-                self.leases.iter().map(|(id, held)| Reverse((held.look_ms, *id))).collect();
+                self.leases.iter().map(|(id, held)| Reverse((held.next_check_ms, *id))).collect();
         }
     }
 
@@ -142,7 +146,7 @@ impl Lessor {
     ) -> impl Iterator<Item = LeaseId> {
         let later =
             self.leases.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
-        let is_idle = move |(id, held): &(&LeaseId, &Held)| {
+        let is_idle = move |(id, held): &(&LeaseId, &TrackedLease)| {
             held.renewed_ms <= renewed_by_ms
                 && end_of(held.ttl_s, 0) > ttl_ms_min
                 && !self.checkpointed.contains(id)
@@ -168,19 +172,21 @@ impl Lessor {
     pub fn expired(&mut self, now_ms: u64, max: usize) -> Vec<LeaseId> {
         let mut expired = Vec::new();
         while expired.len() < max
-            && let Some(&Reverse((look_ms, id))) = self.queue.peek()
-            && look_ms <= now_ms
+            && let Some(&Reverse((next_check_ms, id))) = self.queue.peek()
+            && next_check_ms <= now_ms
         {
             self.queue.pop();
-            let Some(held) = self.leases.get_mut(&id).filter(|held| held.look_ms == look_ms) else {
+            let Some(held) =
+                self.leases.get_mut(&id).filter(|held| held.next_check_ms == next_check_ms)
+            else {
                 continue;
             };
-            held.look_ms = held.deadline_ms;
+            held.next_check_ms = held.deadline_ms;
             if held.deadline_ms <= now_ms {
-                held.look_ms = now_ms + RETRY_MS;
+                held.next_check_ms = now_ms + RETRY_MS;
                 expired.push(id);
             }
-            self.queue.push(Reverse((held.look_ms, id)));
+            self.queue.push(Reverse((held.next_check_ms, id)));
         }
         expired
     }

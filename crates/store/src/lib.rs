@@ -49,7 +49,7 @@ pub use lease::LeaseInfo;
 pub use lease_checkpoint::{CheckpointChange, LeaseCheckpoint, LeaseCheckpoints, LeaseClock};
 pub use lessor::Lessor;
 pub use loader::Loader;
-pub use range::{Quick, RangeChunks, RangePieces};
+pub use range::{QuickReadLimits, RangeChunks, RangePieces};
 pub use read_error::ReadError;
 pub use record::{MalformedRecord, Record, RecordView};
 pub use response::{Deferred, Delivery, ResponsePieces};

@@ -15,10 +15,10 @@ const COMPACTIONS_MAX: u64 = 2;
 /// The revisions pinned by readers. Has its own mutex, taken briefly by readers that hold the store's shared lock and
 /// by compaction, which holds the exclusive lock.
 #[derive(Default)]
-pub(crate) struct Pins(Mutex<Book>);
+pub(crate) struct Pins(Mutex<PinTable>);
 
 #[derive(Default)]
-struct Book {
+struct PinTable {
     /// Maps (main revision, pin number) to the value of `compactions` when the pin was taken.
     pinned: BTreeMap<(i64, u64), u64>,
     next: u64,

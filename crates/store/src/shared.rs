@@ -18,7 +18,7 @@ use crate::hash::HashKv;
 use crate::history::{History, HistoryError};
 use crate::ids::MemberId;
 use crate::pins::{Pin, Pins};
-use crate::range::{self, Direct, Quick, RangeChunks, RangePieces, Shared, Stop, View};
+use crate::range::{self, Direct, QuickReadLimits, RangeChunks, RangePieces, Shared, Stop, View};
 use crate::read_error::ReadError;
 use crate::response::{Collector, Delivery};
 use crate::store::Store;
@@ -172,7 +172,7 @@ impl SharedStore {
         &self,
         request: &RangeRequest,
         header: &ResponseHeader,
-        quick: Quick,
+        quick: QuickReadLimits,
     ) -> Result<Option<Bytes>, ReadError> {
         let store = self.store.read();
         match range::respond(&Direct::new(&store, None, quick), request, header) {

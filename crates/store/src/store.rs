@@ -14,7 +14,7 @@ use crate::ids::{LeaseId, MemberId, Revision};
 use crate::index::{Entry, Index, NewVersion, Replaced};
 use crate::lease::{LeaseInfo, Leases};
 use crate::lease_checkpoint::LeaseCheckpoints;
-use crate::ledger::Ledger;
+use crate::ledger::UsageLedger;
 use crate::record::Record;
 use crate::response::Budget;
 use crate::v2;
@@ -68,7 +68,7 @@ pub struct Store {
     pub(crate) cluster_version: Option<String>,
     /// The target version of the downgrade in progress.
     pub(crate) downgrade: Option<String>,
-    pub(crate) ledger: Ledger,
+    pub(crate) ledger: UsageLedger,
     pub(crate) v2: v2::Tree,
     pub(crate) response_budget: Arc<Budget>,
     /// Rows of the last applied slice (batch) of commands, ascending. The caller may not have passed them to the
@@ -95,7 +95,7 @@ impl Store {
             members: BTreeMap::new(),
             cluster_version: None,
             downgrade: None,
-            ledger: Ledger::default(),
+            ledger: UsageLedger::default(),
             v2: v2::Tree::default(),
             fresh: Vec::new(),
             slice_start: FIRST_REVISION,
@@ -190,7 +190,8 @@ impl Store {
             made = Some((new.record.clone(), new.lease, new.revision, new.version == 0));
             new
         });
-        let (record, lease, revision, deleted) = made.expect("the index requests the new version exactly once");
+        let (record, lease, revision, deleted) =
+            made.expect("the index requests the new version exactly once");
         let before = replaced.as_ref().map_or(LeaseId::NONE, |replaced| replaced.lease);
         self.leases.move_key(key, before, lease);
         self.count(&record, revision.main, deleted, replaced.as_ref());
@@ -204,10 +205,10 @@ impl Store {
         self.ledger.written(bytes);
         if let Some(replaced) = replaced {
             let passed = main.max(replaced.revision.main + 1);
-            self.ledger.doom(passed, u64::from(replaced.size));
+            self.ledger.free_at_compaction(passed, u64::from(replaced.size));
         }
         if deleted {
-            self.ledger.doom(main + 1, bytes);
+            self.ledger.free_at_compaction(main + 1, bytes);
         }
     }
 

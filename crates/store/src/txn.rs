@@ -14,7 +14,7 @@ use crate::apply::{Failure, header};
 use crate::change::Change;
 use crate::history::{History, HistoryError};
 use crate::index::Bounds;
-use crate::range::{Direct, Quick};
+use crate::range::{Direct, QuickReadLimits};
 use crate::record::RecordView;
 use crate::response::Collector;
 use crate::store::Store;
@@ -146,7 +146,7 @@ fn execute(
         let response = match &op.request {
             Some(Request::RequestRange(range)) => {
                 let history = Some(transaction.history);
-                let view = Direct::new(transaction.store, history, Quick::UNLIMITED);
+                let view = Direct::new(transaction.store, history, QuickReadLimits::UNLIMITED);
                 Some(Response::ResponseRange(collector.range(
                     &view,
                     range,

@@ -12,7 +12,7 @@ use crate::Error;
 pub struct CipherSuite(Suite);
 
 /// The supported suites, by the names that etcd accepts (Go's names, which are IANA's).
-const SPOKEN: &[(&str, Suite)] = &[
+const SUPPORTED: &[(&str, Suite)] = &[
     ("TLS_AES_128_GCM_SHA256", Suite::TLS13_AES_128_GCM_SHA256),
     ("TLS_AES_256_GCM_SHA384", Suite::TLS13_AES_256_GCM_SHA384),
     ("TLS_CHACHA20_POLY1305_SHA256", Suite::TLS13_CHACHA20_POLY1305_SHA256),
@@ -62,7 +62,7 @@ const OUTDATED: &[&str] = &[
 impl CipherSuite {
     /// The names of all supported suites.
     pub fn names() -> impl Iterator<Item = &'static str> {
-        SPOKEN.iter().map(|(name, _)| *name)
+        SUPPORTED.iter().map(|(name, _)| *name)
     }
 
     /// Parses a list of names in any case. Suites that etcd accepts and rustls lacks are skipped;
@@ -99,7 +99,7 @@ impl CipherSuite {
 
     /// Whether this is a TLS 1.3 suite. TLS 1.3 shares no suites with earlier versions.
     pub(crate) fn is_of_tls13(self) -> bool {
-        SPOKEN.iter().take(3).any(|(_, suite)| *suite == self.0)
+        SUPPORTED.iter().take(3).any(|(_, suite)| *suite == self.0)
     }
 }
 
@@ -108,7 +108,7 @@ impl FromStr for CipherSuite {
 
     /// Reads a name as `--cipher-suites` takes it.
     fn from_str(text: &str) -> Result<Self, Error> {
-        let found = SPOKEN.iter().chain(ALIASES).find(|(name, _)| *name == text);
+        let found = SUPPORTED.iter().chain(ALIASES).find(|(name, _)| *name == text);
         if let Some((_, suite)) = found {
             return Ok(Self(*suite));
         }
@@ -122,7 +122,7 @@ impl FromStr for CipherSuite {
 
 impl fmt::Display for CipherSuite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let found = SPOKEN.iter().find(|(_, suite)| *suite == self.0);
+        let found = SUPPORTED.iter().find(|(_, suite)| *suite == self.0);
         f.write_str(found.expect("every CipherSuite comes from this table").0)
     }
 }

@@ -9,7 +9,7 @@ use rustls::client::Resumption;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 
-use crate::contents::{Contents, Sum};
+use crate::contents::{Checksum, Contents};
 use crate::handshake::within;
 use crate::identity::Identity;
 use crate::verifier::{Verifier, server_name};
@@ -47,7 +47,7 @@ struct Shared {
 struct Loaded {
     config: Arc<ClientConfig>,
     expiry: Expiry,
-    sum: Sum,
+    sum: Checksum,
 }
 
 impl Client {
@@ -125,7 +125,11 @@ fn load(files: &ClientFiles, policy: &Policy) -> Result<Loaded, Error> {
     let expiry = Expiry { leaf: identity.as_ref().map(|identity| identity.not_after), ca };
     let builder = ClientConfig::builder_with_provider(policy.provider())
         .with_protocol_versions(&policy.versions())
-        .map_err(|error| Error::Options(format!("invalid combination of TLS versions and cipher suites: {error}")))?
+        .map_err(|error| {
+            Error::Options(format!(
+                "invalid combination of TLS versions and cipher suites: {error}"
+            ))
+        })?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
     let mut config = match identity {

@@ -12,7 +12,7 @@ use crate::file;
 pub(crate) struct Contents(Sha256);
 
 /// The checksum of a set of files' contents.
-pub(crate) type Sum = [u8; 32];
+pub(crate) type Checksum = [u8; 32];
 
 impl Contents {
     pub(crate) fn read(&mut self, path: &Path, bytes_max: u64) -> Result<Vec<u8>, Error> {
@@ -27,7 +27,7 @@ impl Contents {
         self.0.update(bytes);
     }
 
-    pub(crate) fn sum(self) -> Sum {
+    pub(crate) fn sum(self) -> Checksum {
         self.0.finalize().into()
     }
 }

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use x509_parser::prelude::FromDer;
 use x509_parser::revocation_list::CertificateRevocationList;
 
-use crate::facts::{Facts, hex, number};
+use crate::facts::{CertificateFields, hex, number};
 use crate::material::revocation_lists;
 
 /// Size limit of a CRL file: about 400,000 revoked certificates.
@@ -30,7 +30,7 @@ impl Revoked {
             return Ok(());
         }
         for certificate in shown {
-            let facts = Facts::read(certificate)?;
+            let facts = CertificateFields::read(certificate)?;
             if self.0.contains(&facts.serial) {
                 return Err(format!("serial number {} is revoked", hex(&facts.serial)));
             }
@@ -43,7 +43,9 @@ fn serials(list: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     let (rest, list) = CertificateRevocationList::from_der(list)
         .map_err(|error| format!("cannot parse the CRL: {error}"))?;
     if !rest.is_empty() {
-        return Err("trailing data after the CRL: write each CRL as a separate PEM block".to_owned());
+        return Err(
+            "trailing data after the CRL: write each CRL as a separate PEM block".to_owned()
+        );
     }
     Ok(list.iter_revoked_certificates().map(|gone| number(gone.raw_serial())).collect())
 }

@@ -11,7 +11,7 @@ pub struct Expiry {
 
 /// How close a certificate is to expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Standing {
+pub enum ExpiryStage {
     /// More than 30 days remain, or there is no certificate.
     Fine,
     /// At most 30 days.
@@ -31,12 +31,12 @@ impl Expiry {
     }
 
     /// Classifies the earliest expiry at `now`, in seconds since the Unix epoch.
-    pub fn standing(self, now: i64) -> Standing {
-        self.soonest().map_or(Standing::Fine, |end| Standing::at(end, now))
+    pub fn standing(self, now: i64) -> ExpiryStage {
+        self.soonest().map_or(ExpiryStage::Fine, |end| ExpiryStage::at(end, now))
     }
 }
 
-impl Standing {
+impl ExpiryStage {
     /// Classifies the time left from `now` until the expiry time `end`, both in seconds since the Unix epoch.
     pub fn at(end: i64, now: i64) -> Self {
         match end.saturating_sub(now) {

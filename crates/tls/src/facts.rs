@@ -11,7 +11,7 @@ use crate::make::Usage;
 
 /// The certificate fields that this crate's checks use.
 #[derive(Debug, Clone)]
-pub(crate) struct Facts {
+pub(crate) struct CertificateFields {
     pub(crate) common_name: Option<String>,
     pub(crate) dns_names: Vec<String>,
     pub(crate) ip_addresses: Vec<IpAddr>,
@@ -34,7 +34,7 @@ pub(crate) struct Facts {
     for_clients: bool,
 }
 
-impl Facts {
+impl CertificateFields {
     pub(crate) fn read(der: &[u8]) -> Result<Self, String> {
         let (rest, certificate) = X509Certificate::from_der(der)
             .map_err(|error| format!("cannot parse the certificate: {error}"))?;
@@ -122,7 +122,8 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
 
 /// Returns whether the certificate may issue others, and its path length constraint, by Go's rules.
 fn issuing(certificate: &X509Certificate<'_>) -> Result<(bool, Option<usize>), String> {
-    let damaged = |error| format!("cannot parse the certificate's basic constraints or key usage: {error}");
+    let damaged =
+        |error| format!("cannot parse the certificate's basic constraints or key usage: {error}");
     let constraints = certificate.basic_constraints().map_err(damaged)?;
     let is_ca = match &constraints {
         Some(constraints) => constraints.value.ca,

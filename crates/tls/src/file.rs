@@ -17,7 +17,8 @@ pub(crate) fn read(path: &Path, bytes_max: u64) -> Result<Vec<u8>, Error> {
     let why = |error: std::io::Error| match error.kind() {
         ErrorKind::NotFound => "no such file: check the path".to_owned(),
         ErrorKind::PermissionDenied => {
-            "permission denied: make the file readable by the user that runs this program".to_owned()
+            "permission denied: make the file readable by the user that runs this program"
+                .to_owned()
         }
         ErrorKind::FileTooLarge => {
             format!("larger than {bytes_max} bytes: check that it is the right file")

@@ -43,17 +43,18 @@ fn reason(error: &io::Error) -> HandshakeError {
         Some(TlsError::InvalidCertificate(why)) => {
             HandshakeError::Certificate { why: words(why), subject: REFUSED.with(Cell::take) }
         }
-        Some(TlsError::NoCertificatesPresented) => {
-            HandshakeError::Certificate { why: "no certificate was presented".to_owned(), subject: None }
-        }
-        Some(TlsError::AlertReceived(alert)) => HandshakeError::Refused(alert_words(*alert)),
+        Some(TlsError::NoCertificatesPresented) => HandshakeError::Certificate {
+            why: "no certificate was presented".to_owned(),
+            subject: None,
+        },
+        Some(TlsError::AlertReceived(alert)) => HandshakeError::Refused(describe_alert(*alert)),
         Some(other) => HandshakeError::Protocol(other.to_string()),
         None => HandshakeError::Lost(error.to_string()),
     }
 }
 
 /// Explains common TLS alerts; other alerts are reported by name.
-fn alert_words(alert: AlertDescription) -> String {
+fn describe_alert(alert: AlertDescription) -> String {
     use AlertDescription as A;
     match alert {
         A::CertificateRequired => "the peer requires a client certificate".to_owned(),

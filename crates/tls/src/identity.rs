@@ -7,7 +7,7 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 
 use crate::Error;
 use crate::contents::Contents;
-use crate::facts::Facts;
+use crate::facts::CertificateFields;
 use crate::file::{FILE_BYTES_MAX, at};
 use crate::material::{certificates, private_key};
 use crate::provider::provider;
@@ -31,14 +31,15 @@ impl Identity {
         let chain = certificates(&contents.read(cert, FILE_BYTES_MAX)?).map_err(in_cert)?;
         let secret = private_key(&contents.read(key, FILE_BYTES_MAX)?).map_err(in_key)?;
         let leaf = chain.first().expect("the certificate chain is not empty");
-        let facts = Facts::read(leaf).map_err(in_cert)?;
+        let facts = CertificateFields::read(leaf).map_err(in_cert)?;
         let signer = provider()
             .key_provider
             .load_private_key(secret)
             .map_err(|_| in_key(format!("the key cannot be used: use {KEYS}")))?;
         let public = signer.public_key().map(|public| public.to_vec());
         if let Some(public) = public.filter(|public| *public != facts.public_key) {
-            let has_key = |der| Facts::read(der).is_ok_and(|facts| facts.public_key == public);
+            let has_key =
+                |der| CertificateFields::read(der).is_ok_and(|facts| facts.public_key == public);
             let (shown, secret) = (cert.display(), key.display());
             return Err(match chain.iter().position(|der| has_key(der)) {
                 Some(index) => in_cert(format!(
@@ -46,9 +47,9 @@ impl Identity {
                      followed by its issuers up to the CA",
                     index + 1
                 )),
-                None => {
-                    in_key(format!("the key does not match the certificate {shown}: use a matching certificate and key"))
-                }
+                None => in_key(format!(
+                    "the key does not match the certificate {shown}: use a matching certificate and key"
+                )),
             });
         }
         let shown = Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, signer)));

@@ -46,7 +46,8 @@ impl<'a> Leaf<'a> {
         verify: impl FnOnce(&[&dyn SignatureVerificationAlgorithm]) -> T,
     ) -> T {
         let Some((signed, given)) = &self.changed else { return verify(algorithms) };
-        let restoring = |algorithm: &&'static _| Restoring { algorithm: *algorithm, signed, given };
+        let restoring =
+            |algorithm: &&'static _| OriginalBytesVerifier { algorithm: *algorithm, signed, given };
         let restoring: Vec<_> = algorithms.iter().map(restoring).collect();
         let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
             restoring.iter().map(|algorithm| algorithm as _).collect();
@@ -104,13 +105,13 @@ fn with_content(element: &Any<'_>, content: &[u8]) -> Option<Vec<u8>> {
 
 /// Wraps a signature algorithm to verify the original bytes (`signed`) in place of the rewritten ones (`given`).
 #[derive(Debug)]
-struct Restoring<'a> {
+struct OriginalBytesVerifier<'a> {
     algorithm: &'static dyn SignatureVerificationAlgorithm,
     signed: &'a [u8],
     given: &'a [u8],
 }
 
-impl SignatureVerificationAlgorithm for Restoring<'_> {
+impl SignatureVerificationAlgorithm for OriginalBytesVerifier<'_> {
     fn verify_signature(
         &self,
         public_key: &[u8],

@@ -12,13 +12,15 @@
 //! - [`Server`], [`Client`]: the two ends of a connection; [`Stream`] is plaintext or TLS.
 //! - [`BlockingClient`]: a client for programs without an async runtime.
 //! - [`Policy`], [`Version`], [`CipherSuite`], [`Alpn`]: protocol settings and allowed peers.
-//! - [`Door`], [`Openings`]: which connections a listener accepts, and how many may be pending.
+//! - [`AcceptPolicy`], [`HandshakeSlots`]: which connections a listener accepts, and how many may be pending.
 //! - [`Reloader`]: reloads files that were replaced.
 //! - [`Expiry`]: when the loaded certificates expire.
 //! - [`shared_ca()`]: whether one CA bundle accepts the certificates of another.
 //! - [`pem`]: the project's only PEM parser.
 //! - [`make`]: creates, inspects and compares keys, CSRs, certificates and CAs.
 
+#[cfg(feature = "connections")]
+mod accept_policy;
 mod blocking;
 #[cfg(feature = "connections")]
 mod cipher;
@@ -28,8 +30,6 @@ mod client;
 mod contents;
 #[cfg(feature = "connections")]
 mod crl;
-#[cfg(feature = "connections")]
-mod door;
 #[cfg(feature = "curves")]
 mod ecdsa;
 mod error;
@@ -40,12 +40,12 @@ mod file;
 #[cfg(feature = "connections")]
 mod handshake;
 #[cfg(feature = "connections")]
+mod handshake_slots;
+#[cfg(feature = "connections")]
 mod identity;
 mod leaf;
 pub mod make;
 mod material;
-#[cfg(feature = "connections")]
-mod openings;
 #[cfg(feature = "connections")]
 mod peer;
 pub mod pem;
@@ -72,21 +72,21 @@ mod verifier;
 #[cfg(feature = "connections")]
 mod watch;
 
+#[cfg(feature = "connections")]
+pub use accept_policy::{AcceptError, AcceptPolicy, AcceptedConnection, Peek, TLS_FIRST_BYTE};
 pub use blocking::BlockingClient;
 #[cfg(feature = "connections")]
 pub use cipher::CipherSuite;
 #[cfg(feature = "connections")]
 pub use client::{Client, ClientFiles};
-#[cfg(feature = "connections")]
-pub use door::{Door, Entered, Peek, Refused, TLS_FIRST_BYTE};
 pub use error::Error;
 #[cfg(feature = "connections")]
 pub use error::HandshakeError;
 #[cfg(feature = "connections")]
-pub use expiry::{Expiry, Standing};
+pub use expiry::{Expiry, ExpiryStage};
 pub use file::check_system_ca_file;
 #[cfg(feature = "connections")]
-pub use openings::{Opening, Openings};
+pub use handshake_slots::{HandshakeSlot, HandshakeSlots};
 #[cfg(feature = "connections")]
 pub use peer::PeerCertificate;
 #[cfg(feature = "connections")]

@@ -3,7 +3,7 @@
 
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer, PrivateKeyDer};
 
-use crate::facts::Facts;
+use crate::facts::CertificateFields;
 use crate::pem::{self, Block};
 
 /// The DER tag of a SEQUENCE, the first byte of every certificate, key and CRL.
@@ -14,9 +14,10 @@ const SEQUENCE: u8 = 0x30;
 pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     const WHAT: &str = "certificate";
     if let Some(der) = binary(text) {
-        let why =
-            |why| format!("{why}; if the file is not DER, convert it to PEM (openssl x509, or pkcs12)");
-        return Facts::read(der).map(|_| vec![der.to_vec().into()]).map_err(why);
+        let why = |why| {
+            format!("{why}; if the file is not DER, convert it to PEM (openssl x509, or pkcs12)")
+        };
+        return CertificateFields::read(der).map(|_| vec![der.to_vec().into()]).map_err(why);
     }
     let is_certificate = |block: &Block| {
         // The second is what OpenSSL wrote in its early days.
@@ -26,7 +27,7 @@ pub(crate) fn certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, 
         ["KEY", "PARAMETERS", "REQUEST"].iter().any(|kind| block.label.ends_with(kind))
     };
     let found = choose(blocks(text, WHAT)?, WHAT, "CERTIFICATE", is_certificate, may_stand_beside)?;
-    let readable = |block: Block| match Facts::read(&block.der) {
+    let readable = |block: Block| match CertificateFields::read(&block.der) {
         Ok(_) => Ok(block.der.into()),
         Err(why) => Err(at(&block, &why)),
     };

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::facts::{Facts, hex};
+use crate::facts::{CertificateFields, hex};
 
 /// Fields of the peer's verified certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct PeerCertificate {
 
 impl PeerCertificate {
     pub(crate) fn read(der: &[u8]) -> Result<Self, String> {
-        let facts = Facts::read(der)?;
+        let facts = CertificateFields::read(der)?;
         Ok(Self {
             common_name: facts.common_name,
             dns_names: facts.dns_names,

@@ -121,19 +121,21 @@ impl Policy {
             return refuse(format!("minimum TLS version {min} is higher than the maximum, {max}"));
         }
         if self.min == Version::Tls13 && !self.cipher_suites.is_empty() {
-            return refuse("cipher suites cannot be configured when only TLS1.3 is enabled".to_owned());
+            return refuse(
+                "cipher suites cannot be configured when only TLS1.3 is enabled".to_owned(),
+            );
         }
         let newest = self.max.unwrap_or(Version::Tls13);
         if newest == Version::Tls12 && self.provider().cipher_suites.is_empty() {
-            return refuse("none of the cipher suites is for TLS1.2, the only enabled version".to_owned());
+            return refuse(
+                "none of the cipher suites is for TLS1.2, the only enabled version".to_owned(),
+            );
         }
         if !self.allowed_cn.is_empty() && !self.allowed_hostnames.is_empty() {
             return refuse("allow either common names or host names, not both".to_owned());
         }
         if self.handshake_timeout.is_zero() {
-            return refuse(
-                "the TLS handshake timeout is zero: set it to a few seconds".to_owned(),
-            );
+            return refuse("the TLS handshake timeout is zero: set it to a few seconds".to_owned());
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 
-use crate::watch::{Look, Watched, Worsened};
+use crate::watch::{ExpiryWarning, PollResult, Watched};
 use crate::{Client, Error, Server};
 
 /// Interval between polls of the files.
@@ -38,12 +38,12 @@ pub enum Side {
 pub struct Reloader {
     /// Reload requests. The capacity is one: a second immediate reload would find nothing new.
     orders: SyncSender<()>,
-    last: Arc<Mutex<LastLook>>,
+    last: Arc<Mutex<LastPoll>>,
 }
 
 /// The result of the last completed poll.
 #[derive(Debug, Default)]
-struct LastLook {
+struct LastPoll {
     began: Option<SystemTime>,
     problems: Vec<Error>,
 }
@@ -64,18 +64,20 @@ impl Reloader {
     /// [`Error::Options`] if the thread cannot be spawned.
     pub fn start(sides: Vec<Side>, interval: Duration) -> Result<Self, Error> {
         let (orders, ordered) = sync_channel(1);
-        let last = Arc::new(Mutex::new(LastLook::default()));
+        let last = Arc::new(Mutex::new(LastPoll::default()));
         let watched: Vec<_> = sides.into_iter().map(Watched::new).collect();
         let reported = Arc::clone(&last);
         thread::Builder::new()
             .name("tls-reload".to_owned())
             .spawn(move || watch(watched, interval, &ordered, &reported))
-            .map_err(|error| Error::Options(format!("cannot start the certificate reload thread: {error}")))?;
+            .map_err(|error| {
+                Error::Options(format!("cannot start the certificate reload thread: {error}"))
+            })?;
         Ok(Self { orders, last })
     }
 
     /// Requests an immediate reload, whether or not the files changed. Does not wait.
-    pub fn look_now(&self) {
+    pub fn poll_now(&self) {
         // A full channel means a reload is already pending. It cannot be disconnected: the thread outlives `self`.
         let _ = self.orders.try_send(());
     }
@@ -87,7 +89,7 @@ impl Reloader {
 
     /// The start time of the last completed poll: the files' contents at that time are either in use or reported as a
     /// problem. `None` until the first poll completes.
-    pub fn looked_at(&self) -> Option<SystemTime> {
+    pub fn polled_at(&self) -> Option<SystemTime> {
         self.last.lock().began
     }
 }
@@ -96,7 +98,7 @@ fn watch(
     mut watched: Vec<Watched>,
     interval: Duration,
     ordered: &Receiver<()>,
-    last: &Mutex<LastLook>,
+    last: &Mutex<LastPoll>,
 ) {
     // Force the first reload: the files may have been replaced since they were first loaded.
     let mut is_ordered = true;
@@ -104,7 +106,7 @@ fn watch(
         let began = SystemTime::now();
         watched.iter_mut().for_each(|side| report(side, is_ordered, seconds(began)));
         let problems = watched.iter().filter_map(Watched::problem).cloned().collect();
-        *last.lock() = LastLook { began: Some(began), problems };
+        *last.lock() = LastPoll { began: Some(began), problems };
         is_ordered = match ordered.recv_timeout(interval) {
             Ok(()) => true,
             Err(RecvTimeoutError::Timeout) => false,
@@ -116,15 +118,17 @@ fn watch(
 fn report(side: &mut Watched, is_ordered: bool, now: i64) {
     let files = side.shown();
     match side.look(is_ordered) {
-        Look::Nothing => {}
-        Look::Changed => tracing::info!(%files, "certificates replaced; new connections use them"),
-        Look::Usable => tracing::info!(%files, "certificate files are valid again"),
-        Look::Problem(why) => {
+        PollResult::Nothing => {}
+        PollResult::Changed => {
+            tracing::info!(%files, "certificates replaced; new connections use them")
+        }
+        PollResult::Usable => tracing::info!(%files, "certificate files are valid again"),
+        PollResult::Problem(why) => {
             tracing::warn!(%why, "certificates not reloaded; the previous certificates stay in use");
         }
     }
-    side.tell_left_out();
-    for Worsened { whose, standing, end } in side.worsened(now) {
+    side.log_suppressed();
+    for ExpiryWarning { whose, standing, end } in side.expiry_warnings(now) {
         tracing::warn!(%files, whose, ?standing, not_after = end, "certificate expires soon or has expired; replace the file");
     }
 }

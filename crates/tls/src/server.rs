@@ -10,11 +10,11 @@ use rustls::server::NoServerSessionStorage;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 
-use crate::contents::{Contents, Sum};
+use crate::contents::{Checksum, Contents};
 use crate::handshake::within;
 use crate::identity::Identity;
 use crate::policy::Alpn;
-use crate::refusals::Refusals;
+use crate::refusals::RejectionLog;
 use crate::verifier::Verifier;
 use crate::{
     Error, Expiry, HandshakeError, PeerCertificate, Policy, Reloaded, ServerStream, sources,
@@ -66,7 +66,7 @@ struct Shared {
     /// Held for as long as it takes to clone or replace an `Arc`.
     loaded: RwLock<Loaded>,
     refused: AtomicU64,
-    refusals: Refusals,
+    refusals: RejectionLog,
 }
 
 /// The configuration for new handshakes.
@@ -74,7 +74,7 @@ struct Shared {
 struct Loaded {
     config: Arc<ServerConfig>,
     expiry: Expiry,
-    sum: Sum,
+    sum: Checksum,
 }
 
 /// A connection whose handshake succeeded.
@@ -103,7 +103,7 @@ impl Server {
              trusted CA file");
         }
         let loaded = RwLock::new(load(&files, &policy)?);
-        let (refused, refusals) = (AtomicU64::new(0), Refusals::default());
+        let (refused, refusals) = (AtomicU64::new(0), RejectionLog::default());
         Ok(Self(Arc::new(Shared { files, policy, loaded, refused, refusals })))
     }
 
@@ -151,7 +151,7 @@ impl Server {
     }
 
     /// The rate-limited log of rejected connections.
-    pub(crate) fn refusals(&self) -> &Refusals {
+    pub(crate) fn refusals(&self) -> &RejectionLog {
         &self.0.refusals
     }
 
@@ -170,7 +170,11 @@ fn load(files: &ServerFiles, policy: &Policy) -> Result<Loaded, Error> {
     let is_asking = verifier.is_some();
     let builder = ServerConfig::builder_with_provider(policy.provider())
         .with_protocol_versions(&policy.versions())
-        .map_err(|error| Error::Options(format!("invalid combination of TLS versions and cipher suites: {error}")))?;
+        .map_err(|error| {
+            Error::Options(format!(
+                "invalid combination of TLS versions and cipher suites: {error}"
+            ))
+        })?;
     let builder = match verifier {
         Some(verifier) => builder.with_client_cert_verifier(Arc::new(verifier)),
         None => builder.with_no_client_auth(),

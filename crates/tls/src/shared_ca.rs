@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::Error;
-use crate::facts::Facts;
+use crate::facts::CertificateFields;
 use crate::file::{FILE_BYTES_MAX, at, read};
 use crate::material::certificates;
 
@@ -17,7 +17,7 @@ use crate::material::certificates;
 /// [`Error::File`] when either file cannot be read as certificates.
 pub fn shared_ca(bundle: &Path, other: &Path) -> Result<Option<String>, Error> {
     let trusted = load(bundle)?;
-    let is_accepted = |ca: &Facts| {
+    let is_accepted = |ca: &CertificateFields| {
         // A self-signed CA may share its name with an unrelated one, so only its key counts.
         let is_intermediate = ca.issuer != ca.subject;
         trusted.iter().any(|trusted| {
@@ -27,9 +27,9 @@ pub fn shared_ca(bundle: &Path, other: &Path) -> Result<Option<String>, Error> {
     Ok(load(other)?.into_iter().find(is_accepted).map(|ca| ca.subject))
 }
 
-fn load(path: &Path) -> Result<Vec<Facts>, Error> {
+fn load(path: &Path) -> Result<Vec<CertificateFields>, Error> {
     let bundle = certificates(&read(path, FILE_BYTES_MAX)?).map_err(|why| at(path, why))?;
-    bundle.iter().map(|der| Facts::read(der).map_err(|why| at(path, why))).collect()
+    bundle.iter().map(|der| CertificateFields::read(der).map_err(|why| at(path, why))).collect()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, TrustAnchor, UnixTime};
 use webpki::{EndEntityCert, ExtendedKeyUsageValidator, KeyPurposeIdIter, VerifiedPath};
 
-use crate::facts::Facts;
+use crate::facts::CertificateFields;
 use crate::leaf::Leaf;
 use crate::make::Usage;
 use crate::material;
@@ -29,12 +29,12 @@ impl std::fmt::Display for Untrusted {
             Self::Expired => f.write_str("the certificate or one of its issuers has expired"),
             Self::NotYetValid => f.write_str("the certificate is not valid yet: check the clocks"),
             Self::UnknownIssuer => f.write_str("the certificate is not signed by a trusted CA"),
-            Self::WrongPurpose(Usage::Client) => {
-                f.write_str("the certificate is not valid for clients (extended key usage clientAuth)")
-            }
-            Self::WrongPurpose(_) => {
-                f.write_str("the certificate is not valid for servers (extended key usage serverAuth)")
-            }
+            Self::WrongPurpose(Usage::Client) => f.write_str(
+                "the certificate is not valid for clients (extended key usage clientAuth)",
+            ),
+            Self::WrongPurpose(_) => f.write_str(
+                "the certificate is not valid for servers (extended key usage serverAuth)",
+            ),
             Self::Unreadable(why) | Self::Other(why) => f.write_str(why),
         }
     }
@@ -45,7 +45,7 @@ impl std::fmt::Display for Untrusted {
 pub(crate) struct Trust {
     certificates: Vec<CertificateDer<'static>>,
     /// The CA certificates' fields that trust anchors omit. Indexed like `anchors`.
-    authorities: Vec<Facts>,
+    authorities: Vec<CertificateFields>,
     anchors: Vec<TrustAnchor<'static>>,
 }
 
@@ -61,7 +61,7 @@ impl Trust {
         let mut authorities = Vec::with_capacity(certificates.len());
         for (index, der) in certificates.iter().enumerate() {
             let nth = |why: String| format!("certificate {} in the file: {why}", index + 1);
-            let facts = Facts::read(der).map_err(nth)?;
+            let facts = CertificateFields::read(der).map_err(nth)?;
             let anchor = webpki::anchor_from_trusted_cert(der)
                 .map_err(|error| nth(format!("cannot be used as a trusted CA: {error}")))?;
             anchors.push(anchor.to_owned());
@@ -114,7 +114,7 @@ impl Trust {
         let time = UnixTime::since_unix_epoch(Duration::from_secs(now.max(0).unsigned_abs()));
         let leaf = Leaf::new(leaf);
         let readable = EndEntityCert::try_from(leaf.der()).map_err(|error| reason(error, usage))?;
-        let vouches = |path: &VerifiedPath<'_>| self.vouches(path, usage, now);
+        let is_valid_issuer = |path: &VerifiedPath<'_>| self.is_valid_issuer(path, usage, now);
         let verify = |algorithms: &[&dyn SignatureVerificationAlgorithm]| {
             let (anchors, purpose) = (&self.anchors, Purpose(usage));
             readable
@@ -125,7 +125,7 @@ impl Trust {
                     time,
                     purpose,
                     None,
-                    Some(&vouches),
+                    Some(&is_valid_issuer),
                 )
                 .map(|_| ())
         };
@@ -136,7 +136,7 @@ impl Trust {
     /// Adds the checks that Go makes and webpki does not. webpki treats every trust anchor as a CA without expiry or
     /// constraints, and ignores the key usage of intermediates. In Go, a leaf in the bundle is trusted itself but
     /// cannot issue others. A CA may be in the bundle twice, renewed with the same key: one valid copy is enough.
-    fn vouches(
+    fn is_valid_issuer(
         &self,
         path: &VerifiedPath<'_>,
         usage: Usage,
@@ -145,7 +145,8 @@ impl Trust {
         let mut between = 0;
         for certificate in path.intermediate_certificates() {
             between += 1;
-            let facts = Facts::read(&certificate.der()).map_err(|_| webpki::Error::BadDer)?;
+            let facts =
+                CertificateFields::read(&certificate.der()).map_err(|_| webpki::Error::BadDer)?;
             if !facts.may_issue {
                 return Err(webpki::Error::EndEntityUsedAsCa);
             }
@@ -165,7 +166,7 @@ impl Trust {
 
 /// Checks that `authority` may be the root of a chain with `between` intermediate CAs.
 fn may_begin(
-    authority: &Facts,
+    authority: &CertificateFields,
     between: usize,
     usage: Usage,
     now: i64,
@@ -185,7 +186,7 @@ fn may_begin(
 }
 
 fn verify_itself(leaf: &[u8], usage: Usage, now: i64) -> Result<(), Untrusted> {
-    let facts = Facts::read(leaf).map_err(Untrusted::Unreadable)?;
+    let facts = CertificateFields::read(leaf).map_err(Untrusted::Unreadable)?;
     if now > facts.not_after {
         return Err(Untrusted::Expired);
     }

@@ -14,7 +14,7 @@ use webpki::EndEntityCert;
 
 use crate::Policy;
 use crate::crl::Revoked;
-use crate::facts::Facts;
+use crate::facts::CertificateFields;
 use crate::handshake::note_refused;
 use crate::identity::KEYS;
 use crate::leaf::Leaf;
@@ -116,7 +116,7 @@ impl Allowed {
         match self {
             Self::Everybody => Ok(()),
             Self::CommonNames(names) => {
-                let name = Facts::read(leaf)?.common_name.unwrap_or_default();
+                let name = CertificateFields::read(leaf)?.common_name.unwrap_or_default();
                 let is_allowed = names.contains(&name);
                 if is_allowed {
                     Ok(())
@@ -131,7 +131,11 @@ impl Allowed {
                 let is_for =
                     |host: &ServerName<'_>| parsed.verify_is_valid_for_subject_name(host).is_ok();
                 let is_allowed = hosts.iter().any(is_for);
-                if is_allowed { Ok(()) } else { Err("no SAN matches an allowed host name".to_owned()) }
+                if is_allowed {
+                    Ok(())
+                } else {
+                    Err("no SAN matches an allowed host name".to_owned())
+                }
             }
         }
     }
@@ -276,7 +280,7 @@ fn verify_name(leaf: &CertificateDer<'_>, host: &ServerName<'_>) -> Result<(), S
     if parsed.verify_is_valid_for_subject_name(host).is_ok() {
         return Ok(());
     }
-    let facts = Facts::read(leaf)?;
+    let facts = CertificateFields::read(leaf)?;
     let addresses = facts.ip_addresses.iter().map(ToString::to_string);
     let names: Vec<_> = facts.dns_names.iter().cloned().chain(addresses).collect();
     let names =

@@ -4,28 +4,28 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use crate::{Error, Reloaded, Side, Standing};
+use crate::{Error, ExpiryStage, Reloaded, Side};
 
 /// A server or client, and the last observed state of its files.
 #[derive(Debug)]
 pub(crate) struct Watched {
     side: Side,
     files: Vec<PathBuf>,
-    stamps: Vec<Option<Stamp>>,
+    stamps: Vec<Option<FileStamp>>,
     /// Forces one more reload at the poll after a change: two writes within one tick of the file system's clock have
     /// the same timestamp, and the second may have followed the read.
     is_settling: bool,
     problem: Option<Error>,
     /// The most severe expiry warning logged for the loaded certificates. Tracked separately for the leaf and the CAs,
     /// because a bundle may keep an expired CA for a long time.
-    warned_leaf: Standing,
-    warned_ca: Standing,
+    warned_leaf: ExpiryStage,
+    warned_ca: ExpiryStage,
 }
 
 /// File metadata that changes when a file is written or replaced. The ctime catches permission changes and copies that
 /// preserve the mtime.
 #[derive(Debug, PartialEq, Eq)]
-struct Stamp {
+struct FileStamp {
     device: u64,
     inode: u64,
     bytes: u64,
@@ -35,17 +35,17 @@ struct Stamp {
 
 /// A certificate that has reached a more severe expiry stage.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Worsened {
+pub(crate) struct ExpiryWarning {
     /// Which certificate expires, as the log names it.
     pub(crate) whose: &'static str,
-    pub(crate) standing: Standing,
+    pub(crate) standing: ExpiryStage,
     /// Expiry time, in seconds since the Unix epoch.
     pub(crate) end: i64,
 }
 
 /// The result of one poll.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Look {
+pub(crate) enum PollResult {
     /// No change, or an error that was already reported.
     Nothing,
     /// New contents were loaded.
@@ -66,13 +66,13 @@ impl Watched {
             stamps,
             is_settling: true,
             problem: None,
-            warned_leaf: Standing::Fine,
-            warned_ca: Standing::Fine,
+            warned_leaf: ExpiryStage::Fine,
+            warned_ca: ExpiryStage::Fine,
         }
     }
 
     /// Reads the files again when they changed, when the last reading failed, or when `is_ordered`.
-    pub(crate) fn look(&mut self, is_ordered: bool) -> Look {
+    pub(crate) fn look(&mut self, is_ordered: bool) -> PollResult {
         // Stat before reading, so that a change during the read is detected at the next poll.
         let stamps = stamps(&self.files);
         let is_changed = stamps != self.stamps;
@@ -80,22 +80,24 @@ impl Watched {
         self.is_settling = is_changed;
         self.stamps = stamps;
         if !is_due {
-            return Look::Nothing;
+            return PollResult::Nothing;
         }
         match self.side.reload() {
             Ok(Reloaded::Changed) => {
                 self.problem = None;
-                (self.warned_leaf, self.warned_ca) = (Standing::Fine, Standing::Fine);
-                Look::Changed
+                (self.warned_leaf, self.warned_ca) = (ExpiryStage::Fine, ExpiryStage::Fine);
+                PollResult::Changed
             }
-            Ok(Reloaded::Unchanged) => self.problem.take().map_or(Look::Nothing, |_| Look::Usable),
-            Err(why) if self.problem.as_ref() == Some(&why) => Look::Nothing,
-            Err(why) => Look::Problem(self.problem.insert(why).clone()),
+            Ok(Reloaded::Unchanged) => {
+                self.problem.take().map_or(PollResult::Nothing, |_| PollResult::Usable)
+            }
+            Err(why) if self.problem.as_ref() == Some(&why) => PollResult::Nothing,
+            Err(why) => PollResult::Problem(self.problem.insert(why).clone()),
         }
     }
 
     /// Returns the certificates whose expiry stage is more severe than at the last warning.
-    pub(crate) fn worsened(&mut self, now: i64) -> Vec<Worsened> {
+    pub(crate) fn expiry_warnings(&mut self, now: i64) -> Vec<ExpiryWarning> {
         let expiry = self.side.expiry();
         let leaf = worse(&mut self.warned_leaf, expiry.leaf, now, "certificate");
         let ca = worse(&mut self.warned_ca, expiry.ca, now, "trusted authority");
@@ -103,9 +105,9 @@ impl Watched {
     }
 
     /// For a server, logs the number of suppressed rejection warnings.
-    pub(crate) fn tell_left_out(&self) {
+    pub(crate) fn log_suppressed(&self) {
         if let Side::Server(server) = &self.side {
-            server.refusals().tell_left_out();
+            server.refusals().log_suppressed();
         }
     }
 
@@ -121,26 +123,26 @@ impl Watched {
 }
 
 fn worse(
-    warned: &mut Standing,
+    warned: &mut ExpiryStage,
     end: Option<i64>,
     now: i64,
     whose: &'static str,
-) -> Option<Worsened> {
+) -> Option<ExpiryWarning> {
     let end = end?;
-    let standing = Standing::at(end, now);
+    let standing = ExpiryStage::at(end, now);
     if standing <= *warned {
         return None;
     }
     *warned = standing;
-    Some(Worsened { whose, standing, end })
+    Some(ExpiryWarning { whose, standing, end })
 }
 
 /// One stamp per file; `None` where `stat` fails.
-fn stamps(files: &[PathBuf]) -> Vec<Option<Stamp>> {
-    files.iter().map(|file| Stamp::of(file)).collect()
+fn stamps(files: &[PathBuf]) -> Vec<Option<FileStamp>> {
+    files.iter().map(|file| FileStamp::of(file)).collect()
 }
 
-impl Stamp {
+impl FileStamp {
     /// Follows symlinks: Kubernetes and others update files by replacing a symlink to their directory.
     fn of(path: &Path) -> Option<Self> {
         let found = fs::metadata(path).ok()?;
@@ -208,20 +210,20 @@ mod tests {
     fn error_and_its_resolution_are_each_reported_once() {
         let directory = tempfile::tempdir().unwrap();
         let (mut side, files) = watched(&directory);
-        assert_eq!(side.look(true), Look::Nothing, "the content is what was loaded");
-        assert_eq!(side.look(false), Look::Nothing);
+        assert_eq!(side.look(true), PollResult::Nothing, "the content is what was loaded");
+        assert_eq!(side.look(false), PollResult::Nothing);
         let whole = fs::read(&files.key).unwrap();
         fs::write(&files.key, &whole[..40]).unwrap();
-        assert!(matches!(side.look(false), Look::Problem(_)));
-        assert_eq!(side.look(false), Look::Nothing, "the same problem again");
-        assert_eq!(side.look(true), Look::Nothing, "the same problem again");
+        assert!(matches!(side.look(false), PollResult::Problem(_)));
+        assert_eq!(side.look(false), PollResult::Nothing, "the same problem again");
+        assert_eq!(side.look(true), PollResult::Nothing, "the same problem again");
         fs::remove_file(&files.key).unwrap();
-        assert!(matches!(side.look(false), Look::Problem(_)), "another problem");
+        assert!(matches!(side.look(false), PollResult::Problem(_)), "another problem");
         assert!(side.problem().is_some());
         fs::write(&files.key, &whole).unwrap();
-        assert_eq!(side.look(false), Look::Usable);
+        assert_eq!(side.look(false), PollResult::Usable);
         assert_eq!(side.problem(), None);
-        assert_eq!(side.look(false), Look::Nothing);
+        assert_eq!(side.look(false), PollResult::Nothing);
     }
 
     #[test]
@@ -233,14 +235,14 @@ mod tests {
             let _ = watched(&directory);
         };
         renew();
-        assert_eq!(side.look(false), Look::Changed);
+        assert_eq!(side.look(false), PollResult::Changed);
         renew();
         // Pretend that the second write had the same timestamp as the first.
         side.stamps = stamps(&side.files);
-        assert_eq!(side.look(false), Look::Changed);
+        assert_eq!(side.look(false), PollResult::Changed);
         renew();
         side.stamps = stamps(&side.files);
-        assert_eq!(side.look(false), Look::Nothing, "later ones differ in their times");
+        assert_eq!(side.look(false), PollResult::Nothing, "later ones differ in their times");
     }
 
     #[test]
@@ -254,10 +256,10 @@ mod tests {
             std::os::unix::fs::symlink(to, path).unwrap();
         };
         swap(&files.cert, &others.cert);
-        assert!(matches!(side.look(false), Look::Problem(_)), "half of the pair");
+        assert!(matches!(side.look(false), PollResult::Problem(_)), "half of the pair");
         swap(&files.key, &others.key);
-        assert_eq!(side.look(false), Look::Changed);
-        assert_eq!(side.look(false), Look::Nothing);
+        assert_eq!(side.look(false), PollResult::Changed);
+        assert_eq!(side.look(false), PollResult::Nothing);
     }
 
     #[test]
@@ -265,17 +267,17 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (mut side, files) = watched(&directory);
         let end = NOW + 40 * DAY_S;
-        let leaf = |standing| vec![Worsened { whose: "certificate", standing, end }];
-        assert_eq!(side.worsened(NOW), []);
-        assert_eq!(side.worsened(end - 30 * DAY_S), leaf(Standing::Month));
-        assert_eq!(side.worsened(end - 29 * DAY_S), []);
-        assert_eq!(side.worsened(end - 7 * DAY_S), leaf(Standing::Week));
-        assert_eq!(side.worsened(end + 1), leaf(Standing::Expired));
-        assert_eq!(side.worsened(end + DAY_S), []);
+        let leaf = |standing| vec![ExpiryWarning { whose: "certificate", standing, end }];
+        assert_eq!(side.expiry_warnings(NOW), []);
+        assert_eq!(side.expiry_warnings(end - 30 * DAY_S), leaf(ExpiryStage::Month));
+        assert_eq!(side.expiry_warnings(end - 29 * DAY_S), []);
+        assert_eq!(side.expiry_warnings(end - 7 * DAY_S), leaf(ExpiryStage::Week));
+        assert_eq!(side.expiry_warnings(end + 1), leaf(ExpiryStage::Expired));
+        assert_eq!(side.expiry_warnings(end + DAY_S), []);
         fs::remove_file(&files.cert).unwrap();
         let (_, _) = watched(&directory);
-        assert_eq!(side.look(false), Look::Changed);
-        assert_eq!(side.worsened(end - DAY_S), leaf(Standing::Week));
+        assert_eq!(side.look(false), PollResult::Changed);
+        assert_eq!(side.expiry_warnings(end - DAY_S), leaf(ExpiryStage::Week));
     }
 
     #[test]
@@ -289,8 +291,10 @@ mod tests {
         let files = ServerFiles { client_ca: Some(ca), client_auth, ..files };
         let server = Server::open(files, Policy::default()).unwrap();
         let mut side = Watched::new(Side::Server(server));
-        let whose = |worsened: Vec<Worsened>| worsened.iter().map(|w| w.whose).collect::<Vec<_>>();
-        assert_eq!(whose(side.worsened(NOW + 2 * DAY_S)), ["trusted authority"]);
-        assert_eq!(whose(side.worsened(NOW + 35 * DAY_S)), ["certificate"]);
+        let whose = |expiry_warnings: Vec<ExpiryWarning>| {
+            expiry_warnings.iter().map(|w| w.whose).collect::<Vec<_>>()
+        };
+        assert_eq!(whose(side.expiry_warnings(NOW + 2 * DAY_S)), ["trusted authority"]);
+        assert_eq!(whose(side.expiry_warnings(NOW + 35 * DAY_S)), ["certificate"]);
     }
 }

@@ -37,7 +37,7 @@ impl Activity {
 
     /// Records that the connection's task was woken. Returns false for a lone client: no other connection on this
     /// thread was woken since the last time, and there is at most one open call or unsent response piece.
-    pub(crate) fn wakes_in_company(&self) -> bool {
+    pub(crate) fn is_woken_among_others(&self) -> bool {
         thread_local! {
             static LAST_WOKEN: Cell<*const Activity> = const { Cell::new(std::ptr::null()) };
         }
@@ -167,10 +167,10 @@ mod tests {
     fn client_is_alone_until_there_is_another_connection_or_a_second_call() {
         let [one, other] = <[Arc<Activity>; 2]>::default();
         let _first = Call::open(one.clone());
-        let woken = [&one, &one, &other, &one, &one].map(|it| it.wakes_in_company());
+        let woken = [&one, &one, &other, &one, &one].map(|it| it.is_woken_among_others());
         assert_eq!(woken, [true, false, true, true, false]);
         let _second = Call::open(one.clone());
-        assert!(one.wakes_in_company());
+        assert!(one.is_woken_among_others());
     }
 
     /// Regression test: etcdctl pings once per round trip while it reads a large response. Responses of 12 MB or more

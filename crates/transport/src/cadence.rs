@@ -21,11 +21,11 @@ pub fn is_back_to_back() -> bool {
 
 /// Follows the calls of one connection.
 #[derive(Debug, Default)]
-pub(crate) struct Cadence(Mutex<Last>);
+pub(crate) struct Cadence(Mutex<LastEvent>);
 
 /// The last event on the connection, with the number of consecutive short gaps before it.
 #[derive(Clone, Copy, Debug, Default)]
-enum Last {
+enum LastEvent {
     /// No call yet, or the last response was to overlapping calls.
     #[default]
     Unknown,
@@ -39,21 +39,21 @@ impl Cadence {
     pub fn called(&self, now: impl FnOnce() -> Instant) -> bool {
         let mut last = self.0.lock();
         *last = match *last {
-            Last::OneAnswer(streak, then) if now() < then + GAP_MAX => {
-                Last::OneCall(streak.saturating_add(1))
+            LastEvent::OneAnswer(streak, then) if now() < then + GAP_MAX => {
+                LastEvent::OneCall(streak.saturating_add(1))
             }
-            Last::Unknown | Last::OneAnswer(..) => Last::OneCall(0),
-            Last::OneCall(_) | Last::ManyCalls => Last::ManyCalls,
+            LastEvent::Unknown | LastEvent::OneAnswer(..) => LastEvent::OneCall(0),
+            LastEvent::OneCall(_) | LastEvent::ManyCalls => LastEvent::ManyCalls,
         };
-        matches!(*last, Last::OneCall(STREAK_MIN..))
+        matches!(*last, LastEvent::OneCall(STREAK_MIN..))
     }
 
     /// Records that a response, or the start of a stream, is ready.
     pub fn answered(&self, now: impl FnOnce() -> Instant) {
         let mut last = self.0.lock();
         *last = match *last {
-            Last::OneCall(streak) => Last::OneAnswer(streak, now()),
-            _ => Last::Unknown,
+            LastEvent::OneCall(streak) => LastEvent::OneAnswer(streak, now()),
+            _ => LastEvent::Unknown,
         };
     }
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use http::{Request, Response};
 use hyper::body::Incoming;
-use tls::{Door, Entered, Opening, Openings};
+use tls::{AcceptPolicy, AcceptedConnection, HandshakeSlot, HandshakeSlots};
 use tokio::sync::{OwnedSemaphorePermit, watch};
 
 use super::activity::{Activity, Call, CallBody};
@@ -22,7 +22,7 @@ use crate::rpc::response_body::Answer;
 use crate::rpc::status;
 
 /// Maximum concurrent connections that are still in the TLS handshake or in protocol detection.
-pub const OPENINGS_MAX: usize = 1024;
+pub const PENDING_HANDSHAKES_MAX: usize = 1024;
 
 /// Time limit for protocol detection after any TLS handshake, and for an HTTP/1 request's headers, counted from their
 /// first byte.
@@ -77,7 +77,7 @@ pub struct Listener {
     /// The socket.
     pub socket: Listening,
     /// Plain connections, TLS, or both.
-    pub door: Door,
+    pub door: AcceptPolicy,
     /// The client certificate's common name identifies the user (`--client-cert-auth`).
     pub names_users: bool,
 }
@@ -99,7 +99,7 @@ pub struct Acceptor<S> {
     service: S,
     settings: http2::Settings,
     slots: Slots,
-    openings: Arc<Openings>,
+    openings: Arc<HandshakeSlots>,
     threads: Arc<ConnectionThreads>,
     stop: watch::Receiver<bool>,
 }
@@ -113,7 +113,7 @@ impl<S: Service> Acceptor<S> {
         threads: Arc<ConnectionThreads>,
     ) -> Self {
         let slots = open_files::slots();
-        let openings = Openings::new(slots.clients.handshakes_max(OPENINGS_MAX));
+        let openings = HandshakeSlots::new(slots.clients.handshakes_max(PENDING_HANDSHAKES_MAX));
         Self { service, settings, slots, openings, threads, stop }
     }
 
@@ -146,7 +146,7 @@ impl<S: Service> Acceptor<S> {
         &self,
         stream: Socket,
         handshake: Handshake,
-        opening: Opening,
+        opening: HandshakeSlot,
         permit: OwnedSemaphorePermit,
     ) {
         let this = self.clone();
@@ -205,7 +205,7 @@ async fn slot(slots: &Slots, port: Port, warned_at: &mut Option<Instant>) -> Own
 /// The steps that a connection goes through before its first request.
 #[derive(Clone)]
 struct Handshake {
-    door: Door,
+    door: AcceptPolicy,
     names_users: bool,
     port: Port,
 }
@@ -223,7 +223,7 @@ impl Handshake {
         stream.set_nodelay().ok()?;
         // The TLS handshake has its own timeout, but that does not cover the wait for the first byte.
         let entering = tokio::time::timeout(2 * HEADERS_TIMEOUT, self.door.enter(stream));
-        let Entered { stream, peer } = entering.await.ok()?.ok()?;
+        let AcceptedConnection { stream, peer } = entering.await.ok()?.ok()?;
         let is_secure = stream.is_tls();
         let recognizing = tokio::time::timeout(HEADERS_TIMEOUT, recognize(stream));
         let (protocol, stream) = recognizing.await.ok()?.ok()?;

@@ -55,7 +55,7 @@ impl ConnectionThreads {
         };
         // The socket must be registered with the runtime of the thread that serves it.
         let Ok(stream) = stream.detach() else { return };
-        let counted = Counted::new(thread.open.clone());
+        let counted = ConnectionGuard::new(thread.open.clone());
         thread.handle.spawn(async move {
             if let Ok(stream) = stream.attach() {
                 serve(stream).await;
@@ -86,16 +86,16 @@ impl Drop for ConnectionThreads {
 }
 
 /// Keeps a thread's count of connections right, however the connection ends.
-struct Counted(Arc<AtomicUsize>);
+struct ConnectionGuard(Arc<AtomicUsize>);
 
-impl Counted {
+impl ConnectionGuard {
     fn new(open: Arc<AtomicUsize>) -> Self {
         open.fetch_add(1, Ordering::Relaxed);
         Self(open)
     }
 }
 
-impl Drop for Counted {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }

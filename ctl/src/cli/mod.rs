@@ -6,15 +6,15 @@ mod documents;
 mod environment;
 mod global;
 mod line;
-mod mistakes;
 mod order;
+mod usage_errors;
 mod values;
 
 pub use environment::is_v2;
 pub use global::Global;
 pub use line::Line;
-pub use mistakes::explained;
 pub use order::has_long;
+pub use usage_errors::explained;
 pub use values::{duration, hex, number, path, switch, unsigned_hex};
 
 use std::ffi::OsString;
@@ -72,7 +72,8 @@ fn parse(words: &[OsString]) -> Result<Tool, clap::Error> {
     let mut matches = definition().try_get_matches_from(words)?;
     let from_environment = environment::flags(&matches);
     if !from_environment.is_empty() {
-        let (program, rest) = words.split_first().expect("a command line with a flag starts with the program name");
+        let (program, rest) =
+            words.split_first().expect("a command line with a flag starts with the program name");
         let words = std::iter::once(program).chain(&from_environment).chain(rest);
         matches = definition().try_get_matches_from(words)?;
     }

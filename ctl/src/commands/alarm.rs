@@ -8,7 +8,7 @@ use clap::Subcommand;
 use client::Answer;
 use prost::Message;
 
-use super::Nothing;
+use super::NoArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{MESSAGE, field};
@@ -18,9 +18,9 @@ use crate::session::Session;
 #[derive(Subcommand, Debug)]
 pub enum Alarm {
     /// List all alarms
-    List(Nothing),
+    List(NoArgs),
     /// Clear all alarms and print the cleared ones
-    Disarm(Nothing),
+    Disarm(NoArgs),
 }
 
 impl Alarm {

@@ -8,7 +8,7 @@ use api::etcdserverpb::{
 use clap::Subcommand;
 use client::CallError;
 
-use super::Nothing;
+use super::NoArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::BARE;
@@ -20,11 +20,11 @@ const ROOT: &str = "root";
 #[derive(Subcommand, Debug)]
 pub enum Auth {
     /// Enable authentication; the user root must exist
-    Enable(Nothing),
+    Enable(NoArgs),
     /// Disable authentication
-    Disable(Nothing),
+    Disable(NoArgs),
     /// Print whether authentication is enabled
-    Status(Nothing),
+    Status(NoArgs),
 }
 
 impl Auth {

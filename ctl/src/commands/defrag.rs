@@ -6,7 +6,7 @@ use api::etcdserverpb::DefragmentRequest;
 use clap::Args;
 
 use super::endpoint::endpoints;
-use super::{Nothing, offline};
+use super::{NoArgs, offline};
 use crate::context::Context;
 use crate::failure::{Failure, plain};
 use crate::output::complain;
@@ -16,7 +16,7 @@ use crate::program;
 #[derive(Args, Debug)]
 pub struct Defrag {
     #[command(flatten)]
-    nothing: Nothing,
+    nothing: NoArgs,
     /// Use all members of the cluster instead of only the endpoints
     #[arg(long)]
     cluster: bool,
@@ -48,6 +48,6 @@ impl Defrag {
                 }
             }
         }
-        if failed { Err(Failure::Said) } else { Ok(()) }
+        if failed { Err(Failure::AlreadyReported) } else { Ok(()) }
     }
 }

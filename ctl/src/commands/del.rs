@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use api::etcdserverpb::{DeleteRangeRequest, DeleteRangeResponse};
 use clap::Args;
 
-use super::get::{both, one_alone};
+use super::get::{both, range_end_conflict};
 use super::{bytes, wrong};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -56,7 +56,7 @@ impl Del {
             return Err(both("--prefix", "--from-key"));
         }
         if end.is_some() && (self.prefix || self.from_key) {
-            return Err(one_alone());
+            return Err(range_end_conflict());
         }
         let (key, range_end) = match (self.prefix, self.from_key) {
             (true, _) => ranges::prefixed(key),

@@ -4,7 +4,7 @@ use api::etcdserverpb::DowngradeRequest;
 use api::etcdserverpb::downgrade_request::DowngradeAction;
 use clap::{Args, Subcommand};
 
-use super::{Nothing, wrong};
+use super::{NoArgs, wrong};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::BARE;
@@ -20,7 +20,7 @@ pub enum Downgrade {
     #[command(override_usage = usage("downgrade enable <version>"))]
     Enable(Version),
     /// Cancel the downgrade in progress
-    Cancel(Nothing),
+    Cancel(NoArgs),
 }
 
 /// The target version of a downgrade.

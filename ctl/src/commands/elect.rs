@@ -14,9 +14,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{MESSAGE, Printer};
 use crate::program::usage;
-use crate::session::{PATIENTLY, Session};
+use crate::session::{NO_TIMEOUT, Session};
+use crate::session_lease::SessionLease;
 use crate::signals::Interrupt;
-use crate::tenure::Tenure;
 
 /// The candidate's lease TTL: other candidates can win this many seconds after this process dies.
 const TTL_S: i64 = 60;
@@ -48,11 +48,11 @@ impl Elect {
             (None, true) => observe(context, election).await,
             (Some(proposal), false) => {
                 let session = context.session().await?;
-                let tenure = Tenure::begin(&session, TTL_S).await?;
+                let session_lease = SessionLease::begin(&session, TTL_S).await?;
                 let (name, value) = (election, proposal);
-                let request = CampaignRequest { name, lease: tenure.lease, value };
+                let request = CampaignRequest { name, lease: session_lease.lease, value };
                 let work = campaign(&session, &request, &mut context.printer);
-                tenure.during(work, "elect: session expired", false).await
+                session_lease.during(work, "elect: session expired", false).await
             }
         }
     }
@@ -65,14 +65,14 @@ async fn campaign(
 ) -> Result<(), Failure> {
     let mut interrupt = Interrupt::new()?;
     let elected = tokio::select! {
-        elected = session.ask_within(request, PATIENTLY) => elected?.message,
-        () = interrupt.comes() => return Err(Failure::Other("context canceled".to_owned())),
+        elected = session.ask_within(request, NO_TIMEOUT) => elected?.message,
+        () = interrupt.received() => return Err(Failure::Other("context canceled".to_owned())),
     };
     let key = elected.leader.as_ref().map(|leader| leader.key.clone()).unwrap_or_default();
     let answer = session.ask(&RangeRequest { key, ..RangeRequest::default() }).await?;
     get::show(printer, &answer, false)?;
     printer.flush()?;
-    interrupt.comes().await;
+    interrupt.received().await;
     session.ask(&ResignRequest { leader: elected.leader }).await?;
     Ok(())
 }
@@ -86,7 +86,7 @@ async fn observe(context: &mut Context, election: Bytes) -> Result<(), Failure> 
     loop {
         let message = tokio::select! {
             message = stream.next() => message?,
-            () = interrupt.comes() => return Ok(()),
+            () = interrupt.received() => return Ok(()),
         };
         let message = message.ok_or_else(|| Failure::Other("elect: observer lost".to_owned()))?;
         let elected = LeaderResponse::decode(message);

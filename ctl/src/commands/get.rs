@@ -123,7 +123,7 @@ impl Get {
         let key = words.next().ok_or_else(|| wrong(need))?;
         let end = words.next();
         if end.is_some() && (self.prefix || self.from_key) {
-            return Err(one_alone());
+            return Err(range_end_conflict());
         }
         (request.key, request.range_end) = match (self.prefix, self.from_key) {
             (true, _) => ranges::prefixed(key),
@@ -188,7 +188,7 @@ pub fn both(one: &str, other: &str) -> Failure {
 }
 
 /// The error for a `range_end` argument combined with `--prefix` or `--from-key`.
-pub fn one_alone() -> Failure {
+pub fn range_end_conflict() -> Failure {
     let text =
         "too many arguments, only accept one argument when `--prefix` or `--from-key` is set";
     wrong(text)

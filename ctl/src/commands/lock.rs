@@ -14,9 +14,9 @@ use crate::exec;
 use crate::failure::Failure;
 use crate::output::{MESSAGE, Printer};
 use crate::program::usage;
-use crate::session::{PATIENTLY, Session};
+use crate::session::{NO_TIMEOUT, Session};
+use crate::session_lease::SessionLease;
 use crate::signals::Interrupt;
-use crate::tenure::Tenure;
 
 /// A lock, and what to run while it is held.
 #[derive(Args, Debug)]
@@ -38,12 +38,12 @@ impl Lock {
         };
         context.printer.takes(MESSAGE)?;
         let session = context.session().await?;
-        let tenure = Tenure::begin(&session, self.ttl).await?;
-        let request = LockRequest { name: bytes(name.clone()), lease: tenure.lease };
+        let session_lease = SessionLease::begin(&session, self.ttl).await?;
+        let request = LockRequest { name: bytes(name.clone()), lease: session_lease.lease };
         let work = hold(&session, &request, program, &mut context.printer);
         // A command started under the lock keeps running if the lease expires.
         let lost = "session expired (another client may hold the lock now)";
-        tenure.during(work, lost, !program.is_empty()).await
+        session_lease.during(work, lost, !program.is_empty()).await
     }
 }
 
@@ -55,8 +55,8 @@ async fn hold(
 ) -> Result<(), Failure> {
     let mut interrupt = Interrupt::new()?;
     let lock = tokio::select! {
-        lock = session.ask_within(request, PATIENTLY) => lock?.message,
-        () = interrupt.comes() => return Err(Failure::Other("context canceled".to_owned())),
+        lock = session.ask_within(request, NO_TIMEOUT) => lock?.message,
+        () = interrupt.received() => return Err(Failure::Other("context canceled".to_owned())),
     };
     let done = if program.is_empty() {
         wait(session, &lock, &mut interrupt, printer).await
@@ -80,7 +80,7 @@ async fn wait(
     }
     get::show(printer, &answer, false)?;
     printer.flush()?;
-    interrupt.comes().await;
+    interrupt.received().await;
     Ok(())
 }
 

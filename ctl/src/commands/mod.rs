@@ -193,12 +193,12 @@ impl Command {
 
 /// Extra arguments of a command that takes none. etcdctl ignores them for most commands.
 #[derive(clap::Args, Debug)]
-pub struct Nothing {
+pub struct NoArgs {
     #[arg(hide = true)]
     words: Vec<OsString>,
 }
 
-impl Nothing {
+impl NoArgs {
     /// Rejects any positional argument.
     ///
     /// # Errors

@@ -10,7 +10,7 @@ use clap::Args;
 use crate::failure::Failure;
 
 /// The server binary, which performs the recovery.
-const STORE: &str = "quorate";
+const SERVER_BINARY: &str = "quorate";
 
 /// Passes the arguments to `quorate recover`, which reads the member's configuration.
 #[derive(Args, Debug)]
@@ -24,7 +24,7 @@ impl Recover {
     /// Replaces this process with `quorate recover`; returns only if the exec fails.
     pub fn run(self) -> Result<(), Failure> {
         let program = std::env::current_exe().ok().and_then(|own| beside(&own));
-        let program = program.unwrap_or_else(|| STORE.into());
+        let program = program.unwrap_or_else(|| SERVER_BINARY.into());
         let error = Command::new(&program).arg("recover").args(self.words).exec();
         Err(Failure::Other(format!(
             "cannot run {} recover: {error}; run this command on a host where the quorate server is installed",
@@ -35,5 +35,5 @@ impl Recover {
 
 /// The `quorate` binary in the same directory as this tool, if there is one.
 fn beside(own: &Path) -> Option<PathBuf> {
-    Some(own.with_file_name(STORE)).filter(|program| program.is_file())
+    Some(own.with_file_name(SERVER_BINARY)).filter(|program| program.is_file())
 }

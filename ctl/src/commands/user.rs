@@ -7,7 +7,7 @@ use api::etcdserverpb::{
 };
 use clap::{ArgAction, Args, Subcommand};
 
-use super::{Nothing, role, wrong};
+use super::{NoArgs, role, wrong};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::BARE;
@@ -27,7 +27,7 @@ pub enum User {
     #[command(override_usage = usage("user get [flags] <name>"))]
     Get(Get),
     /// List all users
-    List(Nothing),
+    List(NoArgs),
     /// Change the password of a user
     #[command(override_usage = usage("user passwd [flags] <name>"))]
     Passwd(Passwd),

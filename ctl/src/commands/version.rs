@@ -3,7 +3,7 @@
 use api::ETCD_VERSION;
 use clap::Args;
 
-use super::Nothing;
+use super::NoArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program;
@@ -12,7 +12,7 @@ use crate::program;
 #[derive(Args, Debug)]
 pub struct Version {
     #[command(flatten)]
-    nothing: Nothing,
+    nothing: NoArgs,
 }
 
 impl Version {

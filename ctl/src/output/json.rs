@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use client::{Fields, Value};
 
 /// Go's field name for the `oneof` in a transaction's responses.
-const CHOICE: &str = "Response";
+const ONEOF_FIELD: &str = "Response";
 
 /// The ID fields that `--hex` prints in hexadecimal.
 const IDS: [&str; 3] = ["ID", "cluster_id", "member_id"];
@@ -62,7 +62,7 @@ impl Json {
                 self.list(begin, field, values);
             } else if let Some(value) = values.last().filter(|value| counts(field, value)) {
                 if field.oneof.is_some() {
-                    self.name(begin, CHOICE);
+                    self.name(begin, ONEOF_FIELD);
                     self.text.push('{');
                     self.name(self.text.len(), field.name);
                     self.single(field, value);

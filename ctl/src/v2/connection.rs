@@ -16,7 +16,7 @@ use tls::{Alpn, ClientFiles, Policy};
 use super::cli::{Global, setting};
 use super::error::{Error, ErrorBody, RequestError};
 use super::members;
-use crate::failure::without_number;
+use crate::failure::without_errno;
 use crate::output::complain;
 use crate::{password, target};
 
@@ -285,7 +285,7 @@ fn tls_client(files: &ClientFiles) -> Result<tls::Client, String> {
 fn cause(error: CallError) -> String {
     match error {
         // In Go's spelling, which scripts search for.
-        CallError::Transport(text) => without_number(&text).replace("Connection r", "connection r"),
+        CallError::Transport(text) => without_errno(&text).replace("Connection r", "connection r"),
         other => other.to_string(),
     }
 }

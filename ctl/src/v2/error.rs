@@ -89,7 +89,7 @@ impl Error {
 
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Self {
-        match failure.is_to_be_said() {
+        match failure.should_print() {
             true => Self::plain(failure),
             false => Self { code: failure.code(), text: String::new() },
         }

@@ -7,11 +7,11 @@ use std::time::Instant;
 use quorate_tests::{Server, Tmpfs};
 use serde_json::Value;
 
-use crate::site::{PATIENCE, Process, Site};
+use crate::fixture::{Fixture, Process, WAIT_TIMEOUT};
 
-fn object(site: &Site, backup: &Value, extension: &str) -> PathBuf {
+fn object(fixture: &Fixture, backup: &Value, extension: &str) -> PathBuf {
     let end = format!("{}.{extension}", backup["id"].as_str().unwrap());
-    site.files().into_iter().find(|path| path.to_str().unwrap().ends_with(&end)).unwrap()
+    fixture.files().into_iter().find(|path| path.to_str().unwrap().ends_with(&end)).unwrap()
 }
 
 fn change(path: PathBuf, how: fn(&mut Vec<u8>)) {
@@ -21,81 +21,83 @@ fn change(path: PathBuf, how: fn(&mut Vec<u8>)) {
 }
 
 pub async fn fallback(server: Server) {
-    let site = Site::start(&server).await;
+    let fixture = Fixture::start(&server).await;
     let backups = ["", "--incremental", "", "--incremental", "--incremental"].map(|flag| {
-        site.put("a 1");
-        (site.json(&format!("backup create --to STORE {flag}")), site.state())
+        fixture.put("a 1");
+        (fixture.json(&format!("backup create --to STORE {flag}")), fixture.state())
     });
-    site.run("backup verify --from STORE");
+    fixture.run("backup verify --from STORE");
     let falls_back_to = async |place: usize| {
-        let (restored, told) = site.restore("").await;
+        let (restored, told) = fixture.restore("").await;
         assert_eq!(restored.state(), backups[place].1);
         assert_eq!(told["lost"]["after_time"], backups[place].0["time"]);
         assert_eq!(told["lost"]["to_revision"], 6);
-        site.refuses("backup verify --from STORE", &format!("{} of 5", 4 - place));
+        fixture.refuses("backup verify --from STORE", &format!("{} of 5", 4 - place));
     };
-    change(object(&site, &backups[4].0, "inc"), |bytes| bytes.truncate(7));
+    change(object(&fixture, &backups[4].0, "inc"), |bytes| bytes.truncate(7));
     falls_back_to(3).await;
-    change(object(&site, &backups[2].0, "db"), |bytes| bytes[9000] ^= 1);
+    change(object(&fixture, &backups[2].0, "db"), |bytes| bytes[9000] ^= 1);
     falls_back_to(1).await;
-    change(object(&site, &backups[1].0, "json"), |bytes| bytes[30] ^= 1);
+    change(object(&fixture, &backups[1].0, "json"), |bytes| bytes[30] ^= 1);
     falls_back_to(0).await;
 
     for exact in ["--revision 5", &format!("--id {}", backups[3].0["id"].as_str().unwrap())] {
-        site.refuses(&format!("backup restore --from STORE --data-dir d {exact}"), "SHA-256");
-        assert!(!site.path("d").exists());
+        fixture.refuses(&format!("backup restore --from STORE --data-dir d {exact}"), "SHA-256");
+        assert!(!fixture.path("d").exists());
     }
-    site.back_up("full");
-    site.assert_restorable().await;
+    fixture.back_up("full");
+    fixture.assert_restorable().await;
 }
 
 pub async fn retention(server: Server) {
-    let site = Site::start(&server).await;
-    site.back_up("full");
-    let damaged = site.json("backup create --to STORE");
-    change(object(&site, &damaged, "db"), |bytes| bytes[9000] ^= 1);
-    let runner = site.runner(0, "spool", "--keep 1");
-    runner.says(&["wrong SHA-256"]).await;
-    runner.says(&["removed old backups: 2"]).await;
-    site.run("backup verify --from STORE");
+    let fixture = Fixture::start(&server).await;
+    fixture.back_up("full");
+    let damaged = fixture.json("backup create --to STORE");
+    change(object(&fixture, &damaged, "db"), |bytes| bytes[9000] ^= 1);
+    let runner = fixture.runner(0, "spool", "--keep 1");
+    runner.wait_for_log(&["wrong SHA-256"]).await;
+    runner.wait_for_log(&["removed old backups: 2"]).await;
+    fixture.run("backup verify --from STORE");
 }
 
 /// Kills a command as soon as it starts to write. Polls without sleeping, because the write takes milliseconds.
-fn kill_when(site: &Site, line: &str, has_begun: impl Fn() -> bool) {
-    let mut process = Process::start(&mut site.command(0, line), site.path("killed.log"));
+fn kill_when(fixture: &Fixture, line: &str, has_begun: impl Fn() -> bool) {
+    let mut process = Process::start(&mut fixture.command(0, line), fixture.path("killed.log"));
     let start = Instant::now();
     while !has_begun() && process.child.try_wait().unwrap().is_none() {
-        assert!(start.elapsed() < PATIENCE, "{line} hangs");
+        assert!(start.elapsed() < WAIT_TIMEOUT, "{line} hangs");
         std::thread::yield_now();
     }
 }
 
 pub async fn killed(server: Server) {
-    let site = Site::start(&server).await;
-    site.back_up("full");
-    site.put_megabytes();
-    site.put("a 1");
+    let fixture = Fixture::start(&server).await;
+    fixture.back_up("full");
+    fixture.put_megabytes();
+    fixture.put("a 1");
     for flag in ["--incremental", "--keep 1"] {
-        let before = site.files();
-        kill_when(&site, &format!("backup create --to STORE {flag}"), || site.files() != before);
-        site.run("backup verify --from STORE");
+        let before = fixture.files();
+        kill_when(&fixture, &format!("backup create --to STORE {flag}"), || {
+            fixture.files() != before
+        });
+        fixture.run("backup verify --from STORE");
     }
-    site.back_up("incremental");
-    site.assert_restorable().await;
+    fixture.back_up("incremental");
+    fixture.assert_restorable().await;
 
     let restore = "backup restore --from STORE --data-dir d";
-    kill_when(&site, restore, || site.path("d/unfinished").exists());
-    if !site.path("d/member").exists() {
-        assert_eq!(site.json(restore)["revision"], site.state().0);
+    kill_when(&fixture, restore, || fixture.path("d/unfinished").exists());
+    if !fixture.path("d/member").exists() {
+        assert_eq!(fixture.json(restore)["revision"], fixture.state().0);
     }
 }
 
 pub async fn mistakes(server: Server) {
-    let site = Site::start(&server).await;
-    site.refuses("backup list --from STORE", "No such file");
-    site.refuses("backup create --to ftp://localhost/x", "expected a path");
-    site.refuses("backup verify --from .", "no backups");
-    site.run("backup create --to file://STORE");
+    let fixture = Fixture::start(&server).await;
+    fixture.refuses("backup list --from STORE", "No such file");
+    fixture.refuses("backup create --to ftp://localhost/x", "expected a path");
+    fixture.refuses("backup verify --from .", "no backups");
+    fixture.run("backup create --to file://STORE");
     for (flags, expected) in [
         ("--revision 9", "ends at revision 1"),
         ("--time 2001-01-01T00:00:00+02:00", "before that time"),
@@ -103,19 +105,19 @@ pub async fn mistakes(server: Server) {
         ("--id 12", "no backup 12"),
         ("--bump-revision 5", "must be used together"),
     ] {
-        site.refuses(&format!("backup restore --from STORE --data-dir d {flags}"), expected);
+        fixture.refuses(&format!("backup restore --from STORE --data-dir d {flags}"), expected);
     }
-    let running = site.cluster.members[0].data_dir().display().to_string();
-    site.refuses(&format!("backup restore --from STORE --data-dir {running}"), &running);
+    let running = fixture.cluster.members[0].data_dir().display().to_string();
+    fixture.refuses(&format!("backup restore --from STORE --data-dir {running}"), &running);
 }
 
 pub async fn full_disk(server: Server) {
-    let site = Site::start(&server).await;
-    site.feed("put a", &"x".repeat(1 << 20));
-    site.back_up("full");
-    fs::create_dir(site.path("small")).unwrap();
-    let _disk = Tmpfs::mount(&site.path("small"), "size=1m").unwrap();
-    site.refuses("backup create --to small", "free some");
-    site.refuses("backup restore --from STORE --data-dir small/d", "free some");
-    assert_eq!(fs::read_dir(site.path("small")).unwrap().count(), 0);
+    let fixture = Fixture::start(&server).await;
+    fixture.feed("put a", &"x".repeat(1 << 20));
+    fixture.back_up("full");
+    fs::create_dir(fixture.path("small")).unwrap();
+    let _disk = Tmpfs::mount(&fixture.path("small"), "size=1m").unwrap();
+    fixture.refuses("backup create --to small", "free some");
+    fixture.refuses("backup restore --from STORE --data-dir small/d", "free some");
+    assert_eq!(fs::read_dir(fixture.path("small")).unwrap().count(), 0);
 }

@@ -4,10 +4,10 @@
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod damage;
+mod fixture;
 mod history;
 mod s3;
 mod schedule;
-mod site;
 
 use std::process::ExitCode;
 

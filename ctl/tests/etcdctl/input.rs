@@ -5,7 +5,7 @@ use std::process::Command;
 
 use quorate_tests::Suite;
 
-use crate::site::OURS;
+use crate::fixture::QUORATECTL;
 
 pub fn add(suite: &mut Suite) {
     crate::add_cases!(suite, None, [endless_input_is_refused_in_one_line]);
@@ -25,7 +25,7 @@ fn endless_input_is_refused_in_one_line() {
         ("2", "set k", 1, "more than"),
         ("2", "-u u get k", 1, "password"),
     ] {
-        let mut command = Command::new(OURS);
+        let mut command = Command::new(QUORATECTL);
         command.env_clear().env("ETCDCTL_API", api).current_dir(directory.path());
         command.env(
             "ETCDCTL_ENDPOINTS",

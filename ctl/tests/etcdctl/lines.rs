@@ -102,7 +102,7 @@ pub const USERS: &[&str] = &[
 ];
 
 /// Invalid command lines.
-pub const MISTAKES: &[&str] = &[
+pub const INVALID_COMMANDS: &[&str] = &[
     "ctl get",
     "ctl get a --prefix --from-key",
     "ctl get a b --prefix",

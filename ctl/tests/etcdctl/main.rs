@@ -7,18 +7,18 @@
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod connections;
+mod fixture;
 mod input;
 mod lines;
 mod running;
-mod site;
 mod streams;
 mod surface;
 mod v2;
 
 use std::process::ExitCode;
 
+use fixture::{Fixture, missing};
 use quorate_tests::Suite;
-use site::{Site, missing};
 
 /// Registers functions as test cases named `module::function`. `$skip` is the reason to skip them, if any.
 macro_rules! add_cases {
@@ -42,7 +42,7 @@ fn main() -> ExitCode {
             leases_and_locks_are_printed_alike,
             members_and_endpoints_are_printed_alike,
             users_and_roles_are_printed_alike,
-            mistakes_have_the_same_codes_and_begin_with_the_same_words
+            errors_match_etcdctl_exit_codes_and_messages
         ]
     );
     for add in [connections::add, input::add, streams::add, surface::add, v2::add] {
@@ -53,8 +53,9 @@ fn main() -> ExitCode {
 
 /// Runs every line with both programs.
 fn compare(lines: &[&str]) {
-    let site = Site::start();
-    let differences: Vec<String> = lines.iter().filter_map(|line| site.difference(line)).collect();
+    let fixture = Fixture::start();
+    let differences: Vec<String> =
+        lines.iter().filter_map(|line| fixture.difference(line)).collect();
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
@@ -78,6 +79,6 @@ fn users_and_roles_are_printed_alike() {
     compare(lines::USERS);
 }
 
-fn mistakes_have_the_same_codes_and_begin_with_the_same_words() {
-    compare(lines::MISTAKES);
+fn errors_match_etcdctl_exit_codes_and_messages() {
+    compare(lines::INVALID_COMMANDS);
 }

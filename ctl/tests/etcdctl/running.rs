@@ -33,7 +33,7 @@ impl Running {
     }
 
     /// Sends a signal and returns the exit code.
-    pub fn ends_on(mut self, signal: &str) -> Option<i32> {
+    pub fn stop_with(mut self, signal: &str) -> Option<i32> {
         self.signal(signal);
         self.child.wait().unwrap().code()
     }

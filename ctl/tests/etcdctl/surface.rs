@@ -5,7 +5,7 @@ use std::process::Command;
 
 use quorate_tests::Suite;
 
-use crate::site::{OURS, etcdctl};
+use crate::fixture::{QUORATECTL, etcdctl};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "etcdctl is not installed".to_owned());
@@ -31,13 +31,15 @@ fn flags(help: &str) -> Vec<&str> {
 
 fn every_command_and_flag_of_etcdctl_is_there() {
     let etcdctl = etcdctl().expect("the test is skipped without etcdctl");
-    let (listed, for_all) = (printed(&etcdctl, "--help"), printed(Path::new(OURS), "options"));
+    let (listed, for_all) =
+        (printed(&etcdctl, "--help"), printed(Path::new(QUORATECTL), "options"));
     let lines = listed.lines().filter_map(|line| line.strip_prefix('\t')?.split_once('\t'));
     let commands: Vec<&str> = lines.map(|(command, _)| command).collect();
     assert!(commands.contains(&"member add"), "{listed}");
     for command in commands.into_iter().filter(|command| !LEFT_OUT.contains(command)) {
         let line = format!("{command} --help");
-        let (theirs, ours) = (printed(&etcdctl, &line), printed(Path::new(OURS), &line) + &for_all);
+        let (theirs, ours) =
+            (printed(&etcdctl, &line), printed(Path::new(QUORATECTL), &line) + &for_all);
         let known = flags(&ours);
         for flag in flags(theirs.split_once("OPTIONS:").unwrap().1) {
             assert!(known.contains(&flag), "{command} {flag}");

@@ -5,8 +5,8 @@ use std::process::{Command, Output};
 
 use quorate_tests::{Suite, readable_diff};
 
-use crate::connections::certified;
-use crate::site::{OURS, Site, etcd, etcdctl, missing};
+use crate::connections::tls_flags;
+use crate::fixture::{Fixture, QUORATECTL, etcd, etcdctl, missing};
 
 const KEYS: &[&str] = &[
     "set /a/k v",
@@ -191,29 +191,30 @@ fn help(program: &Path, command: &str) -> String {
     String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
 }
 
-fn site() -> Site {
-    let site = Site::start_as("http", |_| vec!["--enable-v2".into(), "--bcrypt-cost=4".into()]);
+fn fixture() -> Fixture {
+    let fixture =
+        Fixture::start_as("http", |_| vec!["--enable-v2".into(), "--bcrypt-cost=4".into()]);
     // The indexes of keys depend on whether the cluster version was written before them.
-    site.run(
+    fixture.run(
         "for i in $(seq 200); do ETCDCTL_API=2 ctl -o extended ls | grep -q '^Index: 3' && break; sleep 0.1; done",
     );
-    site
+    fixture
 }
 
 /// Runs the lines with both tools; `filter` is a command that each line's output goes through.
 fn compare(lines: &[&str], filter: &str) {
-    let transcript = |run: fn(&Site, &str) -> Output| {
-        let site = site();
+    let transcript = |run: fn(&Fixture, &str) -> Output| {
+        let fixture = fixture();
         let each = lines.iter().map(|line| {
             let script = format!(
                 "export ETCDCTL_API=2; echo in | ctl --endpoints http://$ENDPOINT --timeout 15s \
                  --total-timeout 15s {line} >out 2>err; code=$?; {MASK} out | {filter}; echo \"[$code]\"; cat err"
             );
-            format!("$ {line}\n{}", String::from_utf8_lossy(&run(&site, &script).stdout))
+            format!("$ {line}\n{}", String::from_utf8_lossy(&run(&fixture, &script).stdout))
         });
         each.collect::<String>()
     };
-    let (theirs, ours) = (transcript(Site::run_etcdctl), transcript(Site::run));
+    let (theirs, ours) = (transcript(Fixture::run_etcdctl), transcript(Fixture::run));
     assert!(theirs.contains("[0]") && theirs == ours, "{}", readable_diff(&theirs, &ours));
 }
 
@@ -238,7 +239,8 @@ fn every_command_and_flag_of_etcdctl_is_there() {
     let mut commands = vec![String::new()];
     let mut checked = 0;
     while let Some(command) = commands.pop() {
-        let (theirs, ours) = (help(&etcdctl().unwrap(), &command), help(Path::new(OURS), &command));
+        let (theirs, ours) =
+            (help(&etcdctl().unwrap(), &command), help(Path::new(QUORATECTL), &command));
         assert!(ours.contains(&format!("Usage: quoratectl{command}")), "{command}: {ours}");
         for line in section(&theirs, "OPTIONS:") {
             let flags = words(line.trim_start().split("  ").next().unwrap());
@@ -255,7 +257,7 @@ fn every_command_and_flag_of_etcdctl_is_there() {
 }
 
 fn watches_follow_changes_and_run_programs() {
-    let output = site().run(
+    let output = fixture().run(
         r#"export ETCDCTL_API=2; ctl set /other 0 >/dev/null; ctl mkdir /w; ctl set /w/a 1; ctl rm /w/a
         mkfifo pipe
         "$CTL" watch -f -r /w --after-index 4 >pipe & timeout 20 head -n 4 pipe; kill $!; wait
@@ -268,8 +270,8 @@ fn watches_follow_changes_and_run_programs() {
 }
 
 fn tls_files_come_from_variables_and_a_dead_endpoint_is_skipped() {
-    let flags = |directory: &Path| [certified(directory), vec!["--enable-v2".into()]].concat();
-    let output = Site::start_as("https", flags).run(
+    let flags = |directory: &Path| [tls_flags(directory), vec!["--enable-v2".into()]].concat();
+    let output = Fixture::start_as("https", flags).run(
         r#"eval "$("$CTL" tls client root)"; ctl put ready 1 >/dev/null; export ETCDCTL_API=2
         ctl --ca-file $ETCDCTL_CACERT set /a 0; echo $?; ctl --endpoints unix://nobody --no-sync get /a; echo $?
         export ETCDCTL_CA_FILE=$ETCDCTL_CACERT ETCDCTL_CERT_FILE=$ETCDCTL_CERT ETCDCTL_KEY_FILE=$ETCDCTL_KEY

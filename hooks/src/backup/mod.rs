@@ -19,9 +19,9 @@ use crate::files::FileError;
 use crate::report::{Outcome, StatusMessage};
 use crate::run::Unit;
 
-use monitor::Awaited;
+use monitor::AwaitedRevision;
 use options::Schedule;
-pub use quoratectl::{Backup, Point, Quoratectl};
+pub use quoratectl::{Backup, Quoratectl, RestorePoint};
 pub(crate) use service::remove as remove_service;
 
 /// Why a backup cannot be created, listed or restored.
@@ -72,7 +72,7 @@ pub struct BackupState {
     /// The problem found by the last check.
     problem: Option<String>,
     /// The revision that a later check expects in the backup store.
-    awaited: Option<Awaited>,
+    awaited: Option<AwaitedRevision>,
 }
 
 /// Reconciles the backup service with the options and the relation. Returns the status to show, if any.

@@ -12,7 +12,7 @@ const GRACE_S: u64 = 600;
 
 /// A revision seen on the member that the backup store must eventually contain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Awaited {
+pub(super) struct AwaitedRevision {
     revision: u64,
     /// When the revision was seen, in Unix seconds.
     since_s: u64,
@@ -24,14 +24,14 @@ pub(super) fn check(
     schedule: &Schedule,
     facts: &Facts,
     agent: &AgentStatus,
-    awaited: &mut Option<Awaited>,
+    awaited: &mut Option<AwaitedRevision>,
 ) -> Result<(), String> {
     let backups = quoratectl.probe()?;
     if !agent.is_leader {
         return Ok(());
     }
     *awaited = still_awaited(*awaited, &backups, agent, facts.now_s);
-    let Some(Awaited { revision, since_s }) = *awaited else { return Ok(()) };
+    let Some(AwaitedRevision { revision, since_s }) = *awaited else { return Ok(()) };
     let waited_s = facts.now_s.saturating_sub(since_s);
     if waited_s <= schedule.incremental_s.min(schedule.full_s) + GRACE_S {
         return Ok(());
@@ -45,15 +45,15 @@ pub(super) fn check(
 
 /// The oldest revision seen at a check that no backup of this cluster contains yet.
 fn still_awaited(
-    last: Option<Awaited>,
+    last: Option<AwaitedRevision>,
     backups: &[Backup],
     agent: &AgentStatus,
     now_s: u64,
-) -> Option<Awaited> {
+) -> Option<AwaitedRevision> {
     let cluster = agent.cluster_id.as_deref().map(|id| id.trim_start_matches('0'));
     let own = backups.iter().filter(|backup| Some(backup.cluster_id.as_str()) == cluster);
     let saved = own.map(|backup| backup.revision).max();
-    let now = Awaited { revision: agent.revision, since_s: now_s };
+    let now = AwaitedRevision { revision: agent.revision, since_s: now_s };
     last.into_iter().chain([now]).find(|awaited| saved < Some(awaited.revision))
 }
 
@@ -65,14 +65,14 @@ mod tests {
     fn a_revision_is_awaited_until_a_backup_of_this_cluster_has_it() {
         let agent =
             AgentStatus { cluster_id: Some("0a".into()), revision: 9, ..Default::default() };
-        let last = Some(Awaited { revision: 5, since_s: 100 });
+        let last = Some(AwaitedRevision { revision: 5, since_s: 100 });
         let after = |cluster: &str, revision| {
             let backup = Backup { cluster_id: cluster.into(), revision, ..Backup::default() };
             still_awaited(last, &[backup], &agent, 400)
         };
         assert_eq!(after("a", 4), last);
         assert_eq!(after("b", 50), last);
-        assert_eq!(after("a", 5), Some(Awaited { revision: 9, since_s: 400 }));
+        assert_eq!(after("a", 5), Some(AwaitedRevision { revision: 9, since_s: 400 }));
         assert_eq!(after("a", 9), None, "an idle cluster is never late");
     }
 }

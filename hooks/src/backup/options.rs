@@ -32,9 +32,7 @@ impl Schedule {
         }
         let keep = int(config, "backup-keep", 7)?;
         if !(1..=KEEP_MAX).contains(&keep) {
-            return Err(format!(
-                "option backup-keep is {keep}: use a number from 1 to {KEEP_MAX}"
-            ));
+            return Err(format!("option backup-keep is {keep}: use a number from 1 to {KEEP_MAX}"));
         }
         Ok(Some(Self {
             full_s: interval_s(config, "backup-full-every", "24h")?,

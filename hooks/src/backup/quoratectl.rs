@@ -75,7 +75,7 @@ struct Restored {
 
 /// The point to restore to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Point {
+pub enum RestorePoint {
     /// The end of the backup with this ID.
     Id(String),
     /// A revision in the given [timeline](Backup::line), or else in the newest timeline.
@@ -84,7 +84,7 @@ pub enum Point {
     Time(String, Option<u64>),
 }
 
-impl Point {
+impl RestorePoint {
     /// A lower bound for the revision at this point.
     pub(crate) fn revision_min(&self, backups: &[Backup]) -> u64 {
         let backup = match self {
@@ -200,7 +200,7 @@ impl Quoratectl {
     /// Restores into `data_dir` as a new cluster with only this unit's member. Returns the restored backup.
     pub(crate) fn restore(
         &self,
-        point: &Point,
+        point: &RestorePoint,
         data_dir: &Path,
         peer_url: &str,
         token: &str,
@@ -237,7 +237,7 @@ impl Quoratectl {
     }
 
     fn command(&self, words: &[&str]) -> Command {
-        let mut command = Command::new(self.paths.carried_quoratectl());
+        let mut command = Command::new(self.paths.bundled_quoratectl());
         command.env_clear().envs(&self.variables).arg("--write-out=json").args(words);
         command
     }

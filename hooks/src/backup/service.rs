@@ -34,7 +34,7 @@ pub(super) fn run(
     variables.insert("BACKUP_STORE".to_owned(), quoratectl.store.clone());
     let env = environment_file("Settings of scheduled backups.", &variables);
     let unit_file = unit_file(paths, &quoratectl.store, schedule);
-    let carried = paths.carried_quoratectl();
+    let carried = paths.bundled_quoratectl();
     let program = fs::metadata(&carried).map_err(FileError::of("read", &carried))?;
     let stamp = (program.len(), program.mtime(), program.ino());
     let wanted = fingerprint(&format!("{unit_file}{env}{stamp:?}{}", quoratectl.fingerprints));

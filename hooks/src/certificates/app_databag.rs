@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::credentials::{ActiveCertificate, Credential, MEMBER};
-use super::crypto::Use;
+use super::crypto::CertificateUsage;
 use super::pem::{blocks, fingerprint};
 use super::phase::{self, Phase};
 use super::provider::Offer;
@@ -30,7 +30,7 @@ pub struct AppDatabag {
     /// When each CA stopped being used, in Unix seconds, by fingerprint.
     pub unneeded_since_s: BTreeMap<String, u64>,
     /// Certificates issued by the built-in CA, by CSR fingerprint.
-    pub issued: BTreeMap<String, Issued>,
+    pub issued: BTreeMap<String, IssuedCertificate>,
     /// The client certificate that every unit publishes on each relation, by purpose. `None` while the Juju leader runs
     /// an older charm, in which each unit had its own.
     pub clients: Option<BTreeMap<String, ActiveCertificate>>,
@@ -38,7 +38,7 @@ pub struct AppDatabag {
 
 /// A certificate issued by the built-in CA.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Issued {
+pub struct IssuedCertificate {
     /// The certificate, PEM.
     pub certificate: String,
     /// Fingerprint of the issuing CA.
@@ -47,7 +47,7 @@ pub struct Issued {
 
 /// Inputs to the Juju leader's decision.
 #[derive(Debug, Clone)]
-pub struct View<'a> {
+pub struct LeaderView<'a> {
     /// Every unit's databag, the leader's included.
     pub databags: &'a [UnitDatabag],
     /// The final target phase.
@@ -55,9 +55,9 @@ pub struct View<'a> {
     /// Certificate of the built-in CA, PEM, while that CA is the issuer.
     pub authority: Option<&'a str>,
     /// True before the cluster is bootstrapped: no member runs, so there is none to wait for.
-    pub is_unfounded: bool,
+    pub is_before_bootstrap: bool,
     /// True while an expected unit has published nothing. Its member may already be running without TLS.
-    pub is_somebody_missing: bool,
+    pub has_missing_unit: bool,
     /// Current time in Unix seconds.
     pub now_s: u64,
     /// Seconds that clients get to follow a change.
@@ -95,8 +95,8 @@ impl AppDatabag {
     }
 
     /// Computes what the leader publishes next, except for certificates that still need signing.
-    pub fn led(&self, view: &View<'_>) -> Self {
-        let step = match (view.is_unfounded, view.is_somebody_missing) {
+    pub fn next_state(&self, view: &LeaderView<'_>) -> Self {
+        let step = match (view.is_before_bootstrap, view.has_missing_unit) {
             (true, _) => phase::Step { phase: view.target, announced_since_s: None },
             (false, true) => {
                 phase::Step { phase: self.phase, announced_since_s: self.announced_since_s }
@@ -127,7 +127,7 @@ impl AppDatabag {
 
     /// A CA is trusted from when any unit may use it, until no unit uses it and clients have had the grace period to
     /// learn of its successor.
-    fn trust_for(&self, view: &View<'_>) -> (Vec<String>, BTreeMap<String, u64>) {
+    fn trust_for(&self, view: &LeaderView<'_>) -> (Vec<String>, BTreeMap<String, u64>) {
         let used =
             view.databags.iter().flat_map(|databag| databag.authorities.iter().map(String::as_str));
         let mut needed: BTreeMap<String, &str> =
@@ -152,7 +152,7 @@ impl AppDatabag {
 
     /// Clients must get a CA before a server presents a certificate from it, or they would reject the server. The first
     /// CA needs no grace period, because no client uses TLS yet.
-    fn new_among(&self, trust: &[String], view: &View<'_>) -> BTreeMap<String, Option<u64>> {
+    fn new_among(&self, trust: &[String], view: &LeaderView<'_>) -> BTreeMap<String, Option<u64>> {
         let has_clients = self.phase.accepts_tls() && !self.trust.is_empty();
         let known: BTreeSet<String> = self.trust.iter().map(|pem| fingerprint(pem)).collect();
         let since = |name: String| {
@@ -180,7 +180,7 @@ impl AppDatabag {
         &self,
         databags: &[UnitDatabag],
         authority: &str,
-    ) -> Vec<(String, String, Use)> {
+    ) -> Vec<(String, String, CertificateUsage)> {
         let by = fingerprint(authority);
         let is_answered =
             |name: &String| self.issued.get(name).is_some_and(|issued| issued.authority == by);
@@ -217,8 +217,12 @@ fn some<T: Serialize>(entries: &BTreeMap<String, T>) -> String {
 }
 
 /// The CSRs of all units, by fingerprint.
-fn requests(databags: &[UnitDatabag]) -> impl Iterator<Item = (String, (String, Use))> {
-    let usage = |purpose: &str| if purpose == MEMBER { Use::Member } else { Use::Client };
+fn requests(
+    databags: &[UnitDatabag],
+) -> impl Iterator<Item = (String, (String, CertificateUsage))> {
+    let usage = |purpose: &str| {
+        if purpose == MEMBER { CertificateUsage::Member } else { CertificateUsage::Client }
+    };
     databags.iter().flat_map(move |databag| {
         let requests = databag.requests.iter();
         requests.map(move |(purpose, text)| (fingerprint(text), (text.clone(), usage(purpose))))
@@ -234,7 +238,7 @@ pub fn is_trusted_by_all(databags: &[UnitDatabag], authority: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::credentials::{Issuer, KeyKind, Names, Private, Request};
+    use super::super::credentials::{Issuer, KeyKind, RedactedString, Request, SubjectNames};
     use super::*;
 
     fn pem(text: &str) -> String {
@@ -251,13 +255,13 @@ mod tests {
         }
     }
 
-    fn view<'a>(databags: &'a [UnitDatabag], target: Phase, now_s: u64) -> View<'a> {
-        View {
+    fn view<'a>(databags: &'a [UnitDatabag], target: Phase, now_s: u64) -> LeaderView<'a> {
+        LeaderView {
             databags,
             target,
             authority: None,
-            is_unfounded: false,
-            is_somebody_missing: false,
+            is_before_bootstrap: false,
+            has_missing_unit: false,
             now_s,
             grace_s: 60,
         }
@@ -265,7 +269,7 @@ mod tests {
 
     #[test]
     fn app_databag_round_trips() {
-        let issued = Issued { certificate: pem("M"), authority: "aa".to_owned() };
+        let issued = IssuedCertificate { certificate: pem("M"), authority: "aa".to_owned() };
         let app_databag = AppDatabag {
             phase: Phase::Both,
             announced_since_s: Some(17),
@@ -284,8 +288,8 @@ mod tests {
     #[test]
     fn new_application_starts_in_the_target_phase() {
         let databags = [databag(Phase::Plain, &[], &[])];
-        let view = View { is_unfounded: true, ..view(&databags, Phase::Tls, 0) };
-        assert_eq!(AppDatabag::default().led(&view).phase, Phase::Tls);
+        let view = LeaderView { is_before_bootstrap: true, ..view(&databags, Phase::Tls, 0) };
+        assert_eq!(AppDatabag::default().next_state(&view).phase, Phase::Tls);
     }
 
     #[test]
@@ -295,7 +299,7 @@ mod tests {
         for now_s in (0..1000).step_by(30) {
             let databags =
                 [databag(app_databag.phase, &[], &[]), databag(app_databag.phase, &[], &[])];
-            app_databag = app_databag.led(&view(&databags, Phase::Tls, now_s));
+            app_databag = app_databag.next_state(&view(&databags, Phase::Tls, now_s));
             if seen.last() != Some(&app_databag.phase) {
                 seen.push(app_databag.phase);
             }
@@ -303,7 +307,7 @@ mod tests {
         assert_eq!(seen, [Phase::Both, Phase::Moved, Phase::Tls]);
         let databags = [databag(Phase::Both, &[], &[]), databag(Phase::Plain, &[], &[])];
         let stuck = AppDatabag { phase: Phase::Both, ..AppDatabag::default() };
-        assert_eq!(stuck.led(&view(&databags, Phase::Tls, 0)).phase, Phase::Both);
+        assert_eq!(stuck.next_state(&view(&databags, Phase::Tls, 0)).phase, Phase::Both);
     }
 
     /// Members without certificates could not follow the leader to the next phase.
@@ -311,9 +315,9 @@ mod tests {
     fn phase_waits_for_units_that_have_not_published_yet() {
         let app_databag = AppDatabag { phase: Phase::Both, ..AppDatabag::default() };
         let databags = [databag(Phase::Both, &[], &[])];
-        let alone = View { is_somebody_missing: true, ..view(&databags, Phase::Tls, 0) };
-        assert_eq!(app_databag.led(&alone).phase, Phase::Both);
-        assert_eq!(app_databag.led(&view(&databags, Phase::Tls, 0)).phase, Phase::Moved);
+        let alone = LeaderView { has_missing_unit: true, ..view(&databags, Phase::Tls, 0) };
+        assert_eq!(app_databag.next_state(&alone).phase, Phase::Both);
+        assert_eq!(app_databag.next_state(&view(&databags, Phase::Tls, 0)).phase, Phase::Moved);
     }
 
     /// A complete CA rotation: old, both, new.
@@ -325,28 +329,28 @@ mod tests {
         let (a, b) = (fingerprint(&pem("A")), fingerprint(&pem("B")));
         let old = [databag(Phase::Tls, &["A"], &["A"]), databag(Phase::Tls, &["A"], &["A"])];
         let app_databag = AppDatabag { phase: Phase::Tls, ..AppDatabag::default() };
-        let app_databag = app_databag.led(&view(&old, Phase::Tls, 0));
+        let app_databag = app_databag.next_state(&view(&old, Phase::Tls, 0));
         assert_eq!(trusted(&app_databag), std::slice::from_ref(&a));
 
         let new_authority = pem("B");
-        let with_new = View { authority: Some(&new_authority), ..view(&old, Phase::Tls, 10) };
-        let app_databag = app_databag.led(&with_new);
+        let with_new = LeaderView { authority: Some(&new_authority), ..view(&old, Phase::Tls, 10) };
+        let app_databag = app_databag.next_state(&with_new);
         assert_eq!(trusted(&app_databag), [a.clone(), b.clone()]);
         assert!(!is_trusted_by_all(&old, &b), "no unit has confirmed the new CA yet");
 
         let half =
             [databag(Phase::Tls, &["B"], &["A", "B"]), databag(Phase::Tls, &["A"], &["A", "B"])];
         assert!(is_trusted_by_all(&half, &b));
-        let app_databag = app_databag.led(&view(&half, Phase::Tls, 20));
+        let app_databag = app_databag.next_state(&view(&half, Phase::Tls, 20));
         assert_eq!(trusted(&app_databag), [a.clone(), b.clone()], "a unit still uses the old CA");
 
         let moved =
             [databag(Phase::Tls, &["B"], &["A", "B"]), databag(Phase::Tls, &["B"], &["A", "B"])];
-        let app_databag = app_databag.led(&view(&moved, Phase::Tls, 30));
+        let app_databag = app_databag.next_state(&view(&moved, Phase::Tls, 30));
         assert_eq!(trusted(&app_databag), [a.clone(), b.clone()], "clients need the grace period");
-        let app_databag = app_databag.led(&view(&moved, Phase::Tls, 89));
+        let app_databag = app_databag.next_state(&view(&moved, Phase::Tls, 89));
         assert_eq!(trusted(&app_databag), [a, b.clone()]);
-        let app_databag = app_databag.led(&view(&moved, Phase::Tls, 90));
+        let app_databag = app_databag.next_state(&view(&moved, Phase::Tls, 90));
         assert_eq!(trusted(&app_databag), [b]);
         assert!(app_databag.unneeded_since_s.is_empty());
     }
@@ -357,28 +361,31 @@ mod tests {
         let (a, b) = (fingerprint(&pem("A")), fingerprint(&pem("B")));
         let first = [databag(Phase::Tls, &["A"], &["A"])];
         let app_databag = AppDatabag { phase: Phase::Tls, ..AppDatabag::default() };
-        let app_databag = app_databag.led(&view(&first, Phase::Tls, 0));
+        let app_databag = app_databag.next_state(&view(&first, Phase::Tls, 0));
         assert!(!app_databag.is_new(&a), "the first CA needs no grace period");
 
         let offered =
             [databag(Phase::Tls, &["A", "B"], &["A"]), databag(Phase::Tls, &["A"], &["A"])];
-        let app_databag = app_databag.led(&view(&offered, Phase::Tls, 100));
+        let app_databag = app_databag.next_state(&view(&offered, Phase::Tls, 100));
         assert!(app_databag.is_new(&b) && !app_databag.is_new(&a));
         let half =
             [databag(Phase::Tls, &["A", "B"], &["A", "B"]), databag(Phase::Tls, &["A"], &["A"])];
-        let app_databag = app_databag.led(&view(&half, Phase::Tls, 1000));
+        let app_databag = app_databag.next_state(&view(&half, Phase::Tls, 1000));
         assert_eq!(app_databag.new_since_s[&b], None, "one unit does not publish the CA yet");
 
         let all = [
             databag(Phase::Tls, &["A", "B"], &["A", "B"]),
             databag(Phase::Tls, &["A"], &["A", "B"]),
         ];
-        let app_databag = app_databag.led(&view(&all, Phase::Tls, 2000));
-        let app_databag = app_databag.led(&view(&all, Phase::Tls, 2059));
+        let app_databag = app_databag.next_state(&view(&all, Phase::Tls, 2000));
+        let app_databag = app_databag.next_state(&view(&all, Phase::Tls, 2059));
         assert!(app_databag.is_new(&b));
-        let app_databag = app_databag.led(&view(&all, Phase::Tls, 2060));
+        let app_databag = app_databag.next_state(&view(&all, Phase::Tls, 2060));
         assert!(!app_databag.is_new(&b));
-        assert!(!app_databag.led(&view(&all, Phase::Tls, 2061)).is_new(&b), "the grace period applies only once");
+        assert!(
+            !app_databag.next_state(&view(&all, Phase::Tls, 2061)).is_new(&b),
+            "the grace period applies only once"
+        );
     }
 
     #[test]
@@ -404,10 +411,15 @@ mod tests {
         let open = app_databag.unanswered(&databags, &pem("A"));
         let uses: BTreeMap<_, _> =
             open.iter().map(|(_, text, usage)| (text.as_str(), *usage)).collect();
-        assert_eq!(uses, [("csr c", Use::Client), ("csr m", Use::Member)].into());
+        assert_eq!(
+            uses,
+            [("csr c", CertificateUsage::Client), ("csr m", CertificateUsage::Member)].into()
+        );
         for (request, _, _) in open {
             let authority = fingerprint(&pem("A"));
-            app_databag.issued.insert(request, Issued { certificate: pem("X"), authority });
+            app_databag
+                .issued
+                .insert(request, IssuedCertificate { certificate: pem("X"), authority });
         }
         assert!(app_databag.unanswered(&databags, &pem("A")).is_empty());
         assert_eq!(
@@ -416,15 +428,15 @@ mod tests {
             "a new CA signs the requests again"
         );
 
-        let names = Names { common_name: "etcd".to_owned(), sans: vec![] };
-        let key = Private("key".to_owned());
+        let names = SubjectNames { common_name: "etcd".to_owned(), sans: vec![] };
+        let key = RedactedString("key".to_owned());
         let (issuer, kind) = (Issuer::Own, KeyKind::Ecdsa);
         let request = Request { issuer, names, key, text: "csr m".to_owned(), kind };
         let credential = Credential { request: Some(request), ..Credential::default() };
         let offers = app_databag.offers(&[(MEMBER.to_owned(), credential)].into());
         assert_eq!(offers[MEMBER].authority, pem("A"));
 
-        let gone = app_databag.led(&view(&databags[1..], Phase::Tls, 0));
+        let gone = app_databag.next_state(&view(&databags[1..], Phase::Tls, 0));
         assert!(gone.issued.is_empty());
     }
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use juju::{Scope, SecretContent, Tools};
 use serde::{Deserialize, Serialize};
 
-use super::crypto::{self, AuthorityPair};
+use super::crypto::{self, CaKeyPair};
 use super::owned_secret::OwnedSecret;
 use crate::error::Error;
 
@@ -23,7 +23,7 @@ const VALUE: &str = "authority";
 pub const BAG_KEY: &str = "tls-authority";
 
 /// Validity of the CA certificate.
-const AUTHORITY_DAYS: u32 = 3650;
+const CA_DAYS: u32 = 3650;
 
 /// Validity of the certificates that the CA issues.
 pub const CERTIFICATE_DAYS: u32 = 365;
@@ -32,14 +32,14 @@ const DAY_S: i64 = 24 * 3600;
 
 /// The built-in CA and its creation time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Authority {
+pub struct BuiltInCa {
     /// Certificate and key.
-    pub pair: AuthorityPair,
+    pub pair: CaKeyPair,
     /// Creation time in Unix seconds.
     pub made_s: i64,
 }
 
-impl Authority {
+impl BuiltInCa {
     /// Generates a new CA.
     ///
     /// # Errors
@@ -49,14 +49,14 @@ impl Authority {
         // The name includes the time, because some programs confuse two CAs that differ only in their keys.
         let app: String = app.chars().take(32).collect();
         let name = format!("{app} authority {now_s}");
-        let pair = crypto::authority(&name, AUTHORITY_DAYS, now_s)?;
+        let pair = crypto::authority(&name, CA_DAYS, now_s)?;
         Ok(Self { pair, made_s: now_s })
     }
 
     /// True when the CA is due for replacement: a third of its validity is left, which is longer than any certificate
     /// it issues is valid.
-    pub fn is_spent(&self, now_s: i64) -> bool {
-        now_s.saturating_sub(self.made_s) >= i64::from(AUTHORITY_DAYS) * DAY_S / 3 * 2
+    pub fn is_due_for_replacement(&self, now_s: i64) -> bool {
+        now_s.saturating_sub(self.made_s) >= i64::from(CA_DAYS) * DAY_S / 3 * 2
     }
 
     fn text(&self) -> String {
@@ -70,24 +70,24 @@ impl Authority {
 
 /// Loads and saves the built-in CA for the Juju leader during one hook.
 #[derive(Debug)]
-pub struct AuthorityStore {
+pub struct CaStore {
     secret: OwnedSecret,
     /// The CA as read or written in this hook.
-    known: Option<Authority>,
+    known: Option<BuiltInCa>,
     /// True once the CA has been looked up in Juju.
     is_read: bool,
     /// True if the CA is stored in the secret.
     has_secret: bool,
 }
 
-impl Default for AuthorityStore {
+impl Default for CaStore {
     fn default() -> Self {
         let secret = OwnedSecret::new(LABELS, Scope::App);
         Self { secret, known: None, is_read: false, has_secret: false }
     }
 }
 
-impl AuthorityStore {
+impl CaStore {
     /// Returns the CA, if there is one. Juju leader only.
     ///
     /// # Errors
@@ -98,12 +98,12 @@ impl AuthorityStore {
         tools: &Tools,
         has_secrets: bool,
         bag: &BTreeMap<String, String>,
-    ) -> Result<Option<&Authority>, Error> {
+    ) -> Result<Option<&BuiltInCa>, Error> {
         if !self.is_read {
-            let in_bag = bag.get(BAG_KEY).and_then(|text| Authority::from_text(text));
+            let in_bag = bag.get(BAG_KEY).and_then(|text| BuiltInCa::from_text(text));
             let content = if has_secrets { self.secret.read(tools)? } else { None };
             let in_secret =
-                content.and_then(|content| content.get(VALUE)).and_then(Authority::from_text);
+                content.and_then(|content| content.get(VALUE)).and_then(BuiltInCa::from_text);
             self.has_secret = in_secret.is_some();
             self.known = in_secret.or(in_bag);
             self.is_read = true;
@@ -120,7 +120,7 @@ impl AuthorityStore {
         &mut self,
         tools: &Tools,
         has_secrets: bool,
-        authority: Authority,
+        authority: BuiltInCa,
     ) -> Result<(), Error> {
         if has_secrets {
             let content = [(VALUE.to_owned(), authority.text())].into();
@@ -151,18 +151,18 @@ impl AuthorityStore {
 
 #[cfg(test)]
 mod tests {
-    use super::super::credentials::Private;
+    use super::super::credentials::RedactedString;
     use super::*;
 
     #[test]
     fn ca_is_replaced_before_its_certificates_expire() {
-        let pair = AuthorityPair { certificate: "pem".to_owned(), key: Private("k".to_owned()) };
-        let authority = Authority { pair, made_s: 1000 };
-        let life_s = i64::from(AUTHORITY_DAYS) * DAY_S;
-        assert!(!authority.is_spent(1000 + life_s / 3 * 2 - 1));
-        assert!(authority.is_spent(1000 + life_s / 3 * 2));
-        let left_days = i64::from(AUTHORITY_DAYS) / 3;
+        let pair = CaKeyPair { certificate: "pem".to_owned(), key: RedactedString("k".to_owned()) };
+        let authority = BuiltInCa { pair, made_s: 1000 };
+        let life_s = i64::from(CA_DAYS) * DAY_S;
+        assert!(!authority.is_due_for_replacement(1000 + life_s / 3 * 2 - 1));
+        assert!(authority.is_due_for_replacement(1000 + life_s / 3 * 2));
+        let left_days = i64::from(CA_DAYS) / 3;
         assert!(left_days > i64::from(CERTIFICATE_DAYS));
-        assert_eq!(Authority::from_text(&authority.text()), Some(authority));
+        assert_eq!(BuiltInCa::from_text(&authority.text()), Some(authority));
     }
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use juju::{Bag, Level, RelationId, UnitName};
 
-use super::app_databag::{AppDatabag, Issued};
-use super::authority::{Authority, CERTIFICATE_DAYS};
-use super::credentials::{CredentialStore, Issuer, Names};
+use super::app_databag::{AppDatabag, IssuedCertificate};
+use super::authority::{BuiltInCa, CERTIFICATE_DAYS};
+use super::credentials::{CredentialStore, Issuer, SubjectNames};
 use super::crypto::{self, KeyAndRequest};
 use super::issuer::ProviderState;
 use super::pem::fingerprint;
 use super::phase::Phase;
-use super::provider::{self, Answers, Offer, Provider};
+use super::provider::{self, Offer, Provider, Responses};
 use super::reconcile::has_secrets;
 use super::unit;
 use super::unit_databag::UnitDatabag;
@@ -51,11 +51,11 @@ impl<'a> Context<'a> {
         let options = facts.options.as_ref().ok().or(facts.stored.options.as_ref());
         let is_own_wanted = options.is_some_and(|options| options.is_tls);
         let provider_state = match &provider {
-            Some(_) if store.is_provided() => ProviderState::Answering,
+            Some(_) if store.is_provided() => ProviderState::Issuing,
             Some(provider) => provider.provider_state(),
             // A failed read never turns TLS off: that waits until Juju stops listing the relation.
             None if !ids.is_empty() && store.is_provided() && !is_own_wanted => {
-                ProviderState::Answering
+                ProviderState::Issuing
             }
             None => ProviderState::None,
         };
@@ -76,16 +76,16 @@ impl<'a> Context<'a> {
     /// The final target phase.
     pub(super) fn target(&self, current: Phase) -> Phase {
         let is_own_wanted = self.options.is_some_and(|options| options.is_tls);
-        self.provider_state.target(is_own_wanted, self.is_unfounded(), current)
+        self.provider_state.target(is_own_wanted, self.is_before_bootstrap(), current)
     }
 
     /// True before the cluster is bootstrapped.
-    pub(super) fn is_unfounded(&self) -> bool {
-        self.peer.founder().is_none() && self.peer.cluster_id().is_none()
+    pub(super) fn is_before_bootstrap(&self) -> bool {
+        self.peer.bootstrap_unit().is_none() && self.peer.cluster_id().is_none()
     }
 
     /// The certificates that this unit needs, by purpose. The Juju leader also requests the client certificates.
-    pub(super) fn needs(&self, app_databag: &AppDatabag) -> BTreeMap<String, Names> {
+    pub(super) fn needs(&self, app_databag: &AppDatabag) -> BTreeMap<String, SubjectNames> {
         let unit = &self.facts.unit;
         let nothing = BTreeMap::new();
         let is_mine = self.facts.is_juju_leader || app_databag.clients.is_none();
@@ -97,7 +97,7 @@ impl<'a> Context<'a> {
     pub(super) fn ask(
         &self,
         store: &mut CredentialStore,
-        needs: &BTreeMap<String, Names>,
+        needs: &BTreeMap<String, SubjectNames>,
     ) -> Result<(), Error> {
         let Some(issuer) = self.issuer else { return Ok(()) };
         // Until Juju reports an address, the certificate would have no usable SAN.
@@ -127,10 +127,11 @@ impl<'a> Context<'a> {
     fn requested(
         &self,
         purposes: Vec<String>,
-        needs: &BTreeMap<String, Names>,
+        needs: &BTreeMap<String, SubjectNames>,
         issuer: Issuer,
     ) -> Result<Vec<(String, KeyAndRequest)>, Error> {
-        let names: Vec<Names> = purposes.iter().filter_map(|one| needs.get(one).cloned()).collect();
+        let names: Vec<SubjectNames> =
+            purposes.iter().filter_map(|one| needs.get(one).cloned()).collect();
         let made = crypto::request(&names, issuer.key_kind())?;
         Ok(purposes.into_iter().zip(made).collect())
     }
@@ -139,8 +140,8 @@ impl<'a> Context<'a> {
     pub(super) fn answered(
         &self,
         store: &CredentialStore,
-        needs: &BTreeMap<String, Names>,
-    ) -> Answers {
+        needs: &BTreeMap<String, SubjectNames>,
+    ) -> Responses {
         let answers =
             |provider: &Provider| provider.answers(&self.facts.unit, &store.credentials, needs);
         self.provider.as_ref().map(answers).unwrap_or_default()
@@ -168,7 +169,7 @@ impl<'a> Context<'a> {
 
     pub(super) fn sign(
         &self,
-        authority: &Authority,
+        authority: &BuiltInCa,
         databags: &[UnitDatabag],
         app_databag: &mut AppDatabag,
     ) -> Result<(), Error> {
@@ -182,7 +183,7 @@ impl<'a> Context<'a> {
         for ((request, _, _), signed) in open.into_iter().zip(signed) {
             match signed {
                 Ok(certificate) => {
-                    let issued = Issued { certificate, authority: by.clone() };
+                    let issued = IssuedCertificate { certificate, authority: by.clone() };
                     app_databag.issued.insert(request, issued);
                 }
                 Err(line) => self.log(Level::Warning, &format!("cannot sign a CSR: {line}")),
@@ -227,10 +228,10 @@ fn read_provider(unit: &Unit, relation: RelationId) -> Result<Provider, juju::Er
 /// are required.
 pub(super) fn relations_of(
     unit: &Unit,
-    is_everybody_asked: bool,
+    is_client_cert_required: bool,
 ) -> Result<BTreeMap<RelationId, String>, Error> {
     let mut relations = BTreeMap::new();
-    if is_everybody_asked {
+    if is_client_cert_required {
         let ids = listed(&unit.tools, &unit.environment, cos_agent::ENDPOINT)?;
         relations.extend(ids.into_iter().map(|id| (id, cos_agent::ENDPOINT.to_owned())));
     }

@@ -26,9 +26,9 @@ pub const OPERATOR: &str = "operator";
 /// A string that is redacted in debug output.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Private(pub String);
+pub struct RedactedString(pub String);
 
-impl fmt::Debug for Private {
+impl fmt::Debug for RedactedString {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("(private)")
     }
@@ -36,7 +36,7 @@ impl fmt::Debug for Private {
 
 /// The common name and SANs requested for a certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Names {
+pub struct SubjectNames {
     /// Common name.
     pub common_name: String,
     /// Addresses and DNS names, sorted.
@@ -50,9 +50,9 @@ pub struct Request {
     #[serde(rename = "maker")]
     pub issuer: Issuer,
     /// The requested common name and SANs.
-    pub names: Names,
+    pub names: SubjectNames,
     /// The private key, which stays on this unit.
-    pub key: Private,
+    pub key: RedactedString,
     /// The CSR, PEM.
     pub text: String,
     /// The key's algorithm.
@@ -67,7 +67,7 @@ pub struct ActiveCertificate {
     #[serde(rename = "maker")]
     pub issuer: Issuer,
     /// The common name and SANs that were requested.
-    pub names: Names,
+    pub names: SubjectNames,
     /// The certificate, PEM.
     pub certificate: String,
     /// Intermediate certificates, PEM, without the root CA.
@@ -75,7 +75,7 @@ pub struct ActiveCertificate {
     /// The root CA certificate, PEM.
     pub authority: String,
     /// The certificate's private key.
-    pub key: Private,
+    pub key: RedactedString,
     /// True if the certificate has the requested common name.
     pub has_asked_name: bool,
     /// Start of validity, in Unix seconds.
@@ -203,8 +203,8 @@ mod tests {
     fn private_keys_are_readable_only_by_root_and_hidden_from_debug() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("certificates.json");
-        let names = Names { common_name: "etcd".into(), sans: vec![] };
-        let key = Private("s3cret".into());
+        let names = SubjectNames { common_name: "etcd".into(), sans: vec![] };
+        let key = RedactedString("s3cret".into());
         let (text, kind) = ("csr".into(), KeyKind::Ecdsa);
         let request = Request { issuer: Issuer::Own, names, key, text, kind };
         let credential = Credential { request: Some(request), ..Credential::default() };

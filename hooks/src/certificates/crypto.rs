@@ -6,11 +6,11 @@ use tls::make::{
     verify_chain,
 };
 
-use super::credentials::{KeyKind, Names, Private};
+use super::credentials::{KeyKind, RedactedString, SubjectNames};
 
 /// The usage of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Use {
+pub enum CertificateUsage {
     /// Used by a member, as both server and client.
     Member,
     /// Used by a client.
@@ -23,29 +23,29 @@ pub struct CertificateCheck {
     /// The certificate and its intermediates, PEM.
     pub chain: String,
     /// The private key that the certificate must match.
-    pub key: Private,
+    pub key: RedactedString,
     /// The CA that the certificate must chain to, PEM.
     pub authority: String,
     /// The usage that the certificate must allow.
-    pub usage: Use,
+    pub usage: CertificateUsage,
     /// Current time in Unix seconds.
     pub now_s: i64,
 }
 
 /// A CA certificate and its key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AuthorityPair {
+pub struct CaKeyPair {
     /// The CA certificate, PEM.
     pub certificate: String,
     /// The CA's private key.
-    pub key: Private,
+    pub key: RedactedString,
 }
 
 /// A private key and its CSR.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyAndRequest {
     /// The private key.
-    pub key: Private,
+    pub key: RedactedString,
     /// The CSR, PEM.
     pub request: String,
 }
@@ -68,17 +68,17 @@ pub struct CertificateDetails {
 /// # Errors
 ///
 /// When generation fails, for example because a name is invalid.
-pub fn request(names: &[Names], kind: KeyKind) -> Result<Vec<KeyAndRequest>, tls::Error> {
+pub fn request(names: &[SubjectNames], kind: KeyKind) -> Result<Vec<KeyAndRequest>, tls::Error> {
     names.iter().map(|names| request_one(names, kind)).collect()
 }
 
-fn request_one(names: &Names, kind: KeyKind) -> Result<KeyAndRequest, tls::Error> {
+fn request_one(names: &SubjectNames, kind: KeyKind) -> Result<KeyAndRequest, tls::Error> {
     let key = match kind {
         KeyKind::Ecdsa => new_key(),
         KeyKind::Rsa => new_rsa_key(),
     }?;
     let request = signing_request(&key, &names.common_name, &names.sans)?;
-    Ok(KeyAndRequest { key: Private(key), request })
+    Ok(KeyAndRequest { key: RedactedString(key), request })
 }
 
 /// Generates a CA that is valid for `days` from `now_s`.
@@ -86,11 +86,11 @@ fn request_one(names: &Names, kind: KeyKind) -> Result<KeyAndRequest, tls::Error
 /// # Errors
 ///
 /// When the name is invalid in a certificate.
-pub fn authority(name: &str, days: u32, now_s: i64) -> Result<AuthorityPair, tls::Error> {
+pub fn authority(name: &str, days: u32, now_s: i64) -> Result<CaKeyPair, tls::Error> {
     let authority = Authority::new(name, Validity::days(now_s, days))?;
-    Ok(AuthorityPair {
+    Ok(CaKeyPair {
         certificate: authority.cert_pem().to_owned(),
-        key: Private(authority.key_pem().to_owned()),
+        key: RedactedString(authority.key_pem().to_owned()),
     })
 }
 
@@ -100,8 +100,8 @@ pub fn authority(name: &str, days: u32, now_s: i64) -> Result<AuthorityPair, tls
 ///
 /// When the CA is unusable. An invalid CSR yields an `Err` at its position in the result.
 pub fn sign(
-    pair: &AuthorityPair,
-    requests: &[(String, Use)],
+    pair: &CaKeyPair,
+    requests: &[(String, CertificateUsage)],
     days: u32,
     now_s: i64,
 ) -> Result<Vec<Result<String, tls::Error>>, tls::Error> {
@@ -110,8 +110,9 @@ pub fn sign(
     let mut validity = Validity::days(now_s, days);
     validity.not_before = validity.not_before.max(own.not_before);
     validity.not_after = validity.not_after.min(own.not_after);
-    let sign =
-        |(request, usage): &(String, Use)| authority.sign(request, tls_usage(*usage), validity);
+    let sign = |(request, usage): &(String, CertificateUsage)| {
+        authority.sign(request, tls_usage(*usage), validity)
+    };
     Ok(requests.iter().map(sign).collect())
 }
 
@@ -143,10 +144,10 @@ pub fn check_certificate(check: &CertificateCheck) -> CertificateDetails {
     }
 }
 
-fn tls_usage(usage: Use) -> Usage {
+fn tls_usage(usage: CertificateUsage) -> Usage {
     match usage {
-        Use::Member => Usage::Both,
-        Use::Client => Usage::Client,
+        CertificateUsage::Member => Usage::Both,
+        CertificateUsage::Client => Usage::Client,
     }
 }
 
@@ -157,32 +158,32 @@ mod tests {
     const NOW_S: i64 = 1_800_000_000;
     const DAY_S: i64 = 24 * 3600;
 
-    fn names(name: &str, sans: &[&str]) -> Names {
+    fn names(name: &str, sans: &[&str]) -> SubjectNames {
         let sans = sans.iter().map(|san| (*san).to_owned()).collect();
-        Names { common_name: name.to_owned(), sans }
+        SubjectNames { common_name: name.to_owned(), sans }
     }
 
-    fn new_authority() -> AuthorityPair {
+    fn new_authority() -> CaKeyPair {
         authority("etcd authority", 10, NOW_S).unwrap()
     }
 
-    fn requested(names: Names) -> KeyAndRequest {
+    fn requested(names: SubjectNames) -> KeyAndRequest {
         requested_with(names, KeyKind::Ecdsa)
     }
 
-    fn requested_with(names: Names, kind: KeyKind) -> KeyAndRequest {
+    fn requested_with(names: SubjectNames, kind: KeyKind) -> KeyAndRequest {
         request(&[names], kind).unwrap().remove(0)
     }
 
-    fn signed(authority: &AuthorityPair, request: &str, usage: Use, days: u32) -> String {
+    fn signed(authority: &CaKeyPair, request: &str, usage: CertificateUsage, days: u32) -> String {
         sign(authority, &[(request.to_owned(), usage)], days, NOW_S).unwrap().remove(0).unwrap()
     }
 
     fn details(
         chain: &str,
-        key: &Private,
-        authority: &AuthorityPair,
-        usage: Use,
+        key: &RedactedString,
+        authority: &CaKeyPair,
+        usage: CertificateUsage,
     ) -> CertificateDetails {
         check_certificate(&CertificateCheck {
             chain: chain.to_owned(),
@@ -197,8 +198,8 @@ mod tests {
     fn signed_csr_yields_a_certificate_with_its_names_and_key() {
         let authority = new_authority();
         let asked = requested(names("etcd", &["10.0.0.1", "fd00::1", "localhost"]));
-        let certificate = signed(&authority, &asked.request, Use::Member, 5);
-        let found = details(&certificate, &asked.key, &authority, Use::Member);
+        let certificate = signed(&authority, &asked.request, CertificateUsage::Member, 5);
+        let found = details(&certificate, &asked.key, &authority, CertificateUsage::Member);
         assert_eq!(found.problem, None);
         assert_eq!(found.common_name.as_deref(), Some("etcd"));
         assert_eq!(found.not_after_s, NOW_S + 5 * DAY_S);
@@ -213,8 +214,8 @@ mod tests {
     fn a_request_with_an_rsa_key_gives_a_certificate_as_well() {
         let authority = new_authority();
         let asked = requested_with(names("etcd", &["10.0.0.1"]), KeyKind::Rsa);
-        let certificate = signed(&authority, &asked.request, Use::Member, 5);
-        let found = details(&certificate, &asked.key, &authority, Use::Member);
+        let certificate = signed(&authority, &asked.request, CertificateUsage::Member, 5);
+        let found = details(&certificate, &asked.key, &authority, CertificateUsage::Member);
         assert_eq!(found.problem, None);
         assert!(asked.request.len() > 800, "a key of 2048 bits alone has 392 characters");
     }
@@ -223,7 +224,7 @@ mod tests {
     fn certificate_never_outlives_its_ca() {
         let authority = new_authority();
         let asked = requested(names("etcd", &[]));
-        let certificate = signed(&authority, &asked.request, Use::Client, 1000);
+        let certificate = signed(&authority, &asked.request, CertificateUsage::Client, 1000);
         assert_eq!(inspect(&certificate).unwrap().not_after, NOW_S + 10 * DAY_S);
     }
 
@@ -234,12 +235,13 @@ mod tests {
                 include_str!(concat!("../../../crates/tls/tests/tls/made_by_openssl/", $name))
             };
         }
-        let authority = AuthorityPair {
+        let authority = CaKeyPair {
             certificate: made!("authority-p521.pem").to_owned(),
-            key: Private::default(),
+            key: RedactedString::default(),
         };
-        let key = Private(made!("by-p521-authority.key").to_owned());
-        let found = details(made!("by-p521-authority.pem"), &key, &authority, Use::Client);
+        let key = RedactedString(made!("by-p521-authority.key").to_owned());
+        let found =
+            details(made!("by-p521-authority.pem"), &key, &authority, CertificateUsage::Client);
         assert_eq!(found.problem, None);
     }
 
@@ -248,13 +250,19 @@ mod tests {
         let authority = new_authority();
         let other = new_authority();
         let asked = requested(names("etcd", &["10.0.0.1"]));
-        let certificate = signed(&authority, &asked.request, Use::Client, 5);
+        let certificate = signed(&authority, &asked.request, CertificateUsage::Client, 5);
         let key = requested(names("etcd", &[])).key;
         for (chain, key, authority, usage, why) in [
-            (certificate.as_str(), &key, &authority, Use::Client, "does not match the private key"),
-            (certificate.as_str(), &asked.key, &other, Use::Client, "verify"),
-            (certificate.as_str(), &asked.key, &authority, Use::Member, "verify"),
-            ("nothing", &asked.key, &authority, Use::Client, "PEM"),
+            (
+                certificate.as_str(),
+                &key,
+                &authority,
+                CertificateUsage::Client,
+                "does not match the private key",
+            ),
+            (certificate.as_str(), &asked.key, &other, CertificateUsage::Client, "verify"),
+            (certificate.as_str(), &asked.key, &authority, CertificateUsage::Member, "verify"),
+            ("nothing", &asked.key, &authority, CertificateUsage::Client, "PEM"),
         ] {
             let problem = details(chain, key, authority, usage).problem.unwrap();
             assert!(problem.contains(why), "{why}: {problem}");
@@ -263,7 +271,7 @@ mod tests {
 
     #[test]
     fn invalid_csr_yields_an_error_at_its_position() {
-        let requests = [("nothing".to_owned(), Use::Client)];
+        let requests = [("nothing".to_owned(), CertificateUsage::Client)];
         let signed = sign(&new_authority(), &requests, 1, NOW_S).unwrap();
         assert!(signed[0].is_err(), "{signed:?}");
         assert!(request(&[names("etcd", &["not a name"])], KeyKind::Ecdsa).is_err());

@@ -13,7 +13,7 @@ use super::crypto;
 use super::pem::fingerprint;
 use super::phase::Phase;
 use super::provider::Offer;
-use super::unit::{self, Verdict};
+use super::unit::{self, OfferDecision};
 use crate::agent::{Agent, AgentError, State};
 use crate::clock::wait_for;
 use crate::databag::Entries;
@@ -27,7 +27,7 @@ const MEMBER_MODE: u32 = 0o640;
 
 /// Whether the member reloaded a TLS file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Reading {
+enum ReloadResult {
     /// The file is in use.
     Done,
     /// The file is unusable, or was not read in time.
@@ -43,18 +43,18 @@ fn wait_read(
     limits: &Limits,
     file: &Path,
     written_ms: u64,
-) -> Result<Reading, AgentError> {
+) -> Result<ReloadResult, AgentError> {
     let mut last = Ok(None);
     wait_for(limits.reload, limits.poll, || {
         last = agent.status();
         let read_ms = last.as_ref().ok()?.as_ref()?.certificates_read_ms;
         (read_ms > Some(written_ms)).then_some(())
     });
-    let Some(status) = last? else { return Ok(Reading::Unknown) };
+    let Some(status) = last? else { return Ok(ReloadResult::Unknown) };
     let is_old = status.certificates_read_ms.is_some_and(|read_ms| read_ms <= written_ms);
     let file = file.display().to_string();
     let has_problem = status.certificate_problems.iter().any(|problem| problem.contains(&file));
-    Ok(if is_old || has_problem { Reading::Failed } else { Reading::Done })
+    Ok(if is_old || has_problem { ReloadResult::Failed } else { ReloadResult::Done })
 }
 
 /// Current time in Unix milliseconds; 0 if the clock is before 1970.
@@ -96,15 +96,15 @@ impl Context<'_> {
             self.facts.agent.as_ref().is_some_and(|agent| agent.state == State::Member);
         // SIGHUP would terminate a member that is still starting.
         if is_serving {
-            unit.service.hang_up()?;
+            unit.service.send_sighup()?;
         }
         let file = unit.paths.trust_pem();
         let reading = wait_read(&Agent::new(&unit.paths), &unit.limits, &file, written_ms)?;
         Ok(match reading {
-            Reading::Done => true,
-            Reading::Failed => false,
+            ReloadResult::Done => true,
+            ReloadResult::Failed => false,
             // A member that is down reads the file at startup. A member that was just serving may only be busy.
-            Reading::Unknown => !is_serving,
+            ReloadResult::Unknown => !is_serving,
         })
     }
 
@@ -136,10 +136,10 @@ impl Context<'_> {
                 is_trusted(authority) && (active.is_none() || !app_databag.is_new(authority))
             };
             match unit::judge(candidate, active, &details, is_known, self.now_s) {
-                Verdict::Take(active) => taken.push((purpose.clone(), *active)),
-                Verdict::Later => {}
-                Verdict::Refuse(line) if purpose == MEMBER => refused = Some(line),
-                Verdict::Refuse(line) => {
+                OfferDecision::Take(active) => taken.push((purpose.clone(), *active)),
+                OfferDecision::Later => {}
+                OfferDecision::Refuse(line) if purpose == MEMBER => refused = Some(line),
+                OfferDecision::Refuse(line) => {
                     self.log(Level::Warning, &format!("certificate for {purpose}: {line}"));
                 }
             }
@@ -230,10 +230,10 @@ mod tests {
     use std::time::Duration;
 
     /// Waits for a scripted agent to read a file written at 1000 ms. Returns the result and the number of requests.
-    fn reading(reload: Duration, script: &str) -> (Reading, usize) {
+    fn reading(reload: Duration, script: &str) -> (ReloadResult, usize) {
         let dir = tempfile::tempdir().unwrap();
         let paths = Paths::new(dir.path(), dir.path().join("charm"), "etcd-0");
-        let program = paths.carried_agent();
+        let program = paths.bundled_agent();
         fs::create_dir_all(program.parent().unwrap()).unwrap();
         let text = format!("#!/bin/sh\ncd '{}'\necho >> asked\n{script}\n", dir.path().display());
         fs::write(&program, text).unwrap();
@@ -252,25 +252,25 @@ mod tests {
     fn a_member_that_is_slow_to_read_is_waited_for() {
         let slow = r#"read=1000; [ "$(wc -l < asked)" -gt 3 ] && read=1001
             echo "{\"certificates_read_ms\":$read}""#;
-        assert_eq!(reading(LONG, slow), (Reading::Done, 4));
+        assert_eq!(reading(LONG, slow), (ReloadResult::Done, 4));
         let never = r#"echo '{"certificates_read_ms":1000}'"#;
-        assert_eq!(reading(SHORT, never).0, Reading::Failed);
+        assert_eq!(reading(SHORT, never).0, ReloadResult::Failed);
     }
 
     #[test]
     fn unusable_file_is_distinguished_from_unread_file() {
         let bad =
             r#"echo '{"certificates_read_ms":1001,"certificate_problems":["/x/trust.pem: no"]}'"#;
-        assert_eq!(reading(LONG, bad), (Reading::Failed, 1));
+        assert_eq!(reading(LONG, bad), (ReloadResult::Failed, 1));
         let other = r#"echo '{"certificates_read_ms":1001,"certificate_problems":["/y.pem: no"]}'"#;
-        assert_eq!(reading(LONG, other), (Reading::Done, 1));
+        assert_eq!(reading(LONG, other), (ReloadResult::Done, 1));
     }
 
     #[test]
     fn agent_without_reload_timestamp_is_assumed_to_reload_after_a_delay() {
         let (of_older_release, asked) = reading(SHORT, r#"echo '{"state":"member"}'"#);
-        assert_eq!(of_older_release, Reading::Done);
+        assert_eq!(of_older_release, ReloadResult::Done);
         assert!(asked > 1, "the hook did not wait for the agent");
-        assert_eq!(reading(SHORT, "exit 3").0, Reading::Unknown);
+        assert_eq!(reading(SHORT, "exit 3").0, ReloadResult::Unknown);
     }
 }

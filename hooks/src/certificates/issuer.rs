@@ -43,7 +43,7 @@ pub enum ProviderState {
     /// The provider has issued no certificate yet, and may never do so.
     Silent,
     /// The provider issues certificates.
-    Answering,
+    Issuing,
 }
 
 impl ProviderState {
@@ -51,7 +51,7 @@ impl ProviderState {
     /// is related.
     pub fn issuer(self, is_own_wanted: bool) -> Option<Issuer> {
         match (self, is_own_wanted) {
-            (Self::Answering, _) | (Self::Silent, false) => Some(Issuer::Provider),
+            (Self::Issuing, _) | (Self::Silent, false) => Some(Issuer::Provider),
             (Self::Silent | Self::None, true) => Some(Issuer::Own),
             (Self::None, false) => None,
         }
@@ -59,11 +59,11 @@ impl ProviderState {
 
     /// Returns the target phase, given `current`. Before bootstrap no member runs, so members wait for a provider that
     /// has not responded instead of starting without TLS.
-    pub fn target(self, is_own_wanted: bool, is_unfounded: bool, current: Phase) -> Phase {
+    pub fn target(self, is_own_wanted: bool, is_before_bootstrap: bool, current: Phase) -> Phase {
         match self {
             _ if is_own_wanted => Phase::Tls,
-            Self::Answering => Phase::Tls,
-            Self::Silent if is_unfounded => Phase::Tls,
+            Self::Issuing => Phase::Tls,
+            Self::Silent if is_before_bootstrap => Phase::Tls,
             Self::Silent => current,
             Self::None => Phase::Plain,
         }
@@ -86,9 +86,9 @@ mod tests {
     #[test]
     fn responding_provider_takes_precedence_over_the_built_in_ca() {
         for is_own_wanted in [false, true] {
-            assert_eq!(ProviderState::Answering.issuer(is_own_wanted), Some(Issuer::Provider));
+            assert_eq!(ProviderState::Issuing.issuer(is_own_wanted), Some(Issuer::Provider));
             assert_eq!(
-                ProviderState::Answering.target(is_own_wanted, false, Phase::Plain),
+                ProviderState::Issuing.target(is_own_wanted, false, Phase::Plain),
                 Phase::Tls
             );
         }

@@ -7,16 +7,16 @@ use std::time::{Duration, Instant};
 
 use tls::BlockingClient;
 
-use super::credentials::Private;
+use super::credentials::RedactedString;
 
 /// Timeout for connecting to a member, and for its response.
-const ANSWER_MAX: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Overall deadline. A hanging DNS lookup or a member that sends byte by byte can exceed [`ANSWER_MAX`].
+/// Overall deadline. A hanging DNS lookup or a member that sends byte by byte can exceed [`RESPONSE_TIMEOUT`].
 const PROBE_MAX: Duration = Duration::from_secs(6);
 
 /// Maximum number of response bytes that are read.
-const ANSWER_BYTES_MAX: u64 = 16 * 1024;
+const RESPONSE_BYTES_MAX: u64 = 16 * 1024;
 
 /// The members to probe and the TLS credentials to use.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub struct MemberProbe {
     /// The client certificate and its intermediates, PEM.
     pub chain: String,
     /// The client certificate's private key.
-    pub key: Private,
+    pub key: RedactedString,
     /// Client URLs of the members, all `https://`.
     pub urls: Vec<String>,
 }
@@ -74,15 +74,15 @@ fn health(client: &BlockingClient, url: &str) -> io::Result<String> {
     let (host, _) = place.rsplit_once(':').ok_or_else(unreachable)?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let address = place.to_socket_addrs()?.next().ok_or_else(unreachable)?;
-    let deadline = Instant::now() + ANSWER_MAX;
-    let socket = TcpStream::connect_timeout(&address, ANSWER_MAX)?;
+    let deadline = Instant::now() + RESPONSE_TIMEOUT;
+    let socket = TcpStream::connect_timeout(&address, RESPONSE_TIMEOUT)?;
     let left = deadline.saturating_duration_since(Instant::now()).max(Duration::from_millis(1));
     socket.set_read_timeout(Some(left))?;
     socket.set_write_timeout(Some(left))?;
     let mut stream = client.connect(host, socket)?;
     write!(stream, "GET /health HTTP/1.1\r\nhost: {place}\r\nconnection: close\r\n\r\n")?;
     let mut answer = Vec::new();
-    let ended = stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer);
+    let ended = stream.take(RESPONSE_BYTES_MAX).read_to_end(&mut answer);
     match answer.is_empty() {
         true => ended.and_then(|_| Err(io::ErrorKind::UnexpectedEof.into())),
         // A partial response received before the timeout is enough.
@@ -106,7 +106,12 @@ mod tests {
         let key = new_key().unwrap();
         let request = signing_request(&key, "one", &["127.0.0.1".to_owned()]).unwrap();
         let chain = authority.sign(&request, Usage::Both, validity).unwrap();
-        MemberProbe { trust: authority.cert_pem().to_owned(), chain, key: Private(key), urls }
+        MemberProbe {
+            trust: authority.cert_pem().to_owned(),
+            chain,
+            key: RedactedString(key),
+            urls,
+        }
     }
 
     /// Responds to a handshake with a maximum-size record, byte by byte until stopped, so that no single read times

@@ -10,7 +10,7 @@ const END: &str = "-----END ";
 const DASHES: &str = "-----";
 
 /// Fragments that indicate a truncated marker.
-const LEFTOVERS: [&str; 3] = ["-----B", "-----E", "BEGIN CERTIFICATE"];
+const MARKER_FRAGMENTS: [&str; 3] = ["-----B", "-----E", "BEGIN CERTIFICATE"];
 
 /// Label of the blocks to extract. Keys and CSRs in the same text are ignored.
 const CERTIFICATE: &str = "CERTIFICATE";
@@ -56,7 +56,7 @@ pub fn blocks(text: &str) -> Result<Vec<String>, String> {
 
 /// Any text is allowed between blocks, except fragments of a marker.
 fn check_between(text: &str, from: usize, to: usize) -> Result<(), String> {
-    let found = LEFTOVERS.iter().filter_map(|mark| text[from..to].find(mark)).min();
+    let found = MARKER_FRAGMENTS.iter().filter_map(|mark| text[from..to].find(mark)).min();
     match found {
         Some(at) => Err(damaged(text, from + at, "unmatched BEGIN or END marker")),
         None => Ok(()),

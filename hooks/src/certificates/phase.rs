@@ -86,7 +86,7 @@ pub struct Step {
 
 /// The phase that a unit confirms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Confirmed {
+pub struct ConfirmedPhase {
     /// The phase of the unit's member.
     pub phase: Phase,
     /// True if the unit has no certificate, so its member runs in plaintext or not at all.
@@ -99,7 +99,7 @@ pub struct Confirmed {
 pub fn next(
     current: Phase,
     target: Phase,
-    mut confirmed: impl Iterator<Item = Confirmed>,
+    mut confirmed: impl Iterator<Item = ConfirmedPhase>,
     announced_since_s: Option<u64>,
     now_s: u64,
     grace_s: u64,
@@ -131,13 +131,14 @@ mod tests {
         assert_eq!(Phase::from_name("quantum"), None);
     }
 
-    fn at(phase: Phase) -> Confirmed {
-        Confirmed { phase, has_no_certificate: false }
+    fn at(phase: Phase) -> ConfirmedPhase {
+        ConfirmedPhase { phase, has_no_certificate: false }
     }
 
     #[test]
     fn units_without_a_certificate_block_enabling_tls_but_not_disabling_it() {
-        let units = [at(Phase::Both), Confirmed { phase: Phase::Plain, has_no_certificate: true }];
+        let units =
+            [at(Phase::Both), ConfirmedPhase { phase: Phase::Plain, has_no_certificate: true }];
         let step = |target| next(Phase::Both, target, units.into_iter(), None, 7, 0).phase;
         assert_eq!(step(Phase::Tls), Phase::Both);
         assert_eq!(step(Phase::Plain), Phase::Plain);
@@ -164,7 +165,11 @@ mod tests {
         };
         assert_eq!(step(&[Phase::Both, Phase::Plain]), Phase::Both);
         assert_eq!(step(&[Phase::Both, Phase::Both]), Phase::Moved);
-        assert_eq!(step(&[Phase::Both, Phase::Moved]), Phase::Both, "a unit that is ahead steps back");
+        assert_eq!(
+            step(&[Phase::Both, Phase::Moved]),
+            Phase::Both,
+            "a unit that is ahead steps back"
+        );
     }
 
     #[test]

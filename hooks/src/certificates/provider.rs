@@ -17,7 +17,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::credentials::{Credential, MEMBER, Names, Private};
+use super::credentials::{Credential, MEMBER, RedactedString, SubjectNames};
 use super::issuer::ProviderState;
 use super::pem::{blocks, fingerprint, tidy};
 use crate::databag::Entries;
@@ -56,7 +56,7 @@ pub struct Offer {
     /// The root CA certificate, PEM.
     pub authority: String,
     /// The private key, if the provider generated it. Otherwise the CSR's key applies.
-    pub key: Option<Private>,
+    pub key: Option<RedactedString>,
 }
 
 /// Why there is no certificate.
@@ -65,17 +65,17 @@ pub struct Refusal {
     /// The provider's error message, or what is wrong with its response.
     pub why: String,
     /// True if the provider reports the error as transient.
-    pub is_passing: bool,
+    pub is_transient: bool,
 }
 
 /// The provider's response to each request, by purpose. Pending requests are absent.
-pub type Answers = BTreeMap<String, Result<Offer, Refusal>>;
+pub type Responses = BTreeMap<String, Result<Offer, Refusal>>;
 
 /// The entries that this unit publishes to a provider: CSRs for version 1 and names for version 0.
 pub fn requests(
     unit: &UnitName,
     credentials: &BTreeMap<String, Credential>,
-    names: &BTreeMap<String, Names>,
+    names: &BTreeMap<String, SubjectNames>,
 ) -> Entries {
     let requested = credentials.values().filter_map(Credential::to_provider);
     let signing: Vec<Value> = requested
@@ -86,7 +86,7 @@ pub fn requests(
         ("unit_name", underscored(unit)),
     ]);
     let member = names.get(MEMBER);
-    let of_member = |text: &dyn Fn(&Names) -> String| member.map(text).unwrap_or_default();
+    let of_member = |text: &dyn Fn(&SubjectNames) -> String| member.map(text).unwrap_or_default();
     entries.insert("common_name", of_member(&|names| names.common_name.clone()));
     entries.insert("sans", of_member(&|names| json!(names.sans).to_string()));
     entries.insert("certificate_name", of_member(&|_| underscored(unit)));
@@ -126,23 +126,23 @@ impl Provider {
         &self,
         unit: &UnitName,
         credentials: &BTreeMap<String, Credential>,
-        names: &BTreeMap<String, Names>,
-    ) -> Answers {
+        names: &BTreeMap<String, SubjectNames>,
+    ) -> Responses {
         if self.app_bag.contains_key("certificates") || self.app_bag.contains_key("request_errors")
         {
-            return signed_answers(&self.entries("certificates"), &self.errors(), credentials);
+            return version_1_responses(&self.entries("certificates"), &self.errors(), credentials);
         }
-        let units = self.unit_bags.iter().map(|bag| made_answers(bag, unit, names));
+        let units = self.unit_bags.iter().map(|bag| version_0_responses(bag, unit, names));
         units.into_iter().find(|answers| !answers.is_empty()).unwrap_or_default()
     }
 
     /// The provider counts as responding once it has issued a certificate to any unit.
     pub fn provider_state(&self) -> ProviderState {
-        let has_signed = !self.entries::<Signed>("certificates").is_empty();
+        let has_signed = !self.entries::<SignedEntry>("certificates").is_empty();
         let has_made =
             |bag: &BTreeMap<String, String>| bag.keys().any(|key| key.ends_with(".server.cert"));
         match has_signed || self.unit_bags.iter().any(has_made) {
-            true => ProviderState::Answering,
+            true => ProviderState::Issuing,
             false => ProviderState::Silent,
         }
     }
@@ -154,14 +154,14 @@ impl Provider {
         entries.into_iter().filter_map(|entry| serde_json::from_value(entry).ok()).collect()
     }
 
-    fn errors(&self) -> Vec<Unsigned> {
+    fn errors(&self) -> Vec<RefusedEntry> {
         self.entries("request_errors")
     }
 }
 
 /// A signed certificate in a version 1 response.
 #[derive(Debug, Clone, Deserialize)]
-struct Signed {
+struct SignedEntry {
     certificate_signing_request: String,
     certificate: String,
     ca: String,
@@ -173,7 +173,7 @@ struct Signed {
 
 /// A CSR that a version 1 provider refused to sign.
 #[derive(Debug, Clone, Deserialize)]
-struct Unsigned {
+struct RefusedEntry {
     certificate_signing_request: String,
     error: Reason,
 }
@@ -200,15 +200,15 @@ impl Reason {
         let why: String = why.split_whitespace().collect::<Vec<_>>().join(" ");
         let why = if why.is_empty() { format!("error {}", self.code) } else { why };
         let why = why.chars().take(REASON_CHARS_MAX).collect();
-        Refusal { why, is_passing: SERVER_ERRORS.contains(&self.code) }
+        Refusal { why, is_transient: SERVER_ERRORS.contains(&self.code) }
     }
 }
 
-fn signed_answers(
-    signed: &[Signed],
-    unsigned: &[Unsigned],
+fn version_1_responses(
+    signed: &[SignedEntry],
+    unsigned: &[RefusedEntry],
     credentials: &BTreeMap<String, Credential>,
-) -> Answers {
+) -> Responses {
     let answer = |credential: &Credential| {
         let request = tidy(&credential.to_provider()?.text);
         let is_ours = |text: &str| tidy(text) == request;
@@ -228,16 +228,17 @@ fn signed_answers(
 
 /// Parses version 0. The member's certificate has its own databag keys, and client certificates are in a map by common
 /// name. A provider without that map has one shared client certificate.
-fn made_answers(
+fn version_0_responses(
     bag: &BTreeMap<String, String>,
     unit: &UnitName,
-    names: &BTreeMap<String, Names>,
-) -> Answers {
+    names: &BTreeMap<String, SubjectNames>,
+) -> Responses {
     let unit = underscored(unit);
     let text = |key: &str| bag.get(key).map(String::as_str).filter(|text| !text.is_empty());
     let (ca, chain) = (text("ca").unwrap_or_default(), text("chain").unwrap_or_default());
-    let made =
-        |certificate: &str, key: &str| offer(certificate, ca, chain, Some(Private(key.to_owned())));
+    let made = |certificate: &str, key: &str| {
+        offer(certificate, ca, chain, Some(RedactedString(key.to_owned())))
+    };
     let pair = |prefix: &str| {
         Some(made(text(&format!("{prefix}.cert"))?, text(&format!("{prefix}.key"))?))
     };
@@ -248,7 +249,7 @@ fn made_answers(
         let found = processed.get(name)?;
         Some(made(found.get("cert")?.as_str()?, found.get("key")?.as_str()?))
     };
-    let found = |purpose: &str, names: &Names| match purpose {
+    let found = |purpose: &str, names: &SubjectNames| match purpose {
         MEMBER => pair(&format!("{unit}.server")),
         _ => client(&names.common_name).or_else(|| pair("client")),
     };
@@ -260,7 +261,12 @@ fn made_answers(
 
 /// Builds an offer. The certificate is the first PEM block, and `ca` is its signer. If the signer is an intermediate
 /// CA, the chain continues to the root that clients trust, and servers must send the intermediates.
-fn offer(certificate: &str, ca: &str, chain: &str, key: Option<Private>) -> Result<Offer, Refusal> {
+fn offer(
+    certificate: &str,
+    ca: &str,
+    chain: &str,
+    key: Option<RedactedString>,
+) -> Result<Offer, Refusal> {
     let read = |what: &str, text: &str| {
         blocks(text).map_err(|why| unusable(format!("{what} in its response: {why}")))
     };
@@ -285,7 +291,7 @@ fn offer(certificate: &str, ca: &str, chain: &str, key: Option<Private>) -> Resu
 }
 
 fn unusable(why: String) -> Refusal {
-    Refusal { why, is_passing: false }
+    Refusal { why, is_transient: false }
 }
 
 #[cfg(test)]
@@ -297,18 +303,18 @@ mod tests {
         format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n")
     }
 
-    fn names() -> BTreeMap<String, Names> {
+    fn names() -> BTreeMap<String, SubjectNames> {
         let name = |purpose: &str, name: &str, sans: &[&str]| {
             let sans = sans.iter().map(|san| (*san).to_owned()).collect();
-            (purpose.to_owned(), Names { common_name: name.to_owned(), sans })
+            (purpose.to_owned(), SubjectNames { common_name: name.to_owned(), sans })
         };
         [name(MEMBER, "etcd.member", &["10.0.0.1"]), name("relation-3", "app", &[])].into()
     }
 
     fn credentials() -> BTreeMap<String, Credential> {
-        let request = |(purpose, names): (String, Names)| {
+        let request = |(purpose, names): (String, SubjectNames)| {
             let text = format!("csr of {purpose}\n");
-            let key = Private("key".to_owned());
+            let key = RedactedString("key".to_owned());
             let (issuer, kind) = (Issuer::Provider, KeyKind::Rsa);
             let request = Request { issuer, names, key, text, kind };
             (purpose, Credential { request: Some(request), ..Credential::default() })
@@ -329,7 +335,7 @@ mod tests {
         }
     }
 
-    fn answers(provider: &Provider) -> Answers {
+    fn answers(provider: &Provider) -> Responses {
         provider.answers(&"etcd/1".parse().unwrap(), &credentials(), &names())
     }
 
@@ -361,7 +367,11 @@ mod tests {
         assert_eq!(entries["sans"], r#"["10.0.0.1"]"#);
         assert_eq!(entries["client_cert_requests"], r#"{"app":{"sans":[]}}"#);
         let keys: Vec<_> = entries.keys().collect();
-        assert_eq!(keys, no_requests().keys().collect::<Vec<_>>(), "every published key can be cleared");
+        assert_eq!(
+            keys,
+            no_requests().keys().collect::<Vec<_>>(),
+            "every published key can be cleared"
+        );
     }
 
     #[test]
@@ -377,7 +387,7 @@ mod tests {
         assert_eq!(found[MEMBER].certificate, pem("MEMBER"));
         assert_eq!(found[MEMBER].intermediates, [pem("BETWEEN")]);
         assert_eq!((&found[MEMBER].authority, &found[MEMBER].key), (&pem("CA"), &None));
-        assert_eq!(provider.provider_state(), ProviderState::Answering);
+        assert_eq!(provider.provider_state(), ProviderState::Issuing);
     }
 
     /// Vault's charm publishes the intermediate CA as `ca`, and the root only in `chain`.
@@ -411,9 +421,13 @@ mod tests {
         let answers = answers(&provider);
         let refusal = |purpose: &str| answers[purpose].clone().unwrap_err();
         assert_eq!(refusal(MEMBER).why, "IP addresses are not allowed (ip in san)");
-        assert!(!refusal(MEMBER).is_passing && refusal("relation-3").is_passing);
+        assert!(!refusal(MEMBER).is_transient && refusal("relation-3").is_transient);
         assert_eq!(answers.len(), 2);
-        assert_eq!(provider.provider_state(), ProviderState::Silent, "the provider has issued nothing");
+        assert_eq!(
+            provider.provider_state(),
+            ProviderState::Silent,
+            "the provider has issued nothing"
+        );
     }
 
     #[test]
@@ -437,7 +451,7 @@ mod tests {
         }]);
         let provider = provider(&[("certificates", entries.to_string())], &[]);
         assert!(offers(&provider).is_empty());
-        assert_eq!(provider.provider_state(), ProviderState::Answering);
+        assert_eq!(provider.provider_state(), ProviderState::Issuing);
     }
 
     #[test]
@@ -453,7 +467,7 @@ mod tests {
         ];
         let found = offers(&provider(&[], &bag));
         assert_eq!(found[MEMBER].certificate, pem("MEMBER"));
-        assert_eq!(found[MEMBER].key, Some(Private("member key".to_owned())));
+        assert_eq!(found[MEMBER].key, Some(RedactedString("member key".to_owned())));
         assert_eq!(found["relation-3"].certificate, pem("GLOBAL"), "the shared client certificate");
 
         let with_clients =

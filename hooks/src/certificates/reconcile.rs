@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use juju::{Level, RelationId, Scope, SecretContent, Version};
 
-use super::app_databag::{AppDatabag, View};
-use super::authority::{Authority, AuthorityStore, BAG_KEY};
+use super::app_databag::{AppDatabag, LeaderView};
+use super::authority::{BAG_KEY, BuiltInCa, CaStore};
 use super::context::{Context, relations_of};
 use super::credentials::{CredentialStore, Issuer};
 use super::owned_secret::OwnedSecret;
@@ -74,17 +74,14 @@ impl TlsOutcome {
 /// TLS state cached during one hook, which may reconcile certificates more than once.
 #[derive(Debug)]
 pub struct Certificates {
-    authority_store: AuthorityStore,
+    authority_store: CaStore,
     /// The unit's secret.
     secret: OwnedSecret,
 }
 
 impl Default for Certificates {
     fn default() -> Self {
-        Self {
-            authority_store: AuthorityStore::default(),
-            secret: OwnedSecret::new(LABELS, Scope::Unit),
-        }
+        Self { authority_store: CaStore::default(), secret: OwnedSecret::new(LABELS, Scope::Unit) }
     }
 }
 
@@ -109,8 +106,9 @@ impl Certificates {
         if !is_concerned {
             return Ok(TlsOutcome::default());
         }
-        let is_everybody_asked = context.options.is_some_and(|one| one.is_client_cert_demanded);
-        context.relations = relations_of(unit, is_everybody_asked)?;
+        let is_client_cert_required =
+            context.options.is_some_and(|one| one.is_client_cert_demanded);
+        context.relations = relations_of(unit, is_client_cert_required)?;
         if store == CredentialStore::default() && context.issuer.is_some() {
             store = self.restored(&context, &app_databag)?;
         }
@@ -224,16 +222,16 @@ impl Certificates {
             Some(Issuer::Own) => Some(self.authority(context, store)?),
             _ => None,
         };
-        let view = View {
+        let view = LeaderView {
             databags: &databags,
             target: context.target(app_databag.phase),
             authority: authority.as_ref().map(|one| one.pair.certificate.as_str()),
-            is_unfounded: context.is_unfounded(),
-            is_somebody_missing: !context.missing().is_empty(),
+            is_before_bootstrap: context.is_before_bootstrap(),
+            has_missing_unit: !context.missing().is_empty(),
             now_s: context.facts.now_s,
             grace_s: context.options.map_or(0, |options| options.tls_grace_s),
         };
-        let mut app_databag = app_databag.led(&view);
+        let mut app_databag = app_databag.next_state(&view);
         let mut entries = Entries::new();
         if let Some(authority) = &authority {
             context.sign(authority, &databags, &mut app_databag)?;
@@ -248,17 +246,17 @@ impl Certificates {
         &mut self,
         context: &Context<'_>,
         store: &mut CredentialStore,
-    ) -> Result<Authority, Error> {
+    ) -> Result<BuiltInCa, Error> {
         let tools = &context.unit.tools;
         let found =
             self.authority_store.read(tools, context.has_secrets, &context.peer.app)?.cloned();
         if let Some(found) = found
-            && !found.is_spent(context.now_s)
+            && !found.is_due_for_replacement(context.now_s)
             && !store.is_new_authority_asked
         {
             return Ok(found);
         }
-        let authority = Authority::new(context.facts.unit.app(), context.now_s)?;
+        let authority = BuiltInCa::new(context.facts.unit.app(), context.now_s)?;
         context.log(Level::Info, "created a new CA");
         self.authority_store.write(tools, context.has_secrets, authority.clone())?;
         store.is_new_authority_asked = false;
@@ -267,7 +265,9 @@ impl Certificates {
 }
 
 /// Splits the provider's responses into offers and refusals.
-fn partitioned(answers: provider::Answers) -> (BTreeMap<String, Offer>, BTreeMap<String, Refusal>) {
+fn partitioned(
+    answers: provider::Responses,
+) -> (BTreeMap<String, Offer>, BTreeMap<String, Refusal>) {
     let (mut offers, mut refusals) = (BTreeMap::new(), BTreeMap::new());
     for (purpose, answer) in answers {
         match answer {

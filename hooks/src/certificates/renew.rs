@@ -6,7 +6,7 @@ use crate::run::{Unit, reconcile};
 
 /// The result of a renewal.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Renewed {
+pub enum RenewOutcome {
     /// The new certificates are in use.
     Done,
     /// The new certificates are requested, and a later hook installs them.
@@ -20,19 +20,19 @@ pub enum Renewed {
 /// # Errors
 ///
 /// Only on unexpected failures.
-pub fn renew(unit: &Unit, has_new_authority: bool) -> Result<Renewed, Error> {
+pub fn renew(unit: &Unit, has_new_authority: bool) -> Result<RenewOutcome, Error> {
     let path = unit.paths.credential_store();
     let mut store = CredentialStore::read(&path)?;
     let before = certificate(&store);
     if let Some(line) = refusal(unit, &store, has_new_authority)? {
-        return Ok(Renewed::Refused(line));
+        return Ok(RenewOutcome::Refused(line));
     }
     store.is_renewal_asked = true;
     store.is_new_authority_asked = has_new_authority;
     store.write(&path)?;
     reconcile(unit)?;
     let is_new = certificate(&CredentialStore::read(&path)?) != before;
-    Ok(if is_new { Renewed::Done } else { Renewed::Asked })
+    Ok(if is_new { RenewOutcome::Done } else { RenewOutcome::Asked })
 }
 
 fn certificate(store: &CredentialStore) -> Option<String> {

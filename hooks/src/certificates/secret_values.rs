@@ -14,13 +14,14 @@ use super::credentials::{Credential, CredentialStore, MEMBER, OPERATOR};
 const VALUE_BYTES_MAX: usize = 8 * 1024;
 
 /// Key of the single value in which early charm revisions stored everything.
-const FIRST_FORM: &str = "certificates";
+const LEGACY_KEY: &str = "certificates";
 
 /// Encodes a unit's credentials as secret values; empty if there is nothing to store.
 pub fn values(credentials: &BTreeMap<String, Credential>) -> BTreeMap<String, String> {
     let saved = [MEMBER, OPERATOR].into_iter().filter_map(|purpose| {
         let credential = credentials.get(purpose)?;
-        let text = serde_json::to_string(credential).expect("a credential always serializes to JSON");
+        let text =
+            serde_json::to_string(credential).expect("a credential always serializes to JSON");
         Some(parts(&text).into_iter().enumerate().map(|(index, part)| (key(purpose, index), part)))
     });
     saved.flatten().collect()
@@ -28,7 +29,7 @@ pub fn values(credentials: &BTreeMap<String, Credential>) -> BTreeMap<String, St
 
 /// Decodes the credentials in a unit's secret.
 pub fn credentials(content: &SecretContent) -> BTreeMap<String, Credential> {
-    if let Some(text) = content.get(FIRST_FORM) {
+    if let Some(text) = content.get(LEGACY_KEY) {
         return CredentialStore::from_text(text).credentials;
     }
     let saved = [MEMBER, OPERATOR].into_iter().filter_map(|purpose| {
@@ -57,17 +58,17 @@ fn parts(text: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::credentials::{ActiveCertificate, Issuer, Names, Private};
+    use super::super::credentials::{ActiveCertificate, Issuer, RedactedString, SubjectNames};
     use super::*;
 
     fn credential(key: &str) -> Credential {
         let active = ActiveCertificate {
             issuer: Issuer::Provider,
-            names: Names { common_name: "etcd.member".to_owned(), sans: vec![] },
+            names: SubjectNames { common_name: "etcd.member".to_owned(), sans: vec![] },
             certificate: "pem".to_owned(),
             intermediates: vec![],
             authority: "root".to_owned(),
-            key: Private(key.to_owned()),
+            key: RedactedString(key.to_owned()),
             has_asked_name: true,
             not_before_s: 1,
             not_after_s: 2,
@@ -96,7 +97,7 @@ mod tests {
         let credentials_then = of_purposes(&[MEMBER, "relation-4"], "k");
         let then =
             CredentialStore { credentials: credentials_then.clone(), ..CredentialStore::default() };
-        let content = SecretContent::new([(FIRST_FORM.to_owned(), then.text())].into()).unwrap();
+        let content = SecretContent::new([(LEGACY_KEY.to_owned(), then.text())].into()).unwrap();
         assert_eq!(credentials(&content), credentials_then);
     }
 

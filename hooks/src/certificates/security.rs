@@ -63,8 +63,8 @@ impl Context<'_> {
         let problem = refused
             .filter(|_| !is_served)
             .map(|why| format!("the certificate from {issuer} cannot be used: {why}"));
-        let (unsigned, is_passing) = self.unsigned(refusals).unzip();
-        let (stopping, passing) = match is_passing {
+        let (unsigned, is_transient) = self.unsigned(refusals).unzip();
+        let (stopping, passing) = match is_transient {
             Some(false) if !is_served => (unsigned, None),
             _ => (None, unsigned),
         };
@@ -92,8 +92,12 @@ impl Context<'_> {
         let first = refusals.get_key_value(MEMBER).or_else(|| refusals.first_key_value());
         let (purpose, refusal) = first?;
         let whom = if purpose == MEMBER { "this unit" } else { purpose.as_str() };
-        let line = format!("{} refuses to sign a certificate for {whom}: {}", self.provider_name(), refusal.why);
-        Some((line, refusal.is_passing))
+        let line = format!(
+            "{} refuses to sign a certificate for {whom}: {}",
+            self.provider_name(),
+            refusal.why
+        );
+        Some((line, refusal.is_transient))
     }
 
     fn waiting(&self, store: &CredentialStore, app_databag: &AppDatabag) -> Option<String> {

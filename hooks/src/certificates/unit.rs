@@ -6,10 +6,10 @@ use std::net::IpAddr;
 use juju::RelationId;
 
 use super::credentials::{
-    ActiveCertificate, Credential, CredentialStore, Issuer, MEMBER, Names, OPERATOR, Private,
-    Request,
+    ActiveCertificate, Credential, CredentialStore, Issuer, MEMBER, OPERATOR, RedactedString,
+    Request, SubjectNames,
 };
-use super::crypto::{CertificateCheck, CertificateDetails, KeyAndRequest, Use};
+use super::crypto::{CertificateCheck, CertificateDetails, CertificateUsage, KeyAndRequest};
 use super::pem::fingerprint;
 use super::provider::Offer;
 use crate::facts::Addresses;
@@ -45,7 +45,7 @@ pub fn needs(
     unit: &str,
     addresses: &Addresses,
     relations: &BTreeMap<RelationId, String>,
-) -> BTreeMap<String, Names> {
+) -> BTreeMap<String, SubjectNames> {
     let known = [
         &addresses.peer,
         &addresses.peer_bind,
@@ -58,11 +58,11 @@ pub fn needs(
     let known = known.into_iter().flatten().filter(|name| is_nameable(name)).cloned();
     let local = ["127.0.0.1", "::1", "localhost", unit].map(str::to_owned);
     let sans: BTreeSet<String> = known.chain(local).collect();
-    let plain = |name: &str| Names {
+    let plain = |name: &str| SubjectNames {
         common_name: name.chars().take(COMMON_NAME_CHARS_MAX).collect(),
         sans: Vec::new(),
     };
-    let member = Names { common_name: member_name(app), sans: sans.into_iter().collect() };
+    let member = SubjectNames { common_name: member_name(app), sans: sans.into_iter().collect() };
     let relations = relations.iter().take(RELATIONS_MAX);
     let clients = relations.map(|(relation, app)| (relation_purpose(relation), plain(app)));
     [(MEMBER.to_owned(), member), (OPERATOR.to_owned(), plain(OPERATOR))]
@@ -84,11 +84,11 @@ fn is_nameable(name: &str) -> bool {
 /// validity is left, or the operator asked for renewal.
 pub fn due(
     store: &CredentialStore,
-    needs: &BTreeMap<String, Names>,
+    needs: &BTreeMap<String, SubjectNames>,
     issuer: Issuer,
     now_s: i64,
 ) -> Vec<String> {
-    let is_due = |purpose: &String, names: &Names| {
+    let is_due = |purpose: &String, names: &SubjectNames| {
         let credential = store.credentials.get(purpose);
         let active = credential.and_then(|one| one.active.as_ref());
         let Some(request) = credential.and_then(|one| one.request.as_ref()) else {
@@ -96,12 +96,13 @@ pub fn due(
         };
         // A pending CSR is not replaced by an identical one.
         let is_answered = active.is_some_and(|active| active.key == request.key);
-        let is_spent = is_answered && active.is_some_and(|active| now_s >= active.renew_at_s())
+        let is_due_for_replacement = is_answered
+            && active.is_some_and(|active| now_s >= active.renew_at_s())
             || store.is_renewal_asked;
         let is_other = request.issuer != issuer
             || request.names != *names
             || !is_answered && request.kind != issuer.key_kind();
-        is_other || is_spent
+        is_other || is_due_for_replacement
     };
     chosen(needs, is_due)
 }
@@ -110,7 +111,7 @@ pub fn due(
 fn is_good(
     store: &CredentialStore,
     active: &ActiveCertificate,
-    names: &Names,
+    names: &SubjectNames,
     issuer: Issuer,
     now_s: i64,
 ) -> bool {
@@ -120,7 +121,10 @@ fn is_good(
 }
 
 /// Purposes that still need a CSR to a provider that has issued nothing yet.
-pub fn not_requested(store: &CredentialStore, needs: &BTreeMap<String, Names>) -> Vec<String> {
+pub fn not_requested(
+    store: &CredentialStore,
+    needs: &BTreeMap<String, SubjectNames>,
+) -> Vec<String> {
     chosen(needs, |purpose, names| {
         let asked = store
             .credentials
@@ -131,8 +135,8 @@ pub fn not_requested(store: &CredentialStore, needs: &BTreeMap<String, Names>) -
 }
 
 fn chosen(
-    needs: &BTreeMap<String, Names>,
-    is_chosen: impl Fn(&String, &Names) -> bool,
+    needs: &BTreeMap<String, SubjectNames>,
+    is_chosen: impl Fn(&String, &SubjectNames) -> bool,
 ) -> Vec<String> {
     let chosen = needs.iter().filter(|(purpose, names)| is_chosen(purpose, names));
     chosen.map(|(purpose, _)| purpose.clone()).collect()
@@ -141,7 +145,7 @@ fn chosen(
 /// Stores new CSRs for the current issuer, and drops credentials that are no longer needed.
 pub fn request(
     store: &mut CredentialStore,
-    needs: &BTreeMap<String, Names>,
+    needs: &BTreeMap<String, SubjectNames>,
     issuer: Issuer,
     new: Vec<(String, KeyAndRequest)>,
 ) {
@@ -155,7 +159,7 @@ pub fn request(
 /// Stores CSRs for a provider that has issued nothing yet.
 pub fn ask(
     store: &mut CredentialStore,
-    needs: &BTreeMap<String, Names>,
+    needs: &BTreeMap<String, SubjectNames>,
     new: Vec<(String, KeyAndRequest)>,
 ) {
     for (purpose, request) in requests(needs, Issuer::Provider, new) {
@@ -173,7 +177,7 @@ pub fn switch_to_provider(store: &mut CredentialStore) {
 }
 
 fn requests<'a>(
-    needs: &'a BTreeMap<String, Names>,
+    needs: &'a BTreeMap<String, SubjectNames>,
     issuer: Issuer,
     new: Vec<(String, KeyAndRequest)>,
 ) -> impl Iterator<Item = (String, Request)> + 'a {
@@ -195,7 +199,7 @@ pub fn adopt_client_certificates(
 }
 
 /// An offer to verify: its purpose, the offer, the CSR, and the private key that it must match.
-pub type Candidate<'a> = (&'a String, &'a Offer, &'a Request, Private);
+pub type Candidate<'a> = (&'a String, &'a Offer, &'a Request, RedactedString);
 
 /// Offers of certificates that this unit does not use yet.
 pub fn candidates<'a>(
@@ -224,14 +228,14 @@ pub fn certificate_check(candidate: &Candidate<'_>, now_s: i64) -> CertificateCh
         chain: offer.certificate.clone() + &offer.intermediates.concat(),
         key: key.clone(),
         authority: offer.authority.clone(),
-        usage: if *purpose == MEMBER { Use::Member } else { Use::Client },
+        usage: if *purpose == MEMBER { CertificateUsage::Member } else { CertificateUsage::Client },
         now_s,
     }
 }
 
 /// The decision about an offer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Verdict {
+pub enum OfferDecision {
     /// Use the certificate from now on.
     Take(Box<ActiveCertificate>),
     /// Use the certificate once its CA is trusted everywhere.
@@ -248,16 +252,16 @@ pub fn judge(
     details: &CertificateDetails,
     is_trusted: impl Fn(&str) -> bool,
     now_s: i64,
-) -> Verdict {
+) -> OfferDecision {
     let (_, offer, request, key) = candidate;
     if let Some(problem) = &details.problem {
-        return Verdict::Refuse(problem.clone());
+        return OfferDecision::Refuse(problem.clone());
     }
     let is_expired = active.is_some_and(|active| active.not_after_s <= now_s);
     if !is_expired && !is_trusted(&fingerprint(&offer.authority)) {
-        return Verdict::Later;
+        return OfferDecision::Later;
     }
-    Verdict::Take(Box::new(ActiveCertificate {
+    OfferDecision::Take(Box::new(ActiveCertificate {
         issuer: request.issuer,
         names: request.names.clone(),
         certificate: offer.certificate.clone(),
@@ -301,14 +305,14 @@ mod tests {
         Addresses { peer: Some(peer.to_owned()), ..Addresses::default() }
     }
 
-    fn needed(peer: &str) -> BTreeMap<String, Names> {
+    fn needed(peer: &str) -> BTreeMap<String, SubjectNames> {
         let relations = [("db:4".parse().unwrap(), "app".to_owned())].into();
         needs("etcd", "etcd-1", &addresses(peer), &relations)
     }
 
-    fn requested(store: &mut CredentialStore, needs: &BTreeMap<String, Names>) {
+    fn requested(store: &mut CredentialStore, needs: &BTreeMap<String, SubjectNames>) {
         let new = due(store, needs, Issuer::Own, NOW_S).into_iter().map(|purpose| {
-            let key = Private(format!("key of {purpose} {}", store.is_renewal_asked));
+            let key = RedactedString(format!("key of {purpose} {}", store.is_renewal_asked));
             let request = format!("csr of {purpose}");
             (purpose, KeyAndRequest { key, request })
         });
@@ -340,7 +344,7 @@ mod tests {
         let taken: Vec<(String, ActiveCertificate)> = candidates(store, &offers)
             .iter()
             .map(|candidate| match judge(candidate, None, &details("x"), |_| true, NOW_S) {
-                Verdict::Take(active) => (candidate.0.clone(), *active),
+                OfferDecision::Take(active) => (candidate.0.clone(), *active),
                 other => panic!("{other:?}"),
             })
             .collect();
@@ -371,7 +375,10 @@ mod tests {
         let needs = needed("10.0.0.1");
         assert_eq!(due(&store, &needs, Issuer::Own, NOW_S).len(), 3);
         requested(&mut store, &needs);
-        assert!(due(&store, &needs, Issuer::Own, NOW_S).is_empty(), "the CSR is not recreated in every hook");
+        assert!(
+            due(&store, &needs, Issuer::Own, NOW_S).is_empty(),
+            "the CSR is not recreated in every hook"
+        );
         assert_eq!(due(&store, &needs, Issuer::Provider, NOW_S).len(), 3);
         assert_eq!(due(&store, &needed("10.0.0.2"), Issuer::Own, NOW_S), [MEMBER]);
         store.is_renewal_asked = true;
@@ -388,12 +395,15 @@ mod tests {
         take_all(&mut store, "A");
         assert!(due(&store, &needs, Issuer::Own, NOW_S + 599).is_empty());
         assert_eq!(due(&store, &needs, Issuer::Own, NOW_S + 600).len(), 3);
-        let key = Private("new".to_owned());
+        let key = RedactedString("new".to_owned());
         let new = KeyAndRequest { key, request: "new csr".to_owned() };
         request(&mut store, &needs, Issuer::Own, vec![(MEMBER.to_owned(), new)]);
         let still = due(&store, &needs, Issuer::Own, NOW_S + 899);
         assert!(!still.contains(&MEMBER.to_owned()), "the renewal was already requested");
-        assert!(store.active(MEMBER).is_some(), "the old certificate stays in use until the new one arrives");
+        assert!(
+            store.active(MEMBER).is_some(),
+            "the old certificate stays in use until the new one arrives"
+        );
     }
 
     /// Calico restarts its pods when the credential differs from the one before.
@@ -406,13 +416,17 @@ mod tests {
             [("relation-4".to_owned(), old.active("relation-4").unwrap().clone())].into();
 
         let mut new = CredentialStore::default();
-        let own: BTreeMap<String, Names> =
+        let own: BTreeMap<String, SubjectNames> =
             needs.clone().into_iter().filter(|(purpose, _)| purpose != "relation-4").collect();
         requested(&mut new, &own);
         take_all(&mut new, "A");
         adopt_client_certificates(&mut new, &clients);
         assert!(due(&new, &needs, Issuer::Own, NOW_S).is_empty());
-        assert_eq!(due(&new, &needs, Issuer::Own, NOW_S + 600).len(), 3, "the certificate is kept while it is valid");
+        assert_eq!(
+            due(&new, &needs, Issuer::Own, NOW_S + 600).len(),
+            3,
+            "the certificate is kept while it is valid"
+        );
         assert!(due(&new, &needs, Issuer::Provider, NOW_S).contains(&"relation-4".to_owned()));
         new.credentials.get_mut(MEMBER).unwrap().active.as_mut().unwrap().authority =
             "B".to_owned();
@@ -425,17 +439,23 @@ mod tests {
         requested(&mut store, &needs);
         take_all(&mut store, "A");
         let asked = |purpose: String| {
-            let key = Private(format!("rsa key of {purpose}"));
+            let key = RedactedString(format!("rsa key of {purpose}"));
             let request = format!("rsa csr of {purpose}");
             (purpose, KeyAndRequest { key, request })
         };
         let new = not_requested(&store, &needs).into_iter().map(asked).collect();
         ask(&mut store, &needs, new);
         assert!(not_requested(&store, &needs).is_empty(), "the CSR is not recreated in every hook");
-        assert!(due(&store, &needs, Issuer::Own, NOW_S).is_empty(), "the built-in CA still issues the certificates");
+        assert!(
+            due(&store, &needs, Issuer::Own, NOW_S).is_empty(),
+            "the built-in CA still issues the certificates"
+        );
         assert_eq!(store.credentials[MEMBER].to_provider().unwrap().text, "rsa csr of member");
         switch_to_provider(&mut store);
-        assert!(due(&store, &needs, Issuer::Provider, NOW_S).is_empty(), "the CSR was already sent");
+        assert!(
+            due(&store, &needs, Issuer::Provider, NOW_S).is_empty(),
+            "the CSR was already sent"
+        );
         assert_eq!(store.credentials[MEMBER].to_provider().unwrap().text, "rsa csr of member");
     }
 
@@ -444,7 +464,8 @@ mod tests {
     fn a_request_that_the_provider_may_not_sign_is_replaced() {
         let (needs, mut store) = (needed("10.0.0.1"), CredentialStore::default());
         let new = |purpose: &String| {
-            let requested = KeyAndRequest { key: Private("k".into()), request: "csr".into() };
+            let requested =
+                KeyAndRequest { key: RedactedString("k".into()), request: "csr".into() };
             (purpose.clone(), requested)
         };
         request(&mut store, &needs, Issuer::Provider, needs.keys().map(new).collect());
@@ -454,7 +475,10 @@ mod tests {
         }
         assert_eq!(due(&store, &needs, Issuer::Provider, NOW_S).len(), 3);
         take_all(&mut store, "A");
-        assert!(due(&store, &needs, Issuer::Provider, NOW_S).is_empty(), "a signed certificate stays in use");
+        assert!(
+            due(&store, &needs, Issuer::Provider, NOW_S).is_empty(),
+            "a signed certificate stays in use"
+        );
     }
 
     #[test]
@@ -489,12 +513,14 @@ mod tests {
         let judged = |is_trusted: bool, now_s| {
             judge(candidate, active, &details("etcd.member"), |_| is_trusted, now_s)
         };
-        assert_eq!(judged(false, NOW_S), Verdict::Later);
-        assert!(matches!(judged(true, NOW_S), Verdict::Take(active) if active.has_asked_name));
-        assert!(matches!(judged(false, NOW_S + 900), Verdict::Take(_)));
+        assert_eq!(judged(false, NOW_S), OfferDecision::Later);
+        assert!(
+            matches!(judged(true, NOW_S), OfferDecision::Take(active) if active.has_asked_name)
+        );
+        assert!(matches!(judged(false, NOW_S + 900), OfferDecision::Take(_)));
         let bad = CertificateDetails { problem: Some("why".to_owned()), ..details("x") };
         let refused = judge(candidate, active, &bad, |_| true, NOW_S);
-        assert_eq!(refused, Verdict::Refuse("why".to_owned()));
+        assert_eq!(refused, OfferDecision::Refuse("why".to_owned()));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::credentials::{CredentialStore, Issuer, MEMBER};
 use super::pem::{blocks, fingerprint};
-use super::phase::{Confirmed, Phase};
+use super::phase::{ConfirmedPhase, Phase};
 use super::provider::Offer;
 use crate::databag::Entries;
 
@@ -78,8 +78,8 @@ impl UnitDatabag {
     }
 
     /// This unit's input to the choice of the next phase.
-    pub fn confirmed(&self) -> Confirmed {
-        Confirmed { phase: self.phase, has_no_certificate: self.has_no_certificate }
+    pub fn confirmed(&self) -> ConfirmedPhase {
+        ConfirmedPhase { phase: self.phase, has_no_certificate: self.has_no_certificate }
     }
 
     /// Fingerprints of [`UnitDatabag::authorities`].
@@ -91,7 +91,9 @@ impl UnitDatabag {
     pub fn entries(&self) -> Entries {
         let requests = match self.requests.is_empty() {
             true => String::new(),
-            false => serde_json::to_string(&self.requests).expect("strings always serialize to JSON"),
+            false => {
+                serde_json::to_string(&self.requests).expect("strings always serialize to JSON")
+            }
         };
         let phase = if self.phase == Phase::Plain { "" } else { self.phase.as_str() };
         Entries::from([

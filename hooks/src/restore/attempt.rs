@@ -7,9 +7,9 @@ use std::time::Duration;
 use juju::{Changes, Scope};
 use serde::{Deserialize, Serialize};
 
-use super::{KEY, Restore, log_put_aside, stop_member, unused_archive};
+use super::{KEY, Restore, log_archived, stop_member, unused_archive};
 use crate::agent::Agent;
-use crate::backup::{Backup, BackupError, Point, Quoratectl};
+use crate::backup::{Backup, BackupError, Quoratectl, RestorePoint};
 use crate::data_dir::{self, DataDir};
 use crate::decide::{MemberPlan, decide};
 use crate::error::Error;
@@ -28,7 +28,7 @@ const READY_MAX: Duration = Duration::from_secs(900);
 
 /// A restore by this unit that Juju may not have committed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Attempt {
+pub struct RestoreAttempt {
     /// The announcement of the restore.
     pub restore: Restore,
     /// Where the previous data is archived.
@@ -44,9 +44,9 @@ pub struct Attempt {
 pub fn restore(
     unit: &Unit,
     quoratectl: &Quoratectl,
-    point: &Point,
+    point: &RestorePoint,
     revision_seen: u64,
-) -> Result<(Backup, Attempt), BackupError> {
+) -> Result<(Backup, RestoreAttempt), BackupError> {
     let state_file = StateFile::new(&unit.paths.charm_state());
     let mut stored = state_file.read()?;
     let facts = gather(&unit.environment, &unit.tools, &unit.paths, &unit.service, &mut stored)?;
@@ -65,7 +65,7 @@ pub fn restore(
     let cluster_id = DataDir::read(staged.clone())?.cluster_id;
     let cluster_id = cluster_id.ok_or_else(|| format!("no member in {}", staged.display()))?;
     let serial = last.map_or(0, |last| last.serial) + 1;
-    let mut attempt = Attempt {
+    let mut attempt = RestoreAttempt {
         restore: Restore { serial, at_s: facts.now_s, cluster_id, revision: 0 },
         archive: unused_archive(&data, facts.now_s),
     };
@@ -106,7 +106,7 @@ pub(super) fn conclude(
     if data.cluster_id.as_ref() == Some(&attempt.restore.cluster_id) {
         // Archive the restored data instead of deleting it: clients may have written to it.
         let archive = unused_archive(&data, attempt.restore.at_s + 1);
-        log_put_aside(unit, "undoing a restore that did not finish", &data, &archive);
+        log_archived(unit, "undoing a restore that did not finish", &data, &archive);
         files::rename(data_dir, &archive)?;
     }
     if attempt.archive.exists() && !data_dir.exists() {
@@ -118,13 +118,13 @@ pub(super) fn conclude(
 }
 
 /// Backups of every timeline count, because a new application knows its predecessors' revisions only from them.
-fn bump(point: &Point, revision_seen: u64, backups: &[Backup]) -> u64 {
+fn bump(point: &RestorePoint, revision_seen: u64, backups: &[Backup]) -> u64 {
     let highest = backups.iter().map(|backup| backup.revision).fold(revision_seen, u64::max);
     REVISION_BUMP + highest.saturating_sub(point.revision_min(backups))
 }
 
 /// Also true if a later restore has superseded this attempt.
-fn is_announced(attempt: &Attempt, peer: &PeerRelation) -> bool {
+fn is_announced(attempt: &RestoreAttempt, peer: &PeerRelation) -> bool {
     Restore::newest(peer).is_some_and(|newest| newest >= attempt.restore)
 }
 
@@ -133,7 +133,7 @@ fn member_to_replace(facts: &Facts) -> Result<(&PeerRelation, &str, DataDir), St
     let data = match decide(facts).member_plan {
         MemberPlan::Run(run) => run.claim.data,
         MemberPlan::Wait(line) | MemberPlan::Blocked(line) => return Err(line),
-        MemberPlan::Leave(_) | MemberPlan::StayAway(_) => {
+        MemberPlan::Leave(_) | MemberPlan::StayStopped(_) => {
             return Err("this unit has left the cluster: run the action on another one".to_owned());
         }
     };
@@ -157,7 +157,7 @@ fn exchange(
     stop_member(unit)?;
     // Create the directory if it was lost, so that an undo has something to restore.
     files::make_private_folder(&data.path)?;
-    log_put_aside(unit, "restoring a backup", data, archive);
+    log_archived(unit, "restoring a backup", data, archive);
     files::rename(&data.path, archive)?;
     files::rename(staged, &data.path)?;
     unit.service.make_folders(&unit.paths.data_folders())?;
@@ -180,7 +180,7 @@ mod tests {
     fn restore_from_an_old_timeline_continues_above_every_backup_revision() {
         let later = REVISION_BUMP + 500;
         let backups = [7, later, 1].map(|revision| Backup { revision, ..Backup::default() });
-        let point = Point::Revision(7, Some(1));
+        let point = RestorePoint::Revision(7, Some(1));
         assert_eq!(7 + bump(&point, 1, &backups), later + REVISION_BUMP);
         assert_eq!(7 + bump(&point, later + 9, &backups), later + 9 + REVISION_BUMP);
     }

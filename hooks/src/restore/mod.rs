@@ -23,7 +23,7 @@ use crate::files;
 use crate::run::Unit;
 use crate::stored_state::{StateFile, StoredState};
 
-pub use attempt::{Attempt, restore};
+pub use attempt::{RestoreAttempt, restore};
 
 /// Key of the announcement in the unit and application databags.
 pub const KEY: &str = "restore";
@@ -90,12 +90,7 @@ pub(crate) fn reconcile(
     // Another application's data is archived with its marker when the directory is claimed.
     if data.has_contents && !run.claim.is_foreign {
         let archive = unused_archive(&data, facts.now_s);
-        log_put_aside(
-            unit,
-            &format!("restored as cluster {}", restore.cluster_id),
-            &data,
-            &archive,
-        );
+        log_archived(unit, &format!("restored as cluster {}", restore.cluster_id), &data, &archive);
         files::rename(data_dir, &archive)?;
     }
     Ok(true)
@@ -115,7 +110,7 @@ fn unused_archive(data: &DataDir, now_s: u64) -> PathBuf {
     archives.find(|archive| !archive.exists()).expect("some archive name is unused")
 }
 
-fn log_put_aside(unit: &Unit, why: &str, data: &DataDir, archive: &Path) {
+fn log_archived(unit: &Unit, why: &str, data: &DataDir, archive: &Path) {
     let line = format!(
         "{why}: this unit's data ({}) is archived in {}; delete that directory to free disk space",
         data_dir::disk_usage(&data.path),

@@ -67,7 +67,7 @@ fn data_is_not_moved_when_storage_is_added_later() {
     let mut facts = member(0, &[]);
     facts.stored.data_dir = Some(facts.paths.data());
     facts.local.has_member = true;
-    for storage in [Storage::Attached(disk(0)), Storage::Coming("data/0".parse().unwrap())] {
+    for storage in [Storage::Attached(disk(0)), Storage::Attaching("data/0".parse().unwrap())] {
         facts.storage = storage;
         assert_eq!(run(&facts).settings.data_dir, facts.paths.data());
     }
@@ -80,7 +80,9 @@ fn data_is_not_moved_when_storage_is_added_later() {
 fn data_on_missing_storage_is_not_replaced_by_an_empty_directory() {
     let mut facts = member(0, &[]);
     facts.stored.data_dir = Some("/data/0/quorate".into());
-    let MemberPlan::Blocked(line) = decide(&facts).member_plan else { panic!("expected a Blocked plan") };
+    let MemberPlan::Blocked(line) = decide(&facts).member_plan else {
+        panic!("expected a Blocked plan")
+    };
     assert!(line.contains("juju attach-storage etcd/0"), "{line}");
 }
 
@@ -88,7 +90,7 @@ fn data_on_missing_storage_is_not_replaced_by_an_empty_directory() {
 #[test]
 fn storage_that_juju_is_about_to_attach_is_waited_for() {
     let mut facts = member(0, &[]);
-    facts.storage = Storage::Coming("data/3".parse().unwrap());
+    facts.storage = Storage::Attaching("data/3".parse().unwrap());
     let MemberPlan::Wait(line) = decide(&facts).member_plan else { panic!("expected a Wait plan") };
     assert!(line.contains("attach storage data/3"), "{line}");
 }

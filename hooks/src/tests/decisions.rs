@@ -30,15 +30,18 @@ fn generation(release: &str) -> Generation {
 #[test]
 fn juju_leader_chooses_the_bootstrap_unit_and_starts_nothing_in_that_hook() {
     let plan = decide(&unit(0, &[]));
-    let genesis = plan.genesis.expect("the leader plans the bootstrap");
-    assert_eq!((genesis.token.as_str(), genesis.founder.to_string()), ("FRESH", "etcd/0".into()));
+    let bootstrap_plan = plan.bootstrap_plan.expect("the leader plans the bootstrap");
+    assert_eq!(
+        (bootstrap_plan.token.as_str(), bootstrap_plan.bootstrap_unit.to_string()),
+        ("FRESH", "etcd/0".into())
+    );
     assert!(matches!(plan.member_plan, MemberPlan::Wait(_)), "{:?}", plan.member_plan);
 }
 
 #[test]
 fn only_the_juju_leader_chooses_the_bootstrap_unit() {
     let plan = decide(&unit(1, &[0]));
-    assert_eq!(plan.genesis, None);
+    assert_eq!(plan.bootstrap_plan, None);
     assert!(matches!(plan.member_plan, MemberPlan::Wait(_)));
 }
 
@@ -47,7 +50,7 @@ fn no_unit_bootstraps_before_the_peer_relation_exists() {
     let mut facts = unit(0, &[]);
     facts.peer = None;
     let plan = decide(&facts);
-    assert_eq!(plan.genesis, None);
+    assert_eq!(plan.bootstrap_plan, None);
     assert!(matches!(plan.member_plan, MemberPlan::Wait(_)));
 }
 
@@ -57,7 +60,7 @@ fn bootstrap_unit_bootstraps_in_a_later_hook_and_the_others_join() {
         let mut facts = unit(number, &others);
         set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
         assert_eq!(state(&facts), expected);
-        assert_eq!(decide(&facts).genesis, None);
+        assert_eq!(decide(&facts).bootstrap_plan, None);
     }
 }
 
@@ -66,7 +69,7 @@ fn no_unit_bootstraps_again_once_the_cluster_is_formed() {
     let mut facts = unit(0, &[1]);
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0"), ("cluster-id", CLUSTER)]);
     assert_eq!(state(&facts), "existing");
-    assert_eq!(decide(&facts).genesis, None);
+    assert_eq!(decide(&facts).bootstrap_plan, None);
 }
 
 #[test]
@@ -74,7 +77,7 @@ fn new_juju_leader_keeps_the_chosen_bootstrap_unit() {
     let mut facts = unit(2, &[0, 1]);
     facts.is_juju_leader = true;
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
-    assert_eq!(decide(&facts).genesis, None);
+    assert_eq!(decide(&facts).bootstrap_plan, None);
     assert_eq!(state(&facts), "existing");
 }
 
@@ -83,8 +86,11 @@ fn bootstrap_unit_removed_before_bootstrap_is_replaced_with_a_new_token() {
     let mut facts = unit(2, &[1]);
     facts.is_juju_leader = true;
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
-    let genesis = decide(&facts).genesis.expect("another bootstrap unit is chosen");
-    assert_eq!((genesis.token.as_str(), genesis.founder.to_string()), ("FRESH", "etcd/2".into()));
+    let bootstrap_plan = decide(&facts).bootstrap_plan.expect("another bootstrap unit is chosen");
+    assert_eq!(
+        (bootstrap_plan.token.as_str(), bootstrap_plan.bootstrap_unit.to_string()),
+        ("FRESH", "etcd/2".into())
+    );
 }
 
 #[test]
@@ -94,9 +100,9 @@ fn bootstrap_unit_is_not_replaced_without_goal_state_or_when_a_cluster_exists() 
     set_app(&mut facts, &[("token", "T"), ("founder", "etcd/0")]);
     let mut silent = facts.clone();
     silent.goal = None;
-    assert_eq!(decide(&silent).genesis, None);
+    assert_eq!(decide(&silent).bootstrap_plan, None);
     set_bag(&mut facts, "etcd/1", &[("cluster-id", CLUSTER), ("state", "member")]);
-    assert_eq!(decide(&facts).genesis, None);
+    assert_eq!(decide(&facts).bootstrap_plan, None);
     let peer = facts.peer.clone().unwrap();
     assert_eq!(formed(&facts, &peer, None).as_deref(), Some(CLUSTER));
 }
@@ -154,11 +160,14 @@ fn last_databag_of_a_departed_bootstrap_unit_prevents_a_second_bootstrap() {
     let last_databag = entries(&[("state", "member"), ("cluster-id", CLUSTER)]);
     peer.departed.insert("etcd/0".parse().unwrap(), last_databag);
     let peer = peer.clone();
-    assert_eq!(decide(&facts).genesis, None);
+    assert_eq!(decide(&facts).bootstrap_plan, None);
     assert_eq!(formed(&facts, &peer, None).as_deref(), Some(CLUSTER));
     let starting = entries(&[("state", "starting"), ("cluster-id", CLUSTER)]);
     facts.peer.as_mut().unwrap().departed.insert("etcd/0".parse().unwrap(), starting);
-    assert!(decide(&facts).genesis.is_some(), "the departed unit had not bootstrapped a cluster");
+    assert!(
+        decide(&facts).bootstrap_plan.is_some(),
+        "the departed unit had not bootstrapped a cluster"
+    );
 }
 
 #[test]
@@ -185,8 +194,8 @@ fn a_unit_that_is_being_removed_never_starts_again() {
         facts.stored.leaving = Some(Leaving::Removed);
         facts.hook = hook;
         let plan = decide(&facts);
-        assert_eq!(plan.member_plan, MemberPlan::StayAway(Leaving::Removed));
-        assert_eq!((plan.genesis, plan.orphans.remove), (None, None));
+        assert_eq!(plan.member_plan, MemberPlan::StayStopped(Leaving::Removed));
+        assert_eq!((plan.bootstrap_plan, plan.orphans.remove), (None, None));
     }
 }
 
@@ -200,9 +209,9 @@ fn member_leaves_when_storage_detaches_and_rejoins_when_it_returns() {
     facts.stored.leaving = Some(Leaving::Storage);
     facts.storage = Storage::None;
     facts.hook = Hook::UpdateStatus;
-    assert_eq!(decide(&facts).member_plan, MemberPlan::StayAway(Leaving::Storage));
+    assert_eq!(decide(&facts).member_plan, MemberPlan::StayStopped(Leaving::Storage));
     facts.hook = Hook::Stop;
-    assert_eq!(decide(&facts).member_plan, MemberPlan::StayAway(Leaving::Removed));
+    assert_eq!(decide(&facts).member_plan, MemberPlan::StayStopped(Leaving::Removed));
     facts.storage = Storage::Attached(disk(7));
     facts.hook = Hook::storage("data", StorageEvent::Attached);
     assert_eq!(run(&facts).settings.data_dir.to_str(), Some("/data/7/quorate"));
@@ -289,12 +298,16 @@ fn restart_needs_a_change_and_members_restart_one_at_a_time() {
     facts.stored.running = Some(generation("a"));
     assert_eq!(step(&facts, &generation("a"), false), Step::Nothing);
     assert_eq!(step(&facts, &generation("a"), true), Step::Nothing, "the unit is already a member");
-    assert_eq!(step(&facts, &generation("b"), false), Step::RestartInTurn);
+    assert_eq!(step(&facts, &generation("b"), false), Step::RollingRestart);
     facts.agent = Some(agent(1, &[]));
     assert_eq!(step(&facts, &generation("b"), false), Step::Restart);
     facts.agent.as_mut().unwrap().cluster_id = None;
     facts.agent.as_mut().unwrap().state = State::Joining;
-    assert_eq!(step(&facts, &generation("a"), true), Step::Restart, "the unit now bootstraps the cluster");
+    assert_eq!(
+        step(&facts, &generation("a"), true),
+        Step::Restart,
+        "the unit now bootstraps the cluster"
+    );
     facts.service = Service::Down;
     assert_eq!(step(&facts, &generation("a"), false), Step::Start);
 }
@@ -335,7 +348,7 @@ fn a_dying_leader_leaves_and_decides_nothing_whichever_hook_comes_first() {
         facts.hook = hook;
         let plan = decide(&facts);
         assert_eq!(plan.member_plan, MemberPlan::Leave(Leaving::Removed));
-        assert_eq!(plan.genesis, None);
+        assert_eq!(plan.bootstrap_plan, None);
     }
 }
 

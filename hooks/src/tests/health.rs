@@ -14,7 +14,11 @@ fn unreachable_member_means_degraded_and_quorum_loss_means_down() {
     let mut view = agent(0, &[1, 2]);
     assert_eq!(told(&view), (Health::Healthy, String::new()));
     view.members[1].is_alive = None;
-    assert_eq!(judge(&view, None).0, Health::Healthy, "unknown liveness does not count as unreachable");
+    assert_eq!(
+        judge(&view, None).0,
+        Health::Healthy,
+        "unknown liveness does not count as unreachable"
+    );
     view.members[2].is_alive = Some(false);
     let line = "etcd/2 is unreachable: start it, or juju remove-unit --force";
     assert_eq!(told(&view), (Health::Degraded, line.to_owned()));

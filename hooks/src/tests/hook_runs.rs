@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use super::machine::{LEFT, MEMBER, Machine};
-use crate::rollback::{RolledBack, roll_back_release};
+use crate::rollback::{RollbackOutcome, roll_back_release};
 use crate::run::reconcile;
 
 #[test]
@@ -93,7 +93,10 @@ fn crash_looping_release_is_not_waited_for() {
     unit.limits.ready_max = Duration::from_secs(300);
     let began = std::time::Instant::now();
     reconcile(&unit).unwrap();
-    assert!(began.elapsed() < Duration::from_secs(60), "the hook waited for a crash-looping release");
+    assert!(
+        began.elapsed() < Duration::from_secs(60),
+        "the hook waited for a crash-looping release"
+    );
     assert!(machine.status().contains("rolled back to charm-"), "{}", machine.status());
 }
 
@@ -260,8 +263,8 @@ fn a_hook_that_failed_in_the_middle_is_finished_by_the_next_run() {
 fn operator_can_roll_back_to_the_previous_release_and_stay_on_it() {
     let machine = Machine::running();
     let line = |outcome| match outcome {
-        RolledBack::Refused(line) => line,
-        RolledBack::Done { from, to } => format!("{from} to {to}"),
+        RollbackOutcome::Refused(line) => line,
+        RollbackOutcome::Done { from, to } => format!("{from} to {to}"),
     };
     let refused = line(roll_back_release(&machine.unit("update-status")).unwrap());
     assert!(refused.contains("no previous release"), "{refused}");
@@ -270,7 +273,7 @@ fn operator_can_roll_back_to_the_previous_release_and_stay_on_it() {
     machine.script("charm/bin/quorate", &agent);
     machine.hook("upgrade-charm");
     let done = roll_back_release(&machine.unit("update-status")).unwrap();
-    assert!(matches!(done, RolledBack::Done { .. }), "{done:?}");
+    assert!(matches!(done, RollbackOutcome::Done { .. }), "{done:?}");
     let starts = machine.count("systemctl start");
     machine.hook("update-status");
     assert_eq!(machine.count("systemctl start"), starts, "the release is not installed again");
@@ -293,7 +296,10 @@ fn a_unit_that_never_joined_is_not_kept_for_long() {
     last.limits.leave_max = Duration::from_secs(40);
     let began = std::time::Instant::now();
     reconcile(&last).unwrap();
-    assert!(began.elapsed() < Duration::from_secs(20), "the hook waited for a crash-looping release");
+    assert!(
+        began.elapsed() < Duration::from_secs(20),
+        "the hook waited for a crash-looping release"
+    );
     assert_eq!(machine.read("service").trim(), "inactive");
 }
 

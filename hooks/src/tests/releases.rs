@@ -75,10 +75,7 @@ fn unverified_release_from_an_earlier_charm_keeps_running_with_a_hint() {
     for hook in ["upgrade-charm", "config-changed", "update-status"] {
         machine.hook(hook);
         let status = machine.status();
-        assert!(
-            status.contains("running the resource release without a checksum"),
-            "{status}"
-        );
+        assert!(status.contains("running the resource release without a checksum"), "{status}");
     }
     assert_eq!((current(&machine).as_str(), machine.count("systemctl start")), (WORKING, 0));
 
@@ -172,7 +169,11 @@ fn a_release_that_failed_on_another_unit_is_not_tried() {
     );
     assert_eq!(machine.status(), expected);
     assert_eq!((machine.count("systemctl stop"), machine.count("agent turn")), (0, 0));
-    assert_eq!(machine.bag("cluster").get(trial::FAILED), None, "the change has not failed on this unit");
+    assert_eq!(
+        machine.bag("cluster").get(trial::FAILED),
+        None,
+        "the change has not failed on this unit"
+    );
 
     machine.write("config", "{}");
     machine.hook("config-changed");

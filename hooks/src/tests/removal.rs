@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::machine::Machine;
 use crate::certificates::credentials::{
-    ActiveCertificate, Credential, CredentialStore, Issuer, Names, OPERATOR, Private,
+    ActiveCertificate, Credential, CredentialStore, Issuer, OPERATOR, RedactedString, SubjectNames,
 };
 
 /// Top-level directories that the charm writes to.
@@ -40,11 +40,11 @@ fn with_client_archive() -> Machine {
     machine.write("etc/passwd", "root:x:0:0\nquorate:x:999:999\n");
     let active = ActiveCertificate {
         issuer: Issuer::Own,
-        names: Names { common_name: OPERATOR.to_owned(), sans: vec![] },
+        names: SubjectNames { common_name: OPERATOR.to_owned(), sans: vec![] },
         certificate: String::new(),
         intermediates: vec![],
         authority: String::new(),
-        key: Private::default(),
+        key: RedactedString::default(),
         has_asked_name: true,
         not_before_s: 0,
         not_after_s: 1,

@@ -6,13 +6,17 @@
 use std::collections::BTreeMap;
 
 use crate::certificates::Phase;
-use crate::certificates::app_databag::{AppDatabag, Issued, View, is_trusted_by_all};
-use crate::certificates::credentials::{CredentialStore, Issuer, MEMBER, Names, Private};
+use crate::certificates::app_databag::{
+    AppDatabag, IssuedCertificate, LeaderView, is_trusted_by_all,
+};
+use crate::certificates::credentials::{
+    CredentialStore, Issuer, MEMBER, RedactedString, SubjectNames,
+};
 use crate::certificates::crypto::{CertificateDetails, KeyAndRequest};
 use crate::certificates::issuer::ProviderState;
 use crate::certificates::pem::fingerprint;
 use crate::certificates::provider::Offer;
-use crate::certificates::unit::{self, Verdict};
+use crate::certificates::unit::{self, OfferDecision};
 use crate::certificates::unit_databag::UnitDatabag;
 use crate::facts::Addresses;
 
@@ -132,7 +136,7 @@ impl Simulation {
     /// The provider's state as a unit sees it.
     fn provider_state(&self, store: &CredentialStore) -> ProviderState {
         match &self.provider {
-            Some(_) if store.is_provided() || !self.answers.is_empty() => ProviderState::Answering,
+            Some(_) if store.is_provided() || !self.answers.is_empty() => ProviderState::Issuing,
             Some(_) => ProviderState::Silent,
             None => ProviderState::None,
         }
@@ -234,7 +238,7 @@ impl Simulation {
         let is_mine = number == self.leader || app_databag.clients.is_none();
         let relation = is_mine.then(|| ("db:1".parse().unwrap(), "app".to_owned()));
         let relations = relation.into_iter().collect();
-        let needs: BTreeMap<String, Names> =
+        let needs: BTreeMap<String, SubjectNames> =
             unit::needs("etcd", &format!("etcd-{number}"), &addresses, &relations);
         if issuer == Issuer::Provider {
             unit::switch_to_provider(store);
@@ -255,7 +259,7 @@ impl Simulation {
 
     fn requested(&mut self, purposes: Vec<String>) -> Vec<(String, KeyAndRequest)> {
         let request = |purpose| {
-            let key = Private(self.fresh("key"));
+            let key = RedactedString(self.fresh("key"));
             (purpose, KeyAndRequest { key, request: self.fresh("csr") })
         };
         purposes.into_iter().map(request).collect()
@@ -270,19 +274,19 @@ impl Simulation {
     ) -> AppDatabag {
         let is_own = issuer == Some(Issuer::Own);
         let authority = self.authority.clone();
-        let view = View {
+        let view = LeaderView {
             databags,
             target,
             authority: is_own.then_some(authority.as_str()),
-            is_unfounded: false,
-            is_somebody_missing: false,
+            is_before_bootstrap: false,
+            has_missing_unit: false,
             now_s: self.now_s,
             grace_s: GRACE_S,
         };
-        let mut app_databag = app_databag.led(&view);
+        let mut app_databag = app_databag.next_state(&view);
         if is_own {
             for (request, _, _) in app_databag.unanswered(databags, &authority) {
-                let issued = Issued {
+                let issued = IssuedCertificate {
                     certificate: pem(&self.fresh("LEAF")),
                     authority: fingerprint(&authority),
                 };
@@ -397,7 +401,7 @@ fn take(
         let is_known = |authority: &str| {
             is_trusted(authority) && (active.is_none() || !app_databag.is_new(authority))
         };
-        if let Verdict::Take(active) =
+        if let OfferDecision::Take(active) =
             unit::judge(&candidate, active, &details, is_known, now_s as i64)
         {
             taken.push((candidate.0.clone(), *active));

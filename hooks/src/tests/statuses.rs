@@ -156,11 +156,7 @@ fn cluster_problem_and_remedy_fit_into_juju_status() {
     let agent = facts.agent.as_mut().unwrap();
     agent.members[2].is_alive = Some(false);
     agent.is_ready = false;
-    check(
-        &facts,
-        Status::Waiting,
-        &["Down with 5 known peers: no quorum, etcd/2, ", "start them"],
-    );
+    check(&facts, Status::Waiting, &["Down with 5 known peers: no quorum, etcd/2, ", "start them"]);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// The machines that run a hook or an action.
 #[derive(Debug, Default)]
-pub(crate) struct Busy {
+pub(crate) struct MachineLocks {
     machines: Mutex<Machines>,
     ended: Condvar,
 }
@@ -18,7 +18,7 @@ struct Machines {
     claimed: Vec<u32>,
 }
 
-impl Busy {
+impl MachineLocks {
     /// The machines that run something now.
     pub(crate) fn running(&self) -> BTreeSet<u32> {
         self.lock().running.clone()
@@ -37,9 +37,9 @@ impl Busy {
     }
 
     /// Reserves the machine for an action, so that no further hook is scheduled on it.
-    pub(crate) fn claim(self: &Arc<Self>, machine: u32) -> Claim {
+    pub(crate) fn claim(self: &Arc<Self>, machine: u32) -> Reservation {
         self.lock().claimed.push(machine);
-        Claim { busy: self.clone(), machine }
+        Reservation { busy: self.clone(), machine }
     }
 
     /// Waits until the set of running machines differs from `before`, or until `limit`. Returns false if nothing is
@@ -61,12 +61,12 @@ impl Busy {
 
 /// An action's reservation of a machine.
 #[must_use]
-pub(crate) struct Claim {
-    busy: Arc<Busy>,
+pub(crate) struct Reservation {
+    busy: Arc<MachineLocks>,
     machine: u32,
 }
 
-impl Claim {
+impl Reservation {
     /// Waits until the machine is idle, then marks it as running.
     pub(crate) fn begin(self) -> Running {
         let Self { busy, machine } = self;
@@ -83,7 +83,7 @@ impl Claim {
 
 /// A guard for a running hook or action.
 pub(crate) struct Running {
-    busy: Arc<Busy>,
+    busy: Arc<MachineLocks>,
     machine: u32,
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
 
-use crate::error::{At, Error, Result};
+use crate::error::{Error, ErrorContext, Result};
 
 /// Role of an endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

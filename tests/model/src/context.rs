@@ -131,7 +131,9 @@ fn check(state: &State, context: &Context) -> Result<(), String> {
     }
     let mut storage = context.pending.storage.iter();
     storage
-        .try_for_each(|(name, count)| storage::check_room(state, &context.unit, name, *count))
+        .try_for_each(|(name, count)| {
+            storage::check_count_limit(state, &context.unit, name, *count)
+        })
         .map_err(|error| error.to_string())
 }
 

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde::{Deserialize, Serialize};
 
-use crate::error::{At, Result};
+use crate::error::{ErrorContext, Result};
 
 /// The file below a machine's root that lists its disks.
 const TABLE: &str = "disks.json";

@@ -16,12 +16,12 @@ impl Error {
 }
 
 /// Adds context, such as a path, to an I/O error.
-pub(crate) trait At<T> {
+pub(crate) trait ErrorContext<T> {
     /// Prefixes the error with `place`.
     fn at(self, place: impl std::fmt::Display) -> Result<T>;
 }
 
-impl<T, E: std::fmt::Display> At<T> for std::result::Result<T, E> {
+impl<T, E: std::fmt::Display> ErrorContext<T> for std::result::Result<T, E> {
     fn at(self, place: impl std::fmt::Display) -> Result<T> {
         self.map_err(|error| Error(format!("{place}: {error}")))
     }

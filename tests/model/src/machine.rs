@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::disk::{self, Disk};
-use crate::error::{At, Error, Result};
+use crate::error::{Error, ErrorContext, Result};
 use crate::init::control;
 
 /// Timeout for the first response from a machine's init.

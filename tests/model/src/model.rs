@@ -4,7 +4,7 @@ mod actions;
 mod change;
 mod faults;
 mod grow;
-mod look;
+mod inspect;
 mod machines;
 mod shrink;
 mod time;
@@ -14,9 +14,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::busy::Busy;
+use crate::busy::MachineLocks;
 use crate::clock::{Clock, UPDATE_STATUS_EVERY};
-use crate::error::{At, Error, Result};
+use crate::error::{Error, ErrorContext, Result};
 use crate::machine::Network;
 use crate::random::Random;
 use crate::run::Runner;
@@ -24,7 +24,7 @@ use crate::server;
 use crate::state::{Bag, Counters, State};
 use crate::version::Version;
 
-pub use look::Setting;
+pub use inspect::Setting;
 pub use machines::MachineStatus;
 
 /// Attempts of a failing hook before the unit waits for [`Model::resolve`].
@@ -50,7 +50,7 @@ pub struct Options {
     pub update_status_every: Duration,
     /// Whether update-status runs every second while [`Model::settle`] waits. The awaited condition may then hold only
     /// because of those hooks. If false, update-status runs only when [`Model::pass`] advances the clock.
-    pub is_hurried: bool,
+    pub has_fast_update_status: bool,
     /// Attempts of a failing hook before the unit waits for [`Model::resolve`].
     pub retries_max: u32,
     /// A hook that runs longer is killed and counts as failed.
@@ -69,7 +69,7 @@ impl Default for Options {
             juju: Version::V3_6,
             is_parallel: false,
             update_status_every: UPDATE_STATUS_EVERY,
-            is_hurried: true,
+            has_fast_update_status: true,
             retries_max: RETRIES_MAX,
             hook_limit: HOOK_LIMIT,
             programs: None,
@@ -103,7 +103,7 @@ pub struct Model {
     state: Arc<Mutex<State>>,
     network: Mutex<Network>,
     runner: Arc<Runner>,
-    busy: Arc<Busy>,
+    busy: Arc<MachineLocks>,
     options: Options,
     programs: PathBuf,
     /// Held while hooks are scheduled and, without `is_parallel`, while a hook or action runs. Separate from the state

@@ -31,10 +31,10 @@ pub(crate) struct Runner {
 }
 
 /// The context ID, the version of the hook's databag, and the command if the charm has that hook.
-type Begun = (String, u64, Option<std::io::Result<Command>>);
+type PreparedRun = (String, u64, Option<std::io::Result<Command>>);
 
 /// The result of running a hook or action.
-pub(crate) struct Ran {
+pub(crate) struct RunResult {
     pub entry: Entry,
     pub stdout: String,
     pub stderr: String,
@@ -55,7 +55,7 @@ impl Runner {
         unit: &str,
         call: &Call,
         action: Option<ActionRun>,
-    ) -> Ran {
+    ) -> RunResult {
         let is_action = action.is_some();
         let (id, seen, command) = self.begin(state, unit, call, action);
         let output = self.dir.join("out").join(id.replace(['/', '.'], "-"));
@@ -96,7 +96,7 @@ impl Runner {
             state.log.push(format!("{unit} {}: {text}", call.hook));
         }
         state.journal.push(entry.clone());
-        Ran { entry, stdout, stderr, code, action }
+        RunResult { entry, stdout, stderr, code, action }
     }
 
     /// Creates the hook context. Returns no command if the charm lacks the hook.
@@ -106,7 +106,7 @@ impl Runner {
         unit: &str,
         call: &Call,
         action: Option<ActionRun>,
-    ) -> Begun {
+    ) -> PreparedRun {
         let mut state = lock(state);
         state.counters.context += 1;
         let id = format!("{unit}-{}-{}", call.hook, state.counters.context);
@@ -134,7 +134,7 @@ impl Runner {
             command
         });
         let is_dying =
-            state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Life::Dying);
+            state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Lifecycle::Dying);
         let context = Context { is_dying, ..Context::new(unit, call.clone(), action) };
         state.contexts.insert(id.clone(), context);
         (id, seen, command.map(Ok))
@@ -292,7 +292,7 @@ fn relation_environment(state: &State, unit: &str, kind: &Kind, command: &mut Co
 /// The value of `JUJU_DEPARTING_UNIT`: this unit if it is dying, otherwise the remote unit.
 fn departing(state: &State, unit: &str, other: &str) -> String {
     let is_leaving =
-        state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Life::Dying);
+        state.units.get(unit).is_some_and(|unit| unit.life == crate::state::Lifecycle::Dying);
     if is_leaving { unit.into() } else { other.into() }
 }
 

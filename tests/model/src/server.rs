@@ -5,7 +5,7 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use crate::error::{At, Result};
+use crate::error::{ErrorContext, Result};
 use crate::journal::FaultKind;
 use crate::state::{State, app_of};
 use crate::tools;
@@ -80,7 +80,7 @@ fn answer(state: &mut State, request: &Request) -> Option<Answer> {
         return Some(failure(&format!("bad request: bad context: {}", request.context)));
     };
     // Do not respond to a hook that was killed or whose machine is off.
-    if context.killed.is_some() || strike(state, &mut context) {
+    if context.killed.is_some() || trigger_faults(state, &mut context) {
         state.contexts.insert(request.context.clone(), context);
         return None;
     }
@@ -102,7 +102,7 @@ fn answer(state: &mut State, request: &Request) -> Option<Answer> {
 }
 
 /// Triggers the faults that are due. Returns true if the hook was killed.
-fn strike(state: &mut State, context: &mut crate::context::Context) -> bool {
+fn trigger_faults(state: &mut State, context: &mut crate::context::Context) -> bool {
     let is_due = |fault: &crate::journal::Fault| {
         fault.unit == context.unit
             && fault.hook.as_ref().is_none_or(|hook| *hook == context.call.hook)

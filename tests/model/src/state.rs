@@ -79,7 +79,7 @@ pub(crate) struct App {
     /// Options set by the operator.
     pub config: BTreeMap<String, Value>,
     /// Values that were reset without triggering config-changed.
-    pub reset_untold: BTreeMap<String, Value>,
+    pub reset_unannounced: BTreeMap<String, Value>,
     pub resources: BTreeMap<String, PathBuf>,
     pub next_unit: u32,
     pub leader: Option<String>,
@@ -91,7 +91,7 @@ pub(crate) struct App {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Life {
+pub(crate) enum Lifecycle {
     Alive,
     Dying,
 }
@@ -100,7 +100,7 @@ pub(crate) enum Life {
 pub(crate) struct Unit {
     pub app: String,
     pub machine: u32,
-    pub life: Life,
+    pub life: Lifecycle,
     pub is_installed: bool,
     pub is_started: bool,
     pub is_stopped: bool,
@@ -312,7 +312,7 @@ impl State {
         let address =
             self.machine_of(unit).map_or_else(String::new, |machine| machine.address.to_string());
         let mut config = self.config_of(app_of(unit));
-        let untold = self.apps.get(app_of(unit)).into_iter().flat_map(|app| &app.reset_untold);
+        let untold = self.apps.get(app_of(unit)).into_iter().flat_map(|app| &app.reset_unannounced);
         config.extend(untold.map(|(option, value)| (option.clone(), Some(value.clone()))));
         format!("{config:?} {address}")
     }

@@ -141,7 +141,7 @@ fn unit(state: &State, name: &str) -> UnitStatus {
         status,
         workload: unit.status.clone(),
         is_leader: state.is_leader(name),
-        is_dying: unit.life == crate::state::Life::Dying,
+        is_dying: unit.life == crate::state::Lifecycle::Dying,
         running: running(state, name),
         is_up: machine.is_none_or(|machine| machine.is_up),
         machine: machine.map(|_| unit.machine),

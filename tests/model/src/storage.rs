@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use crate::disk::Disk;
-use crate::error::{At, Error, Result};
+use crate::error::{Error, ErrorContext, Result};
 use crate::random::Random;
-use crate::state::{Life, State, app_of};
+use crate::state::{Lifecycle, State, app_of};
 use crate::uniter;
 
 /// The pool whose storage is a bind-mounted directory of the machine and cannot move to another machine.
@@ -41,7 +41,7 @@ pub(crate) struct Storage {
     /// The machine that holds the disk, possibly after the unit has released it.
     machine: Option<u32>,
     /// Whether to delete the storage once it is detached from its machine.
-    is_doomed: bool,
+    is_marked_for_deletion: bool,
     /// The last mount or unmount error, kept so that it is logged only once.
     problem: String,
 }
@@ -89,7 +89,10 @@ impl Directive {
             }
         }
         if UNKNOWN_POOLS.contains(&directive.pool.as_str()) {
-            return Err(Error::new(format!("the simulator does not support pool \"{}\"", directive.pool)));
+            return Err(Error::new(format!(
+                "the simulator does not support pool \"{}\"",
+                directive.pool
+            )));
         }
         Ok(directive)
     }
@@ -97,7 +100,7 @@ impl Directive {
 
 /// New storages for a unit.
 pub(crate) fn add(state: &mut State, unit: &str, directive: &Directive) -> Result<()> {
-    check_room(state, unit, &directive.name, directive.count)?;
+    check_count_limit(state, unit, &directive.name, directive.count)?;
     for _ in 0..directive.count {
         add_one(state, unit, directive)?;
     }
@@ -122,7 +125,7 @@ fn add_one(state: &mut State, unit: &str, directive: &Directive) -> Result<()> {
         stage: Stage::Pending,
         disk,
         machine: None,
-        is_doomed: false,
+        is_marked_for_deletion: false,
         problem: String::new(),
     };
     state.storages.insert(id, storage);
@@ -141,7 +144,7 @@ fn location(root: &std::path::Path, id: &str) -> PathBuf {
 }
 
 /// Checks that adding `count` instances stays within the charm's maximum for this storage.
-pub(crate) fn check_room(state: &State, unit: &str, name: &str, count: u32) -> Result<()> {
+pub(crate) fn check_count_limit(state: &State, unit: &str, name: &str, count: u32) -> Result<()> {
     let app = app_of(unit);
     let charm = state.app(app)?.charm.as_ref();
     let range = charm
@@ -168,7 +171,7 @@ pub(crate) fn attach(state: &mut State, unit: &str, id: &str) -> Result<()> {
     if let Some(machine) = storage.machine {
         return Err(Error::new(format!("storage \"{id}\" is still in use on machine {machine}")));
     }
-    check_room(state, unit, &storage.name, 1)?;
+    check_count_limit(state, unit, &storage.name, 1)?;
     if let Some(storage) = state.storages.get_mut(id) {
         storage.disk.location = location(&root, id);
         (storage.unit, storage.stage) = (Some(unit.into()), Stage::Pending);
@@ -210,8 +213,8 @@ pub(crate) fn release(state: &mut State, id: &str) {
     let State { storages, units, .. } = state;
     let Some(storage) = storages.get_mut(id) else { return };
     let unit = storage.unit.take().and_then(|unit| units.get(&unit));
-    let is_kept = unit.is_none_or(|unit| unit.keeps_storage || unit.life == Life::Alive);
-    storage.is_doomed = !is_kept || !storage.is_detachable();
+    let is_kept = unit.is_none_or(|unit| unit.keeps_storage || unit.life == Lifecycle::Alive);
+    storage.is_marked_for_deletion = !is_kept || !storage.is_detachable();
     storage.stage = Stage::Free;
 }
 
@@ -271,7 +274,7 @@ fn unmount(state: &mut State, id: &str) -> Result<()> {
         machine.detach(id)?;
     }
     storage.machine = None;
-    if storage.is_doomed
+    if storage.is_marked_for_deletion
         && let Some(storage) = storages.remove(id)
         && storage.is_detachable()
     {

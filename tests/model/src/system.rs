@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use crate::error::{At, Error, Result};
+use crate::error::{Error, ErrorContext, Result};
 use crate::init::control;
 use crate::server::SYSTEM_TOOL;
 use crate::wire::{Request, call};
@@ -82,7 +82,9 @@ fn files(root: &Path, args: &[String]) -> Result<Vec<PathBuf>> {
     let files: Vec<PathBuf> =
         args.iter().filter(|arg| !arg.starts_with('-')).map(PathBuf::from).collect();
     if files.is_empty() {
-        return Err(Error::new("no configuration file given: the simulator cannot act on the whole system"));
+        return Err(Error::new(
+            "no configuration file given: the simulator cannot act on the whole system",
+        ));
     }
     match files.iter().find(|file| !is_inside(root, file)) {
         Some(file) => {

@@ -2,7 +2,7 @@
 
 use crate::random::Random;
 use crate::run::Runner;
-use crate::state::{Life, Scope, State, Unit, app_of};
+use crate::state::{Lifecycle, Scope, State, Unit, app_of};
 use crate::storage::{self, Stage, Storage};
 
 /// A hook that is due.
@@ -85,7 +85,7 @@ pub(crate) fn next(state: &State, random: &mut Random, name: &str) -> Option<Cal
     if let Some(failure) = &unit.error {
         return Some(failure.call.clone());
     }
-    if unit.life == Life::Dying {
+    if unit.life == Lifecycle::Dying {
         return dying(state, random, name, unit);
     }
     // Install waits for the storages.
@@ -148,7 +148,7 @@ fn leadership(state: &State, name: &str, unit: &Unit) -> Option<Call> {
     }
     let is_news = unit.is_leader_seen != Some(false)
         || unit.leader_settings_seen != app.leader_settings_version;
-    (state.juju.tells_minions() && is_news)
+    (state.juju.notifies_non_leaders() && is_news)
         .then(|| plain("leader-settings-changed", Kind::LeaderSettingsChanged))
 }
 
@@ -199,7 +199,7 @@ fn relation(state: &State, name: &str, id: u32, scope: &Scope) -> Vec<(&'static 
             Some(_) => {}
         }
     }
-    let is_told = !relation.is_peer() || state.juju.tells_peers_of_departures();
+    let is_told = !relation.is_peer() || state.juju.notifies_peers_of_departures();
     for gone in scope.members.keys().filter(|unit| !others.contains(unit)) {
         if is_told || scope.found_gone.contains(gone) {
             due.push(("departed", Kind::Departed(id, gone.clone())));
@@ -397,16 +397,16 @@ fn tidy_unit(state: &mut State, name: &str) {
     let Some(unit) = state.units.get(name) else { return };
     let (is_installed, life) = (unit.is_installed, unit.life);
     let is_charmed = state.apps.get(&unit.app).is_some_and(|app| app.charm.is_some());
-    if life == Life::Dying && (!is_installed || !is_charmed) {
+    if life == Lifecycle::Dying && (!is_installed || !is_charmed) {
         remove_unit(state, name);
         return;
     }
-    if life == Life::Dying {
+    if life == Lifecycle::Dying {
         leave_scopes(state, name);
     } else if is_installed || !is_charmed {
         enter_scopes(state, name);
     }
-    if !state.juju.tells_minions()
+    if !state.juju.notifies_non_leaders()
         && !state.is_leader(name)
         && let Some(unit) = state.units.get_mut(name)
     {
@@ -454,7 +454,7 @@ fn elect(state: &mut State, app: &str) {
     }
     let able: Vec<String> = state.units_of(app).into_iter().filter(can_lead).collect();
     let alive: Vec<String> =
-        able.iter().filter(|unit| state.units[*unit].life == Life::Alive).cloned().collect();
+        able.iter().filter(|unit| state.units[*unit].life == Lifecycle::Alive).cloned().collect();
     let next = state.random.pick(if alive.is_empty() { &able } else { &alive }).cloned();
     if let Some(app) = state.apps.get_mut(app) {
         app.leader = next;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::error::{At, Result};
+use crate::error::{ErrorContext, Result};
 
 /// The list of files of the last deployment, beside the charm directory.
 const MANIFEST: &str = "charm.files";

@@ -103,18 +103,18 @@ impl Version {
     }
 
     /// Whether non-leader units get `leader-settings-changed`.
-    pub(crate) fn tells_minions(self) -> bool {
+    pub(crate) fn notifies_non_leaders(self) -> bool {
         self.major < 4 && self >= LEADERSHIP_SINCE
     }
 
     /// Whether peers are notified when a unit is removed. If not, `relation-list` keeps listing the unit until the
     /// peer's agent restarts. Other relations are unaffected (juju/juju#23326).
-    pub(crate) fn tells_peers_of_departures(self) -> bool {
+    pub(crate) fn notifies_peers_of_departures(self) -> bool {
         self.major < 4
     }
 
     /// Whether config-changed follows when an option is reset to its default.
-    pub(crate) fn tells_of_reset_config(self) -> bool {
+    pub(crate) fn notifies_of_config_reset(self) -> bool {
         self.major < 4
     }
 
@@ -172,8 +172,11 @@ impl std::str::FromStr for Version {
 
     /// Parses `4.0.15`, or `4.0` for the modelled release of that series.
     fn from_str(text: &str) -> Result<Self, Error> {
-        let wrong =
-            || Error::new(format!("invalid version \"{text}\": expected a version such as 4.0 or 3.6.8"));
+        let wrong = || {
+            Error::new(format!(
+                "invalid version \"{text}\": expected a version such as 4.0 or 3.6.8"
+            ))
+        };
         let numbers: Vec<u32> =
             text.split('.').map(str::parse).collect::<Result<_, _>>().map_err(|_| wrong())?;
         match numbers[..] {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use quorate_tests::{Cluster, Member, Server, Shape, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Member, Server, eventually};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -21,7 +21,7 @@ pub fn give_socket(member: &mut Member) {
 
 /// Starts a cluster whose members have admin sockets.
 pub async fn cluster_of(server: &Server, members: usize) -> Cluster {
-    let mut cluster = Cluster::prepare(server, Shape::of(members));
+    let mut cluster = Cluster::prepare(server, ClusterConfig::of(members));
     for member in &mut cluster.members {
         give_socket(member);
         member.start();
@@ -32,7 +32,7 @@ pub async fn cluster_of(server: &Server, members: usize) -> Cluster {
 
 /// Exit code and output of a command.
 #[derive(Debug)]
-pub struct Answer {
+pub struct CommandOutput {
     pub code: Option<i32>,
     /// What it printed on stdout, if that was JSON.
     pub json: Value,
@@ -51,9 +51,9 @@ pub fn command(server: &Server, words: &[&str]) -> Command {
     command
 }
 
-pub fn answer(output: Output) -> Answer {
+pub fn answer(output: Output) -> CommandOutput {
     let text = String::from_utf8_lossy(&output.stdout);
-    Answer {
+    CommandOutput {
         code: output.status.code(),
         json: serde_json::from_str(&text).unwrap_or_default(),
         stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
@@ -61,7 +61,7 @@ pub fn answer(output: Output) -> Answer {
 }
 
 /// Runs `quorate admin` against a socket path.
-pub async fn admin_at(server: &Server, socket: &Path, words: &str) -> Answer {
+pub async fn admin_at(server: &Server, socket: &Path, words: &str) -> CommandOutput {
     let mut all = vec!["admin", "--timeout-s=90"];
     all.extend(words.split_whitespace());
     let mut command = command(server, &all);
@@ -69,7 +69,7 @@ pub async fn admin_at(server: &Server, socket: &Path, words: &str) -> Answer {
 }
 
 /// Runs `quorate admin` against a member.
-pub async fn admin(server: &Server, member: &Member, words: &str) -> Answer {
+pub async fn admin(server: &Server, member: &Member, words: &str) -> CommandOutput {
     admin_at(server, &socket_of(member), words).await
 }
 

@@ -6,19 +6,23 @@ use std::time::{Duration, Instant};
 use quorate_tests::{Cluster, Member, Server, Suite, eventually};
 
 use crate::ask::{cluster_of, give_socket, status, status_when};
-use crate::manager::Manager;
+use crate::manager::MockServiceManager;
 
 /// Shutdown must be this quick even while no cluster is reachable.
 const STOP_MAX: Duration = Duration::from_secs(5);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("waiting_member_reports_why_and_stops_promptly", None, a_joiner_that_waits);
-    suite.on_ours("joining_member_is_ready_once_it_serves", None, joining_member_is_ready_once_it_serves);
+    suite.on_ours("waiting_member_reports_why_and_stops_promptly", None, waiting_member);
+    suite.on_ours(
+        "joining_member_is_ready_once_it_serves",
+        None,
+        joining_member_is_ready_once_it_serves,
+    );
 }
 
 /// Prepares a joining member with an admin socket and a seeds file that does not exist yet.
 fn seeded(cluster: &mut Cluster, name: &str) -> usize {
-    let index = cluster.joiner(name);
+    let index = cluster.joining_member(name);
     let member = &mut cluster.members[index];
     give_socket(member);
     let flag = format!("--join-seeds-file={}", seeds_file(member).display());
@@ -30,17 +34,18 @@ fn seeds_file(member: &Member) -> std::path::PathBuf {
     member.data_dir().parent().unwrap().join("seeds")
 }
 
-async fn a_joiner_that_waits(server: Server) {
+async fn waiting_member(server: Server) {
     let mut cluster = cluster_of(&server, 1).await;
     let index = seeded(&mut cluster, "m2");
-    let joiner = &mut cluster.members[index];
-    let manager = Manager::listen(joiner.data_dir().parent().unwrap());
-    joiner.set_env("NOTIFY_SOCKET", manager.address());
-    joiner.start();
-    let waiting = status_when(&server, joiner, "the joining member reports why it waits", |status| {
-        status["state"] == "joining" && status["reason"] != ""
-    })
-    .await;
+    let joining_member = &mut cluster.members[index];
+    let manager = MockServiceManager::listen(joining_member.data_dir().parent().unwrap());
+    joining_member.set_env("NOTIFY_SOCKET", manager.address());
+    joining_member.start();
+    let waiting =
+        status_when(&server, joining_member, "the joining member reports why it waits", |status| {
+            status["state"] == "joining" && status["reason"] != ""
+        })
+        .await;
     let reason = waiting["reason"].as_str().unwrap();
     assert!(!reason.contains('\n'), "{reason}");
     assert!(waiting["member_id"].is_null() && waiting["is_ready"] == false, "{waiting}");
@@ -49,8 +54,8 @@ async fn a_joiner_that_waits(server: Server) {
     assert!(heard.contains(&format!("STATUS=joining: {reason}")), "{heard:?}");
     assert!(!heard.iter().any(|line| line == "READY=1"), "{heard:?}");
     let asked = Instant::now();
-    joiner.terminate();
-    let ended = joiner.ends_within(STOP_MAX).await;
+    joining_member.terminate();
+    let ended = joining_member.exits_within(STOP_MAX).await;
     assert!(ended.success(), "{ended} after {:?}", asked.elapsed());
 }
 
@@ -58,12 +63,15 @@ async fn joining_member_is_ready_once_it_serves(server: Server) {
     let mut cluster = cluster_of(&server, 1).await;
     let index = seeded(&mut cluster, "m2");
     let seed = cluster.members[0].peer_url();
-    let joiner = &mut cluster.members[index];
-    let manager = Manager::listen(joiner.data_dir().parent().unwrap());
-    joiner.set_env("NOTIFY_SOCKET", manager.address());
-    joiner.start();
-    status_when(&server, joiner, "the joining member waits", |status| status["state"] == "joining").await;
-    fs::write(seeds_file(joiner), format!("# written late\n{seed}\n")).unwrap();
+    let joining_member = &mut cluster.members[index];
+    let manager = MockServiceManager::listen(joining_member.data_dir().parent().unwrap());
+    joining_member.set_env("NOTIFY_SOCKET", manager.address());
+    joining_member.start();
+    status_when(&server, joining_member, "the joining member waits", |status| {
+        status["state"] == "joining"
+    })
+    .await;
+    fs::write(seeds_file(joining_member), format!("# written late\n{seed}\n")).unwrap();
     let mut heard = Vec::new();
     eventually("the service manager is notified of readiness", async || {
         heard.extend(manager.heard());

@@ -66,7 +66,7 @@ async fn a_leader_of_three_leaves_and_its_process_stays_idle(server: Server) {
     assert_eq!(seen["tombstones"][0]["reason"], "scale-in");
 
     cluster.members[leaver].terminate();
-    let ended = cluster.members[leaver].ends_within(Duration::from_secs(10)).await;
+    let ended = cluster.members[leaver].exits_within(Duration::from_secs(10)).await;
     assert!(ended.success(), "{ended}");
 
     // Restarted without seeds, the member still reports that it has left, and does not exit.
@@ -75,9 +75,12 @@ async fn a_leader_of_three_leaves_and_its_process_stays_idle(server: Server) {
     fs::write(&seeds, "# nobody\n").unwrap();
     leaver.flags_mut().extra.push(format!("--join-seeds-file={}", seeds.display()));
     leaver.start();
-    status_when(&server, leaver, "the member that left is idle again", |status| status["state"] == "left").await;
+    status_when(&server, leaver, "the member that left is idle again", |status| {
+        status["state"] == "left"
+    })
+    .await;
     leaver.terminate();
-    assert!(leaver.ends_within(Duration::from_secs(10)).await.success());
+    assert!(leaver.exits_within(Duration::from_secs(10)).await.success());
 }
 
 /// The files that the process holds open in its data directory. Any open file would keep the volume from being
@@ -118,11 +121,11 @@ async fn four_of_five_leave_and_no_write_fails(server: Server) {
     let stays = cluster.follower().await;
     let leavers: Vec<&Member> =
         cluster.members.iter().enumerate().filter(|(at, _)| *at != stays).map(|(_, m)| m).collect();
-    let refuge = cluster.members[stays].client();
+    let fallback = cluster.members[stays].client();
     let have_left = AtomicBool::new(false);
     let writers = leavers.iter().flat_map(|leaver| {
         (0..WRITERS).map(|at| {
-            write_on(format!("{}/{at}/", leaver.name()), leaver.client(), &refuge, &have_left)
+            write_on(format!("{}/{at}/", leaver.name()), leaver.client(), &fallback, &have_left)
         })
     });
     let leaving = async {
@@ -138,7 +141,7 @@ async fn four_of_five_leave_and_no_write_fails(server: Server) {
         count_only: true,
         ..Default::default()
     };
-    let counted = refuge.range(everything).await.unwrap().count;
+    let counted = fallback.range(everything).await.unwrap().count;
     assert_eq!(counted, i64::try_from(written.iter().sum::<usize>()).unwrap());
 }
 
@@ -146,7 +149,7 @@ async fn four_of_five_leave_and_no_write_fails(server: Server) {
 async fn write_on(
     prefix: String,
     mut member: Client,
-    refuge: &Client,
+    fallback: &Client,
     have_left: &AtomicBool,
 ) -> usize {
     let mut written = 0;
@@ -154,7 +157,7 @@ async fn write_on(
         let key = format!("{prefix}{written}").into();
         match member.put(pb::PutRequest { key, ..Default::default() }).await {
             Ok(_) => written += 1,
-            Err(status) if is_untouched(&status) => member = refuge.clone(),
+            Err(status) if is_untouched(&status) => member = fallback.clone(),
             Err(status) => panic!("write {written} of {prefix} failed: {status:?}"),
         }
     }

@@ -6,10 +6,10 @@ mod ask;
 mod join;
 mod leave;
 mod manager;
+mod operator_lock;
 mod recover;
 mod socket;
 mod status;
-mod turn;
 
 use std::process::ExitCode;
 
@@ -19,7 +19,7 @@ fn main() -> ExitCode {
     let mut suite = Suite::new();
     status::add(&mut suite);
     socket::add(&mut suite);
-    turn::add(&mut suite);
+    operator_lock::add(&mut suite);
     leave::add(&mut suite);
     join::add(&mut suite);
     suite.on_ours("running_survivors_are_compared_and_recovered", None, recover::running_survivors);

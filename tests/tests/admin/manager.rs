@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 const MESSAGE_BYTES_MAX: usize = 4096;
 
 /// Collects what a process tells its service manager.
-pub struct Manager {
+pub struct MockServiceManager {
     socket: UnixDatagram,
     path: PathBuf,
 }
 
-impl Manager {
+impl MockServiceManager {
     /// Listens below a directory.
     pub fn listen(directory: &Path) -> Self {
         let path = directory.join("notify.sock");

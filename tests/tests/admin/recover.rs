@@ -7,7 +7,7 @@ use quorate_tests::{Server, eventually_within, pb};
 
 use crate::ask::{admin, cluster_of};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Two of four members survive, which is no quorum.
 pub async fn running_survivors(server: Server) {
@@ -21,7 +21,7 @@ pub async fn running_survivors(server: Server) {
         lost.kill();
         fs::remove_dir_all(lost.data_dir()).unwrap();
     }
-    let (newest, plan) = eventually_within(PATIENCE, "a survivor may recover", async || {
+    let (newest, plan) = eventually_within(WAIT_TIMEOUT, "a survivor may recover", async || {
         for survivor in 0..2 {
             let plan = admin(&server, &cluster.members[survivor], "recover").await.json;
             if plan["verdict"] == "recover-here" {
@@ -46,13 +46,13 @@ pub async fn running_survivors(server: Server) {
     assert_eq!(recovered.json["recovered_from"], plan["cluster_id"], "{recovered:?}");
     assert!(fs::exists(recovered.json["archive"].as_str().unwrap()).unwrap());
     // The other survivor exits once, as its service manager would see, and joins at the next start.
-    cluster.members[other].ends_within(PATIENCE).await;
+    cluster.members[other].exits_within(WAIT_TIMEOUT).await;
     cluster.members[other].start();
-    cluster.members[other].ready_within(PATIENCE).await;
+    cluster.members[other].ready_within(WAIT_TIMEOUT).await;
     let range = pb::RangeRequest { key: "k".into(), ..Default::default() };
     for member in &cluster.members[..2] {
         let read = async || member.client().range(range.clone()).await.ok();
-        let found = eventually_within(PATIENCE, "a survivor serves reads", read).await;
+        let found = eventually_within(WAIT_TIMEOUT, "a survivor serves reads", read).await;
         assert_eq!(found.kvs[0].value, put.value);
         assert!(found.header.unwrap().revision > 1_000_000_000);
     }

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Server, Shape, Suite};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite};
 
 use crate::ask::{admin, admin_at, answer, cluster_of, command, give_socket, socket_of};
 
@@ -14,7 +14,11 @@ const OTHER_UID: u32 = 65_534;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("socket_file_is_removed_on_exit", None, socket_file_is_removed_on_exit);
-    suite.on_ours("stale_socket_file_does_not_block_a_restart", None, stale_socket_file_does_not_block_a_restart);
+    suite.on_ours(
+        "stale_socket_file_does_not_block_a_restart",
+        None,
+        stale_socket_file_does_not_block_a_restart,
+    );
     suite.on_ours(
         "a_second_process_on_the_socket_is_refused",
         None,
@@ -23,7 +27,11 @@ pub fn add(suite: &mut Suite) {
     let is_root = rustix::process::geteuid().is_root();
     let skip = (!is_root).then(|| "only root can become another user".to_owned());
     suite.on_ours("another_user_is_refused", skip, another_user_is_refused);
-    suite.on_ours("absent_or_unresponsive_member_is_an_error", None, absent_or_unresponsive_member_is_an_error);
+    suite.on_ours(
+        "absent_or_unresponsive_member_is_an_error",
+        None,
+        absent_or_unresponsive_member_is_an_error,
+    );
 }
 
 async fn socket_file_is_removed_on_exit(server: Server) {
@@ -32,7 +40,7 @@ async fn socket_file_is_removed_on_exit(server: Server) {
     let socket = socket_of(member);
     assert_eq!(fs::metadata(&socket).unwrap().permissions().mode() & 0o777, 0o600);
     member.terminate();
-    assert!(member.ends_within(Duration::from_secs(15)).await.success());
+    assert!(member.exits_within(Duration::from_secs(15)).await.success());
     assert!(!socket.exists());
     let unreachable = admin(&server, member, "status").await;
     assert_eq!(unreachable.code, Some(3), "{unreachable:?}");
@@ -53,12 +61,12 @@ async fn stale_socket_file_does_not_block_a_restart(server: Server) {
 
 async fn a_second_process_on_the_socket_is_refused(server: Server) {
     let cluster = cluster_of(&server, 1).await;
-    let mut other = Cluster::prepare(&server, Shape::of(1));
+    let mut other = Cluster::prepare(&server, ClusterConfig::of(1));
     let socket = socket_of(&cluster.members[0]);
     let flag = format!("--admin-socket={}", socket.display());
     other.members[0].flags_mut().extra.push(flag);
     other.members[0].start();
-    let ended = other.members[0].ends_within(Duration::from_secs(15)).await;
+    let ended = other.members[0].exits_within(Duration::from_secs(15)).await;
     assert_eq!(ended.code(), Some(1));
     let log = other.members[0].log();
     let reason = "another process listens there: stop it or choose another --admin-socket";
@@ -96,7 +104,7 @@ async fn another_user_is_refused(server: Server) {
     assert!(log.contains("rejected an admin socket connection from another user"), "{log}");
 }
 
-async fn as_other(server: &Server, socket: &Path) -> crate::ask::Answer {
+async fn as_other(server: &Server, socket: &Path) -> crate::ask::CommandOutput {
     let mut command = command(server, &["admin", "status"]);
     command.env("ETCD_ADMIN_SOCKET", socket).uid(OTHER_UID).gid(OTHER_UID).current_dir("/");
     answer(command.output().await.unwrap())
@@ -110,7 +118,7 @@ async fn absent_or_unresponsive_member_is_an_error(server: Server) {
     assert!(answer.json.is_null() && answer.stderr.lines().count() == 1, "{answer:?}");
 
     // The command times out if the process does not respond.
-    let mut cluster = Cluster::prepare(&server, Shape::of(1));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     give_socket(&mut cluster.members[0]);
     cluster.members[0].start();
     cluster.all_ready().await;

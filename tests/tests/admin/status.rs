@@ -13,7 +13,11 @@ pub fn add(suite: &mut Suite) {
         None,
         three_members_report_live_and_unreachable_peers,
     );
-    suite.on_ours("status_shows_members_that_cannot_vote_yet", None, status_shows_members_that_cannot_vote_yet);
+    suite.on_ours(
+        "status_shows_members_that_cannot_vote_yet",
+        None,
+        status_shows_members_that_cannot_vote_yet,
+    );
 }
 
 async fn a_lone_member_is_ready_and_leads(server: Server) {
@@ -79,19 +83,23 @@ async fn three_members_report_live_and_unreachable_peers(server: Server) {
     assert_eq!(status_of_leader["is_ready"], true);
     let other = 3 - leader - gone;
     for asked in [leader, other] {
-        let told = status_when(&server, &cluster.members[asked], "the status is degraded", |status| {
-            status["health"] == "degraded"
-        })
-        .await;
+        let told =
+            status_when(&server, &cluster.members[asked], "the status is degraded", |status| {
+                status["health"] == "degraded"
+            })
+            .await;
         assert_eq!(seen(&told, &gone_name), Some(json!(false)), "{told}");
         let advice = told["advice"].as_array().unwrap();
         assert_eq!(advice.len(), 1, "{told}");
         assert!(advice[0].as_str().unwrap().contains(&format!("member {gone_name} ")), "{told}");
     }
     cluster.members[other].kill();
-    status_when(&server, &cluster.members[leader], "the member is unready without a quorum", |status| {
-        status["is_ready"] == false && status["health"] == "down"
-    })
+    status_when(
+        &server,
+        &cluster.members[leader],
+        "the member is unready without a quorum",
+        |status| status["is_ready"] == false && status["health"] == "down",
+    )
     .await;
     let refused = admin(&server, &cluster.members[leader], "compact").await;
     assert_eq!((refused.code, &refused.json["code"]), (Some(1), &json!("no-quorum")));
@@ -102,8 +110,8 @@ async fn three_members_report_live_and_unreachable_peers(server: Server) {
 /// as a voter from the start.
 async fn status_shows_members_that_cannot_vote_yet(server: Server) {
     let mut cluster = cluster_of(&server, 3).await;
-    let joiner = cluster.joiner("m4");
-    let peer_urls = vec![cluster.members[joiner].peer_url()];
+    let joining_member = cluster.joining_member("m4");
+    let peer_urls = vec![cluster.members[joining_member].peer_url()];
     let request = pb::MemberAddRequest { peer_urls, is_learner: false };
     let client = cluster.client();
     let added =
@@ -118,12 +126,14 @@ async fn status_shows_members_that_cannot_vote_yet(server: Server) {
         let status = status(&server, member).await;
         assert_eq!(is_learner(&status), Some(json!(true)), "{status}");
     }
-    cluster.list_for(joiner, &[0, 1, 2, joiner]);
-    give_socket(&mut cluster.members[joiner]);
-    cluster.members[joiner].start();
+    cluster.set_initial_cluster(joining_member, &[0, 1, 2, joining_member]);
+    give_socket(&mut cluster.members[joining_member]);
+    cluster.members[joining_member].start();
     for member in &cluster.members {
-        status_when(&server, member, "the new member is a voter", |status| is_learner(status) == Some(json!(false)))
-            .await;
+        status_when(&server, member, "the new member is a voter", |status| {
+            is_learner(status) == Some(json!(false))
+        })
+        .await;
     }
-    assert_eq!(status(&server, &cluster.members[joiner]).await["is_learner"], false);
+    assert_eq!(status(&server, &cluster.members[joining_member]).await["is_learner"], false);
 }

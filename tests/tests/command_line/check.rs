@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use quorate_tests::{Client, Server, Suite, eventually, pb};
 
-use crate::place::{Place, said};
+use crate::place::{MemberSetup, said};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("check_reads_the_settings_and_starts_nothing", None, reads_and_starts_nothing);
@@ -14,7 +14,7 @@ pub fn add(suite: &mut Suite) {
 }
 
 async fn reads_and_starts_nothing(server: Server) {
-    let place = Place::new();
+    let place = MemberSetup::new();
     let mut good = place.command(&server, &[&["check".to_owned()][..], &place.flags()].concat());
     good.env("ETCD_NAME", "a");
     let data_dir = place.path("data");
@@ -29,7 +29,7 @@ async fn reads_and_starts_nothing(server: Server) {
 }
 
 async fn refuses_the_same(server: Server) {
-    let place = Place::new();
+    let place = MemberSetup::new();
     let holder = TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = holder.local_addr().unwrap();
     std::fs::write(place.path("file"), "text").unwrap();
@@ -66,7 +66,7 @@ async fn reads_the_data(server: Server) {
         ("member/snap", ".db", "file is not a database"),
         ("member/wal", ".wal", "raft log is missing"),
     ] {
-        let place = Place::new();
+        let place = MemberSetup::new();
         let mut words = place.flags();
         let mut member = place.start(&server, &words);
         let client = Client::new(&place.client.url());
@@ -93,7 +93,7 @@ async fn reads_the_data(server: Server) {
 }
 
 async fn accepts_while_running(server: Server) {
-    let place = Place::new();
+    let place = MemberSetup::new();
     let mut words = place.flags();
     words.push("--admin-socket=admin.sock".to_owned());
     let _member = place.start(&server, &words);

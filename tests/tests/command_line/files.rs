@@ -3,7 +3,7 @@
 use quorate_tests::{Client, Server, Suite, WebRequest, eventually, fetch, pb};
 use tokio::process::Child;
 
-use crate::place::Place;
+use crate::place::MemberSetup;
 
 /// One example of each unusual YAML spelling that etcd accepts.
 const SETTINGS: &str = "\
@@ -24,7 +24,7 @@ pub fn add(suite: &mut Suite) {
 }
 
 async fn makes_the_same_member(server: Server) {
-    let place = Place::new();
+    let place = MemberSetup::new();
     // etcd 3.4 accepts only lower-case log levels.
     let level = if server.at_least(3, 5) { "log-level: INFO\n" } else { "" };
     let text = format!("{SETTINGS}{level}{}", place.settings());
@@ -42,7 +42,7 @@ async fn makes_the_same_member(server: Server) {
 }
 
 async fn of_windows(server: Server) {
-    let place = Place::new();
+    let place = MemberSetup::new();
     let text = format!("\u{feff}name: 853e1\r\n{}", place.settings().replace('\n', "\r\n"));
     let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let _member = started(&server, &place, &bytes).await;
@@ -55,7 +55,7 @@ async fn of_windows(server: Server) {
 }
 
 /// Starts a member with this file and waits until it serves.
-async fn started(server: &Server, place: &Place, file: &[u8]) -> Child {
+async fn started(server: &Server, place: &MemberSetup, file: &[u8]) -> Child {
     std::fs::write(place.path("config.yaml"), file).unwrap();
     let mut member = place.start(server, &["--config-file", "config.yaml"]);
     let client = Client::new(&place.client.url());

@@ -7,7 +7,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::process::Command;
 
-use crate::place::Place;
+use crate::place::MemberSetup;
 
 const HARD_LIMIT: usize = 256;
 
@@ -16,7 +16,7 @@ pub fn add(suite: &mut Suite) {
 }
 
 async fn survives_idle_clients(server: Server) {
-    let place = Place::new();
+    let place = MemberSetup::new();
     let limited = format!("ulimit -Sn 100 && ulimit -Hn {HARD_LIMIT} && exec \"$0\" \"$@\"");
     let mut command = Command::new("sh");
     command.args(["-c", &limited]).arg(&server.path).args(place.flags()).kill_on_drop(true);

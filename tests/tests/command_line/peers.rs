@@ -2,7 +2,7 @@
 
 use quorate_tests::{Client, Server, Suite, eventually, pb};
 
-use crate::place::Place;
+use crate::place::MemberSetup;
 
 const MEMBERS: [&str; 3] = ["a", "b", "c"];
 
@@ -11,7 +11,7 @@ pub fn add(suite: &mut Suite) {
 }
 
 async fn by_unix_sockets(server: Server) {
-    let places = MEMBERS.map(|_| Place::new());
+    let places = MEMBERS.map(|_| MemberSetup::new());
     let url = |index: usize| format!("unix://{}", places[index].path("peer.sock").display());
     let all = [0, 1, 2].map(|index| format!("{}={}", MEMBERS[index], url(index))).join(",");
     let start = |index: usize| {

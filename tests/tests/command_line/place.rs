@@ -7,13 +7,13 @@ use quorate_tests::{Port, Server};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
-pub struct Place {
+pub struct MemberSetup {
     pub directory: TempDir,
     pub client: Port,
     pub peer: Port,
 }
 
-impl Place {
+impl MemberSetup {
     pub fn new() -> Self {
         let directory = tempfile::Builder::new().prefix("quorate-test-").tempdir().unwrap();
         Self { directory, client: Port::claim(), peer: Port::claim() }

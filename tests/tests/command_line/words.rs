@@ -2,14 +2,14 @@
 
 use quorate_tests::{Server, Suite};
 
-use crate::place::{Place, said};
+use crate::place::{MemberSetup, said};
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("positional_arguments_work_or_fail_with_a_hint", None, obeyed_or_answered);
 }
 
 async fn obeyed_or_answered(server: Server) {
-    let place = Place::new();
+    let place = MemberSetup::new();
     let (code, version) = said(place.command(&server, &["version"])).await;
     assert!(code == Some(0) && version.starts_with("etcd Version: 3."), "{version}");
     let (code, help) = said(place.command(&server, &["help"])).await;

@@ -6,7 +6,7 @@ use quorate_tests::pb;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::leases::CHOSEN;
+use crate::leases::FIRST_ALIAS;
 use crate::step::Step;
 
 /// Watch streams of a run.
@@ -27,7 +27,7 @@ const LEASES: &[i64] = &[1, 2, 3, 4, -7];
 
 /// The reference's current state. Random revisions are chosen near it.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Now {
+pub struct ReferenceState {
     pub revision: i64,
     pub compacted: i64,
     /// Leases whose id the server chose.
@@ -50,7 +50,7 @@ impl Generator {
     }
 
     /// The next step.
-    pub fn step(&mut self, now: &Now) -> Step {
+    pub fn step(&mut self, now: &ReferenceState) -> Step {
         match self.random.random_range(0..1000) {
             0..220 => Step::Put(self.put(now, true)),
             220..460 => Step::Range(self.range(now)),
@@ -96,14 +96,14 @@ impl Generator {
         }
     }
 
-    fn lease(&mut self, now: &Now) -> i64 {
+    fn lease(&mut self, now: &ReferenceState) -> i64 {
         if now.leases_chosen > 0 && self.chance(40) {
-            return CHOSEN + self.random.random_range(0..now.leases_chosen);
+            return FIRST_ALIAS + self.random.random_range(0..now.leases_chosen);
         }
         LEASES[self.random.random_range(0..LEASES.len())]
     }
 
-    fn put(&mut self, now: &Now, may_keep: bool) -> pb::PutRequest {
+    fn put(&mut self, now: &ReferenceState, may_keep: bool) -> pb::PutRequest {
         let put = pb::PutRequest {
             key: self.key(),
             value: self.any(VALUES),
@@ -115,7 +115,7 @@ impl Generator {
         keeping(put, may_keep && value, may_keep && lease, self.chance(90))
     }
 
-    fn range(&mut self, now: &Now) -> pb::RangeRequest {
+    fn range(&mut self, now: &ReferenceState) -> pb::RangeRequest {
         let (key, range_end) = self.span();
         pb::RangeRequest {
             key,
@@ -141,7 +141,7 @@ impl Generator {
         pb::DeleteRangeRequest { key, range_end, prev_kv: self.chance(50) }
     }
 
-    fn compact(&mut self, now: &Now) -> pb::CompactionRequest {
+    fn compact(&mut self, now: &ReferenceState) -> pb::CompactionRequest {
         let revision = match self.random.random_range(0..10) {
             0 => now.revision + 1,
             1 => now.compacted,
@@ -168,7 +168,7 @@ impl Generator {
         pb::LeaseGrantRequest { ttl: self.random.random_range(-1..3), id: 77 }
     }
 
-    fn watch(&mut self, now: &Now) -> pb::WatchCreateRequest {
+    fn watch(&mut self, now: &ReferenceState) -> pb::WatchCreateRequest {
         let (key, range_end) = self.span();
         let start_revision = match self.random.random_range(0..10) {
             0..3 => 0,
@@ -194,7 +194,7 @@ impl Generator {
     }
 
     /// Usually an existing revision; sometimes a compacted, future or negative one.
-    fn revision(&mut self, now: &Now) -> i64 {
+    fn revision(&mut self, now: &ReferenceState) -> i64 {
         match self.random.random_range(0..20) {
             0 => now.revision + self.random.random_range(1..4),
             1 => -self.random.random_range(1..4),
@@ -203,7 +203,7 @@ impl Generator {
         }
     }
 
-    fn bound(&mut self, now: &Now) -> i64 {
+    fn bound(&mut self, now: &ReferenceState) -> i64 {
         if self.chance(8) { self.between(now.compacted, now.revision) } else { 0 }
     }
 
@@ -211,14 +211,14 @@ impl Generator {
         self.random.random_range(from..=to.max(from))
     }
 
-    fn txn(&mut self, now: &Now, depth: u32) -> pb::TxnRequest {
+    fn txn(&mut self, now: &ReferenceState, depth: u32) -> pb::TxnRequest {
         // etcd up to 3.5 crashes on a put that keeps the value of a key deleted earlier in the same transaction, so no
         // transaction has both.
         let may_keep = self.chance(30);
         self.txn_with(now, depth, may_keep)
     }
 
-    fn txn_with(&mut self, now: &Now, depth: u32, may_keep: bool) -> pb::TxnRequest {
+    fn txn_with(&mut self, now: &ReferenceState, depth: u32, may_keep: bool) -> pb::TxnRequest {
         let compares = [0, 1, 1, 2, 3][self.random.random_range(0..5)];
         let lengths = [0, 1, 1, 2, 2, 3, 4, TXN_OPS_MAX + 1];
         let ops = |own: &mut Self| {
@@ -233,7 +233,7 @@ impl Generator {
         pb::TxnRequest { compare, success, failure }
     }
 
-    fn op(&mut self, now: &Now, depth: u32, may_keep: bool) -> pb::RequestOp {
+    fn op(&mut self, now: &ReferenceState, depth: u32, may_keep: bool) -> pb::RequestOp {
         let request = match self.random.random_range(0..200) {
             0 => None,
             1..70 => Some(self.range(now).into()),
@@ -247,13 +247,13 @@ impl Generator {
 
     /// Never with both an unknown lease and a key that must exist: releases before 3.6 complain
     /// about the key first, later ones about the lease.
-    fn put_in_txn(&mut self, now: &Now, may_keep: bool) -> pb::PutRequest {
+    fn put_in_txn(&mut self, now: &ReferenceState, may_keep: bool) -> pb::PutRequest {
         let put = self.put(now, may_keep);
         let lease = if put.ignore_value { 0 } else { put.lease };
         pb::PutRequest { lease, ..put }
     }
 
-    fn compare(&mut self, now: &Now) -> pb::Compare {
+    fn compare(&mut self, now: &ReferenceState) -> pb::Compare {
         let target = self.random.random_range(0..5);
         // Occasionally use an operand of the wrong type, no operand, or an unknown target.
         let kind = if self.chance(96) { target } else { self.random.random_range(0..6) };
@@ -274,7 +274,7 @@ impl Generator {
         pb::Compare { result, target, key: self.key(), with, range_end }
     }
 
-    fn operand(&mut self, now: &Now) -> i64 {
+    fn operand(&mut self, now: &ReferenceState) -> i64 {
         if self.chance(30) { 0 } else { self.between(0, now.revision + 1) }
     }
 }

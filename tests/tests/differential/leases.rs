@@ -4,7 +4,7 @@ use quorate_tests::pb;
 
 /// The alias of the first server-chosen lease; later ones count up. No server chooses an ID this small, and no sequence
 /// requests one this large.
-pub const CHOSEN: i64 = 1_000_000;
+pub const FIRST_ALIAS: i64 = 1_000_000;
 
 /// The ids one server has chosen so far, in order.
 #[derive(Debug, Default)]
@@ -20,14 +20,14 @@ impl Leases {
 
     /// This server's lease ID for the alias `name`.
     pub fn id(&self, name: i64) -> i64 {
-        let number = usize::try_from(name - CHOSEN).ok();
+        let number = usize::try_from(name - FIRST_ALIAS).ok();
         number.and_then(|number| self.chosen.get(number)).copied().unwrap_or(name)
     }
 
     /// The alias for this server's lease `id`.
     pub fn name(&self, id: i64) -> i64 {
         match self.chosen.iter().position(|&chosen| chosen == id) {
-            Some(number) => CHOSEN + number as i64,
+            Some(number) => FIRST_ALIAS + number as i64,
             None => id,
         }
     }

@@ -3,7 +3,7 @@
 
 use std::fmt::Debug;
 
-use quorate_tests::{Answer, pb};
+use quorate_tests::{RpcResult, pb};
 
 use crate::leases::Leases;
 
@@ -11,13 +11,13 @@ use crate::leases::Leases;
 const TTL_PASSED_S_MAX: i64 = 90;
 
 /// A response that can be normalised for comparison.
-pub trait Plain {
+pub trait Normalise {
     /// Masks the fields that differ between servers.
     fn plain(&mut self, leases: &Leases);
 }
 
 /// The normalised response, or the error's code and message, as text for comparison.
-pub fn said<T: Plain + Debug>(answer: Answer<T>, leases: &Leases) -> String {
+pub fn said<T: Normalise + Debug>(answer: RpcResult<T>, leases: &Leases) -> String {
     match answer {
         Ok(mut answer) => {
             answer.plain(leases);
@@ -36,40 +36,40 @@ fn header(header: &mut Option<pb::Header>) {
     }
 }
 
-impl Plain for pb::KeyValue {
+impl Normalise for pb::KeyValue {
     fn plain(&mut self, leases: &Leases) {
         self.lease = leases.name(self.lease);
     }
 }
 
-impl Plain for pb::Event {
+impl Normalise for pb::Event {
     fn plain(&mut self, leases: &Leases) {
         self.kv.iter_mut().chain(&mut self.prev_kv).for_each(|kv| kv.plain(leases));
     }
 }
 
-impl Plain for pb::RangeResponse {
+impl Normalise for pb::RangeResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         self.kvs.iter_mut().for_each(|kv| kv.plain(leases));
     }
 }
 
-impl Plain for pb::PutResponse {
+impl Normalise for pb::PutResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         self.prev_kv.iter_mut().for_each(|kv| kv.plain(leases));
     }
 }
 
-impl Plain for pb::DeleteRangeResponse {
+impl Normalise for pb::DeleteRangeResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         self.prev_kvs.iter_mut().for_each(|kv| kv.plain(leases));
     }
 }
 
-impl Plain for pb::TxnResponse {
+impl Normalise for pb::TxnResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         for op in &mut self.responses {
@@ -84,27 +84,27 @@ impl Plain for pb::TxnResponse {
     }
 }
 
-impl Plain for pb::HeaderOnly {
+impl Normalise for pb::HeaderOnly {
     fn plain(&mut self, _: &Leases) {
         header(&mut self.header);
     }
 }
 
-impl Plain for pb::LeaseGrantResponse {
+impl Normalise for pb::LeaseGrantResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         self.id = leases.name(self.id);
     }
 }
 
-impl Plain for pb::LeaseKeepAliveResponse {
+impl Normalise for pb::LeaseKeepAliveResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         self.id = leases.name(self.id);
     }
 }
 
-impl Plain for pb::LeaseTimeToLiveResponse {
+impl Normalise for pb::LeaseTimeToLiveResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         self.id = leases.name(self.id);
@@ -116,7 +116,7 @@ impl Plain for pb::LeaseTimeToLiveResponse {
     }
 }
 
-impl Plain for pb::LeaseLeasesResponse {
+impl Normalise for pb::LeaseLeasesResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         for lease in &mut self.leases {
@@ -125,7 +125,7 @@ impl Plain for pb::LeaseLeasesResponse {
     }
 }
 
-impl Plain for pb::WatchResponse {
+impl Normalise for pb::WatchResponse {
     fn plain(&mut self, leases: &Leases) {
         header(&mut self.header);
         self.events.iter_mut().for_each(|event| event.plain(leases));

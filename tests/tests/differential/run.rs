@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use quorate_tests::{Server, readable_diff};
 
-use crate::generate::{Generator, Now};
-use crate::side::Side;
+use crate::generate::{Generator, ReferenceState};
+use crate::side::ServerUnderTest;
 use crate::step::{Step, terse};
 
 /// Steps between two checks of the watchers.
@@ -24,7 +24,7 @@ pub enum Source {
 }
 
 impl Source {
-    fn step(&mut self, at: usize, now: &Now) -> Option<Step> {
+    fn step(&mut self, at: usize, now: &ReferenceState) -> Option<Step> {
         match self {
             Self::Random(_, steps) if at >= *steps => None,
             Self::Random(..) if at % SETTLE_EVERY == SETTLE_EVERY - 1 => Some(Step::Settle),
@@ -56,8 +56,10 @@ impl fmt::Display for Difference {
 
 /// Runs the steps on two fresh members.
 pub async fn run(reference: &Server, ours: &Server, mut source: Source) -> Result<(), Difference> {
-    let (reference, ours) = tokio::join!(Side::start(reference), Side::start(ours));
-    let mut pair = Pair { reference, ours, now: Now { revision: 1, ..Now::default() } };
+    let (reference, ours) =
+        tokio::join!(ServerUnderTest::start(reference), ServerUnderTest::start(ours));
+    let mut pair =
+        Pair { reference, ours, now: ReferenceState { revision: 1, ..ReferenceState::default() } };
     let mut steps = Vec::new();
     while let Some(step) = source.step(steps.len(), &pair.now) {
         let before = pair.now.revision;
@@ -68,31 +70,31 @@ pub async fn run(reference: &Server, ours: &Server, mut source: Source) -> Resul
     pair.finish().await.map_err(|differ| differ.after(&steps))
 }
 
-struct Differ {
+struct Mismatch {
     what: &'static str,
     expected: String,
     actual: String,
 }
 
-impl Differ {
+impl Mismatch {
     fn after(self, steps: &[(Step, i64)]) -> Difference {
         let Self { what, expected, actual } = self;
         Difference { steps: steps.to_vec(), what: what.to_owned(), expected, actual }
     }
 }
 
-fn same(what: &'static str, expected: String, actual: String) -> Result<(), Differ> {
-    if expected == actual { Ok(()) } else { Err(Differ { what, expected, actual }) }
+fn same(what: &'static str, expected: String, actual: String) -> Result<(), Mismatch> {
+    if expected == actual { Ok(()) } else { Err(Mismatch { what, expected, actual }) }
 }
 
 struct Pair {
-    reference: Side,
-    ours: Side,
-    now: Now,
+    reference: ServerUnderTest,
+    ours: ServerUnderTest,
+    now: ReferenceState,
 }
 
 impl Pair {
-    async fn take(&mut self, step: &Step) -> Result<(), Differ> {
+    async fn take(&mut self, step: &Step) -> Result<(), Mismatch> {
         // Let watchers catch up first, so that they never race with a compaction or a cancellation.
         if matches!(step, Step::Settle | Step::Compact(_) | Step::CancelWatch(..)) {
             self.settle().await?;
@@ -112,12 +114,12 @@ impl Pair {
             Step::Grant(grant) if done && grant.id == 0 => self.now.leases_chosen += 1,
             _ => {}
         }
-        if let Some(revision) = Side::revision_in(answer) {
+        if let Some(revision) = ServerUnderTest::revision_in(answer) {
             self.now.revision = self.now.revision.max(revision);
         }
     }
 
-    async fn settle(&mut self) -> Result<(), Differ> {
+    async fn settle(&mut self) -> Result<(), Mismatch> {
         let (expected, actual) = tokio::join!(self.reference.settle(), self.ours.settle());
         if let (Ok(revision), true) = (&expected, expected == actual) {
             self.now.revision = *revision;
@@ -125,10 +127,10 @@ impl Pair {
         }
         // Identical failures on both servers also count: they point to a bug in this suite, not to agreement.
         let (expected, actual) = (format!("{expected:?}"), format!("{actual:?}"));
-        Err(Differ { what: "what watchers wait for", expected, actual })
+        Err(Mismatch { what: "what watchers wait for", expected, actual })
     }
 
-    async fn finish(&mut self) -> Result<(), Differ> {
+    async fn finish(&mut self) -> Result<(), Mismatch> {
         self.settle().await?;
         tokio::join!(self.reference.finish(), self.ours.finish());
         same("all events", self.reference.journal(), self.ours.journal())?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use quorate_tests::{Client, Cluster, Server, Shape, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, pb};
 
 use crate::generate::TXN_OPS_MAX;
 use crate::leases::Leases;
@@ -16,7 +16,7 @@ const MARK: &[u8] = b"m";
 
 /// A fresh single member with its leases and watchers.
 #[derive(Debug)]
-pub struct Side {
+pub struct ServerUnderTest {
     pub leases: Leases,
     pub streams: BTreeMap<usize, Stream>,
     /// One watcher that sees every event live.
@@ -27,9 +27,9 @@ pub struct Side {
     cluster: Cluster,
 }
 
-impl Side {
+impl ServerUnderTest {
     pub async fn start(server: &Server) -> Self {
-        let shape = Shape::of(1).flag(format!("--max-txn-ops={TXN_OPS_MAX}"));
+        let shape = ClusterConfig::of(1).flag(format!("--max-txn-ops={TXN_OPS_MAX}"));
         let cluster = Cluster::start(server, shape).await;
         let client = cluster.client();
         let leases = Leases::default();

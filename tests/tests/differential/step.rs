@@ -38,13 +38,13 @@ impl fmt::Display for Step {
 
 /// The `Debug` form of messages without fields that have default values.
 pub fn terse(debug: &str) -> String {
-    static SILENT: LazyLock<Regex> = LazyLock::new(|| {
+    static DEFAULT_FIELDS: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r#"\b[a-z_]+: (?:0|false|b""|""|\[\]|None)(?:, | ?(\}))"#)
             .expect("a constant pattern")
     });
     let mut text = debug.to_owned();
     loop {
-        let shorter = SILENT.replace_all(&text, "$1").into_owned();
+        let shorter = DEFAULT_FIELDS.replace_all(&text, "$1").into_owned();
         if shorter == text {
             return text.replace(", }", " }").replace("{ }", "{}");
         }

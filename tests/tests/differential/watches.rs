@@ -5,10 +5,10 @@ use std::time::Duration;
 use quorate_tests::{Client, Duplex, pb};
 
 use crate::leases::Leases;
-use crate::plain::Plain;
+use crate::plain::Normalise;
 
 /// Timeout for an expected message; only a failing run reaches it.
-const PATIENCE: Duration = Duration::from_secs(8);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(8);
 
 #[derive(Debug)]
 pub struct Watcher {
@@ -186,7 +186,7 @@ impl Stream {
     }
 
     async fn message(&mut self, leases: &Leases) -> Option<pb::WatchResponse> {
-        let mut response = self.duplex.next_within(PATIENCE).await?.ok().flatten()?;
+        let mut response = self.duplex.next_within(WAIT_TIMEOUT).await?.ok().flatten()?;
         response.plain(leases);
         Some(response)
     }

@@ -1,6 +1,6 @@
 //! `--discovery-endpoints`: a token in the v3 keys of another cluster.
 
-use quorate_tests::{Cluster, Server, Shape, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
 
 use crate::service::{start, strangers};
 
@@ -10,7 +10,7 @@ pub fn add(suite: &mut Suite) {
 
 /// `holder` is the server that stores the discovery keys. The bootstrapping members are always Quorate.
 async fn by_keys(holder: Server) {
-    let service = Cluster::start(&holder, Shape::of(1)).await;
+    let service = Cluster::start(&holder, ClusterConfig::of(1)).await;
     let key = "/_etcd/registry/t/_config/size";
     let size = pb::PutRequest { key: key.into(), value: "3".into(), ..Default::default() };
     service.client().put(size).await.unwrap();

@@ -1,12 +1,12 @@
 //! A discovery service, and members configured only with a discovery token.
 
 use http::{Method, StatusCode};
-use quorate_tests::{Cluster, Page, Server, Shape, WebRequest, fetch};
+use quorate_tests::{Cluster, ClusterConfig, Page, Server, WebRequest, fetch};
 
 /// `quorate discovery`, with one replica.
 pub async fn ours() -> Cluster {
     let server = Server::ours().unwrap();
-    let mut service = Cluster::prepare(&server, Shape::of(1));
+    let mut service = Cluster::prepare(&server, ClusterConfig::of(1));
     service.members[0].start_as("discovery");
     service.members[0].start();
     service.all_ready().await;
@@ -27,7 +27,7 @@ pub async fn ask(service: &Cluster, method: Method, path: &str) -> Page {
 
 /// Prepares members without `--initial-cluster`, not started yet.
 pub fn strangers(server: &Server, count: usize, flags: &[String]) -> Cluster {
-    let shape = flags.iter().fold(Shape::of(count), |shape, flag| shape.flag(flag));
+    let shape = flags.iter().fold(ClusterConfig::of(count), |shape, flag| shape.flag(flag));
     let mut cluster = Cluster::prepare(server, shape);
     for member in &mut cluster.members {
         member.flags_mut().initial_cluster.clear();

@@ -4,11 +4,11 @@ use std::fs;
 use std::time::Duration;
 
 use http::{Method, StatusCode};
-use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, pb};
 
 use crate::service::{ask, ours, start, strangers, token};
 
-const ENDS_WITHIN: Duration = Duration::from_secs(30);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub fn add(suite: &mut Suite) {
     suite.on_each("members_bootstrap_through_our_discovery_service", by_our_service);
@@ -42,10 +42,11 @@ async fn swaps(_: Server) {
 }
 
 async fn as_witness(server: Server) {
-    let service = Cluster::start(&server, Shape::of(1).flag("--enable-v2")).await;
+    let service = Cluster::start(&server, ClusterConfig::of(1).flag("--enable-v2")).await;
     let token = "/v2/keys/tokens/t";
     let witness = format!("--witness=http://{}{token}", service.members[0].client_address());
-    let mut cluster = Cluster::prepare(&Server::ours().unwrap(), Shape::of(1).flag(&witness));
+    let mut cluster =
+        Cluster::prepare(&Server::ours().unwrap(), ClusterConfig::of(1).flag(&witness));
     cluster.members[0].start_as("boot");
     start(&mut cluster);
     let says_why =
@@ -97,7 +98,7 @@ async fn by_our_service(server: Server) {
 
 async fn by_real_etcd(server: Server) {
     let reference = Server::references().into_iter().find(|server| !server.at_least(3, 6)).unwrap();
-    let service = Cluster::start(&reference, Shape::of(1).flag("--enable-v2=true")).await;
+    let service = Cluster::start(&reference, ClusterConfig::of(1).flag("--enable-v2=true")).await;
     let address = service.members[0].client_address();
     let size = WebRequest::get(&address, "/v2/keys/any/path/t/_config/size?value=3");
     let page = fetch(size.method(Method::PUT)).await.unwrap();
@@ -121,7 +122,7 @@ async fn one_cluster(server: Server) {
 
     let late = &mut cluster.members[1];
     late.start();
-    assert!(!late.ends_within(ENDS_WITHIN).await.success());
+    assert!(!late.exits_within(EXIT_TIMEOUT).await.success());
     let log = late.log();
     assert!(log.contains("initial members (m1=") && log.contains("--join-seeds="), "{log}");
     // Fall back to proxy mode, as etcd 2 did.
@@ -171,7 +172,7 @@ async fn unknown(server: Server) {
     let url = format!("http://{address}/0123456789abcdef0123456789abcdef");
     let mut cluster = strangers(&server, 1, &[format!("--discovery={url}")]);
     cluster.members[0].start();
-    assert!(!cluster.members[0].ends_within(ENDS_WITHIN).await.success());
+    assert!(!cluster.members[0].exits_within(EXIT_TIMEOUT).await.success());
     let log = cluster.members[0].log();
     assert!(log.contains("unknown discovery token") && log.contains("/new?size=N"), "{log}");
     let wrong = ask(&service, Method::GET, "/new?size=none").await;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_tests::{Client, eventually_within, pb};
 
-use crate::host::{self, Host, PATIENCE};
+use crate::host::{self, Host, WAIT_TIMEOUT};
 
 const WRITE_EVERY: Duration = Duration::from_millis(100);
 
@@ -35,7 +35,7 @@ pub async fn rejoinable() {
 }
 
 fn run_line(n: usize) -> String {
-    let founders = [1, 2, 3].map(|n| format!("etcd{n}=http://$HostIP:$PEER{n}")).join(",");
+    let initial_members = [1, 2, 3].map(|n| format!("etcd{n}=http://$HostIP:$PEER{n}")).join(",");
     let others = others(n).map(|n| format!("http://$HostIP:$CLIENT{n}")).join(",");
     format!(
         "docker run -dit --name=$ID-etcd{n} -e ETCD_NAME=etcd{n} \
@@ -43,7 +43,7 @@ fn run_line(n: usize) -> String {
          -e ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
          -e ETCD_INITIAL_ADVERTISE_PEER_URLS=http://$HostIP:$PEER{n} \
          -e ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380 -e ETCD_INITIAL_CLUSTER_TOKEN=etcd-cluster-1 \
-         -e ETCD_INITIAL_CLUSTER={founders} -e ETCD_OTHER_PEERS_CLIENT_URLS={others} \
+         -e ETCD_INITIAL_CLUSTER={initial_members} -e ETCD_OTHER_PEERS_CLIENT_URLS={others} \
          -p $HostIP:$CLIENT{n}:2379 -p $HostIP:$PEER{n}:2380 balon/docker-rejoinable-etcd:$ID"
     )
 }
@@ -112,7 +112,7 @@ async fn count(client: &Client, round: usize) -> i64 {
 
 /// The ids in the order of the names, once this member has a quorum and knows three started voters.
 async fn voters(client: &Client) -> Vec<u64> {
-    eventually_within(PATIENCE, "three voters", async || {
+    eventually_within(WAIT_TIMEOUT, "three voters", async || {
         let list = client.member_list(pb::MemberListRequest { linearizable: true }).await;
         let mut members = list.ok()?.members;
         members.sort_by(|a, b| a.name.cmp(&b.name));

@@ -12,9 +12,9 @@ use tempfile::TempDir;
 
 const ARCHIVE: &str = "QUORATE_TEST_IMAGE";
 pub const DEPLOY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy");
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Polling is slow because each poll of a container starts several processes.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Puts every container into the test's network, away from the machine's resolver.
 const PRELUDE: &str = r#"set -eu
@@ -123,8 +123,8 @@ impl Host {
 
     /// Retries a script until it succeeds, and returns its output.
     pub async fn until(&self, script: &str) -> String {
-        let mut pace = tokio::time::interval(LOOK_EVERY);
-        eventually_within(PATIENCE, script, async || {
+        let mut pace = tokio::time::interval(POLL_INTERVAL);
+        eventually_within(WAIT_TIMEOUT, script, async || {
             pace.tick().await;
             self.try_sh(script).await.ok()
         })
@@ -139,7 +139,7 @@ impl Host {
 
     pub async fn try_sh(&self, script: &str) -> Result<String, String> {
         let mut command = tokio::process::Command::from(self.command(script));
-        let output = tokio::time::timeout(PATIENCE, command.kill_on_drop(true).output()).await;
+        let output = tokio::time::timeout(WAIT_TIMEOUT, command.kill_on_drop(true).output()).await;
         said(&output.map_err(|_| "the script timed out")?.expect("there is a shell"))
     }
 

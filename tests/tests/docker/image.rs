@@ -40,10 +40,16 @@ pub async fn names() {
     inside("grep -q ^tokio /usr/share/doc/quorate/THIRD-PARTY-NOTICES").await;
     inside("env ETCD_ADMIN_SOCKET= healthcheck").await;
 
-    let founders = "default=http://localhost:2380,absent=http://localhost:2390";
-    host.sh(&format!("docker run -d --name $ID-a -e ETCD_INITIAL_CLUSTER={founders} $IMAGE")).await;
+    let initial_members = "default=http://localhost:2380,absent=http://localhost:2390";
+    host.sh(&format!(
+        "docker run -d --name $ID-a -e ETCD_INITIAL_CLUSTER={initial_members} $IMAGE"
+    ))
+    .await;
     host.until("docker exec $ID-a quorate admin status").await;
-    let refusal = host.try_sh("docker exec $ID-a healthcheck").await.expect_err("the health check fails without a quorum");
+    let refusal = host
+        .try_sh("docker exec $ID-a healthcheck")
+        .await
+        .expect_err("the health check fails without a quorum");
     assert!(refusal.contains(r#""is_ready":false"#), "{refusal}");
     assert_eq!(host.sh("docker stop -t 60 $ID-a >/dev/null; docker wait $ID-a").await, "0");
 }

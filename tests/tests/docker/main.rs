@@ -19,7 +19,11 @@ fn main() -> ExitCode {
     suite.case("kubeadms_static_pod_runs_unchanged", skip.clone(), kubeadm::static_pod);
     suite.case("a_member_runs_as_the_owner_of_its_data", skip.clone(), image::users);
     suite.case("every_program_name_works_and_health_needs_a_quorum", skip.clone(), image::names);
-    suite.case("dockerfile_and_image_archive_have_the_same_settings", skip.clone(), image::dockerfile);
+    suite.case(
+        "dockerfile_and_image_archive_have_the_same_settings",
+        skip.clone(),
+        image::dockerfile,
+    );
     suite.case("three_members_rejoin_with_the_same_command", skip.clone(), clusters::rejoinable);
     suite.case("three_members_of_compose_replace_one", skip.or_else(no_compose), clusters::compose);
     suite.main()

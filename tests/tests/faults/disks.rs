@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_tests::{
-    Client, Cluster, Member, MemberFlags, Server, Shape, Tmpfs, eventually_within, pb,
+    Client, Cluster, ClusterConfig, Member, MemberFlags, Server, Tmpfs, eventually_within, pb,
 };
 
 /// Deadline for a member to exit when it refuses to start.
-const REFUSAL: Duration = Duration::from_secs(15);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(15);
 
 fn put(number: usize) -> pb::PutRequest {
     let value = Bytes::from(vec![b'v'; 500]);
@@ -57,7 +57,7 @@ fn overwrite(path: &Path, at: usize, bytes: &[u8]) {
 }
 
 pub async fn torn_end(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     fill(&cluster.client(), 200).await;
     cluster.members[0].kill();
     let (path, end) = end_of_log(&cluster.members[0]);
@@ -75,7 +75,7 @@ pub async fn torn_end(server: Server) {
 }
 
 pub async fn corrupt_middle(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     fill(&cluster.client(), 200).await;
     cluster.members[0].kill();
     let (path, end) = end_of_log(&cluster.members[0]);
@@ -84,7 +84,7 @@ pub async fn corrupt_middle(server: Server) {
     let damaged = fs::read(&path).unwrap();
     cluster.members[0].clear_log();
     cluster.members[0].start();
-    let status = cluster.members[0].ends_within(REFUSAL).await;
+    let status = cluster.members[0].exits_within(EXIT_TIMEOUT).await;
     assert!(!status.success(), "{status}");
     let log = cluster.members[0].log();
     let name = path.file_name().unwrap().to_string_lossy().into_owned();
@@ -115,7 +115,7 @@ pub async fn read_only(server: Server) {
     let mut member = alone(&server, directory.path());
     let _mount = Tmpfs::mount(&member.data_dir(), "ro,size=1m").unwrap();
     member.start();
-    let status = member.ends_within(REFUSAL).await;
+    let status = member.exits_within(EXIT_TIMEOUT).await;
     assert!(!status.success(), "{status}");
     let data_dir = member.data_dir().display().to_string();
     assert!(member.log().contains(&data_dir), "the directory is not named:\n{}", member.log());
@@ -164,7 +164,7 @@ pub async fn full(server: Server) {
 }
 
 /// A backup whose temporary file would fill the disk is aborted in time, and succeeds once there is free space.
-pub async fn backup_without_room(server: Server) {
+pub async fn backup_without_space(server: Server) {
     const LEFT_BYTES: u64 = 8 << 20;
     let directory = tempfile::tempdir().unwrap();
     let data_dir = directory.path().join("data");
@@ -216,7 +216,7 @@ async fn backup(client: &Client) -> Result<usize, tonic::Status> {
 
 /// Only the leader's disk is full: the cluster must keep accepting writes.
 pub async fn full_leader(server: Server) {
-    let mut cluster = Cluster::prepare(&server, Shape::of(3));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     let mounts: Vec<Tmpfs> = cluster
         .members
         .iter()

@@ -2,50 +2,50 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Cluster, Server, Shape, eventually_within, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within, pb};
 
-use crate::load::{Load, judge};
+use crate::load::{Load, check_consistency};
 
-const RESUME: Duration = Duration::from_secs(60);
+const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn put(key: &str) -> pb::PutRequest {
     pb::PutRequest { key: key.to_owned().into(), value: "1".into(), ..Default::default() }
 }
 
 pub async fn killed(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let load = Load::start(&cluster, 2);
-    load.more_acknowledged(50, RESUME).await;
+    load.more_acknowledged(50, RESUME_TIMEOUT).await;
     let leader = cluster.leader().await;
     cluster.members[leader].kill();
-    load.more_acknowledged(50, RESUME).await;
+    load.more_acknowledged(50, RESUME_TIMEOUT).await;
     assert_ne!(cluster.leader().await, leader);
     cluster.members[leader].start();
     cluster.members[leader].ready().await;
     let history = load.stop().await;
-    judge(&cluster, &history).await;
+    check_consistency(&cluster, &history).await;
 }
 
 pub async fn paused(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     let load = Load::start(&cluster, 2);
     for _ in 0..2 {
-        load.more_acknowledged(50, RESUME).await;
+        load.more_acknowledged(50, RESUME_TIMEOUT).await;
         cluster.members[leader].pause();
-        load.more_acknowledged(50, RESUME).await;
+        load.more_acknowledged(50, RESUME_TIMEOUT).await;
         // The resumed member still believes that it is leader. Its reads must not be stale (etcd issue 20418).
         cluster.members[leader].resume();
         cluster.members[leader].ready().await;
     }
     let history = load.stop().await;
-    judge(&cluster, &history).await;
+    check_consistency(&cluster, &history).await;
 }
 
 pub async fn terminated(server: Server) {
-    let mut cluster = Cluster::prepare(&server, Shape::of(3));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     // An election among the others would take forty seconds: only a transfer can be quicker.
-    cluster.first_leads(Duration::from_secs(40));
+    cluster.prefer_first_as_leader(Duration::from_secs(40));
     for member in &mut cluster.members {
         member.start();
     }
@@ -58,9 +58,10 @@ pub async fn terminated(server: Server) {
     let other = other.with_timeout(Duration::from_secs(1));
     let asked = Instant::now();
     cluster.members[leader].terminate();
-    let status = cluster.members[leader].ends_within(Duration::from_secs(15)).await;
+    let status = cluster.members[leader].exits_within(Duration::from_secs(15)).await;
     assert!(status.success(), "expected a clean exit: {status}");
-    eventually_within(RESUME, "writes go on", async || other.put(put("after")).await.ok()).await;
+    eventually_within(RESUME_TIMEOUT, "writes go on", async || other.put(put("after")).await.ok())
+        .await;
     assert!(asked.elapsed() < Duration::from_secs(30), "that was an election, not a transfer");
     assert_ne!(cluster.leader().await, leader);
 }
@@ -73,7 +74,7 @@ fn never_proposed(status: &tonic::Status) -> bool {
 }
 
 pub async fn no_majority(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let survivor = cluster.members[0].client();
     survivor.put(put("a")).await.unwrap();
     let lease = pb::LeaseIdRequest { id: 5 };
@@ -92,7 +93,11 @@ pub async fn no_majority(server: Server) {
     read_through.unwrap_err();
     assert!(never_proposed(&written.unwrap_err()));
     let local = pb::RangeRequest { serializable: true, ..read };
-    assert_eq!(survivor.range(local).await.unwrap().count, 1, "a serializable read needs no quorum");
+    assert_eq!(
+        survivor.range(local).await.unwrap().count,
+        1,
+        "a serializable read needs no quorum"
+    );
     let known = survivor.lease_leases(pb::Empty {}).await.unwrap().leases;
     assert_eq!(known.len(), 1, "listing leases needs no quorum");
     // Renewals must fail: the other members may have elected a leader that expires the lease. Regression: a partitioned
@@ -109,17 +114,17 @@ pub async fn no_majority(server: Server) {
 }
 
 pub async fn five_lose_two(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(5)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(5)).await;
     let load = Load::start(&cluster, 2);
-    load.more_acknowledged(50, RESUME).await;
+    load.more_acknowledged(50, RESUME_TIMEOUT).await;
     let leader = cluster.leader().await;
     let other = (leader + 1) % cluster.members.len();
     cluster.members[leader].kill();
     cluster.members[other].kill();
-    load.more_acknowledged(50, RESUME).await;
+    load.more_acknowledged(50, RESUME_TIMEOUT).await;
     cluster.members[leader].start();
     cluster.members[other].start();
     cluster.all_ready().await;
     let history = load.stop().await;
-    judge(&cluster, &history).await;
+    check_consistency(&cluster, &history).await;
 }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Cluster, Server, Shape, eventually_within, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within, pb};
 
 const WITHIN: Duration = Duration::from_secs(60);
 const LEASE: i64 = 7;
@@ -35,7 +35,7 @@ async fn kill_and_restart_all(cluster: &mut Cluster) {
 }
 
 pub async fn remaining_ttl_survives(server: Server) {
-    let shape = Shape::of(3).flag("--lease-checkpoint-interval=1s");
+    let shape = ClusterConfig::of(3).flag("--lease-checkpoint-interval=1s");
     let mut cluster = Cluster::start(&server, shape).await;
     let granted = Instant::now();
     cluster.client().lease_grant(pb::LeaseGrantRequest { ttl: TTL_S, id: LEASE }).await.unwrap();

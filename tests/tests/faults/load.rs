@@ -130,7 +130,7 @@ async fn read(client: &Client, key: String) -> Option<Outcome> {
 }
 
 /// Checks that no member lost an acknowledged write, that the history is linearizable, and that all hashes agree.
-pub async fn judge(cluster: &Cluster, history: &History) {
+pub async fn check_consistency(cluster: &Cluster, history: &History) {
     let running: Vec<Client> = cluster
         .members
         .iter()

@@ -7,13 +7,13 @@
 
 mod crash;
 mod disks;
+mod foreign_connections;
+mod joining;
 mod leaders;
 mod leases;
 mod load;
 mod membership;
-mod newcomers;
 mod refusals;
-mod strangers;
 
 use std::process::ExitCode;
 
@@ -46,17 +46,21 @@ fn main() -> ExitCode {
     suite.on_ours(
         "two_of_three_accept_writes_when_one_dies_before_the_third_starts",
         None,
-        newcomers::two_of_three_write_on,
+        joining::two_of_three_write_on,
     );
     suite.on_ours(
         "one_of_five_is_dead_and_its_replacement_is_added",
         None,
-        newcomers::one_of_five_is_replaced,
+        joining::one_of_five_is_replaced,
     );
     suite.on_ours("a_follower_with_a_wiped_disk_does_not_vote", None, membership::wiped);
-    suite.on_ours("a_member_of_another_cluster_does_not_join", None, strangers::other_cluster);
-    suite.on_ours("garbage_on_both_ports_does_no_harm", None, strangers::garbage);
-    suite.on_ours("partial_frame_blocks_no_other_client", None, strangers::half_a_frame);
+    suite.on_ours(
+        "a_member_of_another_cluster_does_not_join",
+        None,
+        foreign_connections::other_cluster,
+    );
+    suite.on_ours("garbage_on_both_ports_does_no_harm", None, foreign_connections::garbage);
+    suite.on_ours("partial_frame_blocks_no_other_client", None, foreign_connections::half_a_frame);
     suite.on_ours("wrong_flags_and_variables_are_named", None, refusals::flags);
     suite.on_ours(
         "member_missing_from_initial_cluster_is_rejected",
@@ -85,7 +89,7 @@ fn main() -> ExitCode {
     suite.on_ours(
         "backup_without_disk_space_fails_safely",
         cannot_mount(),
-        disks::backup_without_room,
+        disks::backup_without_space,
     );
     suite.main()
 }

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use quorate_tests::{Client, Cluster, Server, Shape, eventually, eventually_within, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, eventually_within, pb};
 
-use crate::load::{Load, hashes_agree, judge};
+use crate::load::{Load, check_consistency, hashes_agree};
 
-const RESUME: Duration = Duration::from_secs(60);
+const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub fn put(key: &str, value: &str) -> pb::PutRequest {
     pb::PutRequest {
@@ -27,23 +27,23 @@ pub async fn join(
     name: &str,
     is_learner: bool,
 ) -> (usize, u64) {
-    let joiner = cluster.joiner(name);
-    let peer_urls = vec![cluster.members[joiner].peer_url()];
+    let joining_member = cluster.joining_member(name);
+    let peer_urls = vec![cluster.members[joining_member].peer_url()];
     let request = pb::MemberAddRequest { peer_urls, is_learner };
     let client = cluster.members[through].client();
     let added =
         eventually("the member is added", async || client.member_add(request.clone()).await.ok())
             .await;
     let listed: Vec<usize> = (0..cluster.members.len())
-        .filter(|&m| m == joiner || cluster.members[m].pid().is_some())
+        .filter(|&m| m == joining_member || cluster.members[m].pid().is_some())
         .collect();
-    cluster.list_for(joiner, &listed);
-    cluster.members[joiner].start();
-    (joiner, added.member.unwrap().id)
+    cluster.set_initial_cluster(joining_member, &listed);
+    cluster.members[joining_member].start();
+    (joining_member, added.member.unwrap().id)
 }
 
 pub async fn snapshot_catch_up(server: Server) {
-    let mut shape = Shape::of(3).flag("--snapshot-count=100");
+    let mut shape = ClusterConfig::of(3).flag("--snapshot-count=100");
     if server.at_least(3, 6) {
         shape = shape.flag("--snapshot-catchup-entries=50");
     }
@@ -70,13 +70,14 @@ pub async fn snapshot_catch_up(server: Server) {
 }
 
 pub async fn replaced(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3).flag("--snapshot-count=100")).await;
+    let mut cluster =
+        Cluster::start(&server, ClusterConfig::of(3).flag("--snapshot-count=100")).await;
     let leader = cluster.leader().await;
     let gone = cluster.follower().await;
     let others: Vec<Client> =
         (0..3).filter(|&m| m != gone).map(|m| cluster.members[m].client()).collect();
     let load = Load::on(others, 2);
-    load.more_acknowledged(200, RESUME).await;
+    load.more_acknowledged(200, RESUME_TIMEOUT).await;
     let gone_id = id_of(&cluster.members[gone].client()).await;
     cluster.members[gone].kill();
     let client = cluster.members[leader].client();
@@ -85,34 +86,35 @@ pub async fn replaced(server: Server) {
         client.member_remove(removal.clone()).await.ok()
     })
     .await;
-    let (joiner, _) = join(&mut cluster, leader, "m4", false).await;
-    cluster.members[joiner].ready().await;
-    load.more_acknowledged(100, RESUME).await;
+    let (joining_member, _) = join(&mut cluster, leader, "m4", false).await;
+    cluster.members[joining_member].ready().await;
+    load.more_acknowledged(100, RESUME_TIMEOUT).await;
     let history = load.stop().await;
-    judge(&cluster, &history).await;
+    check_consistency(&cluster, &history).await;
 }
 
 pub async fn learner(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3).flag("--snapshot-count=100")).await;
+    let mut cluster =
+        Cluster::start(&server, ClusterConfig::of(3).flag("--snapshot-count=100")).await;
     let load = Load::start(&cluster, 1);
-    load.more_acknowledged(300, RESUME).await;
+    load.more_acknowledged(300, RESUME_TIMEOUT).await;
     let leader = cluster.leader().await;
-    let (joiner, id) = join(&mut cluster, leader, "m4", true).await;
+    let (joining_member, id) = join(&mut cluster, leader, "m4", true).await;
     let client = cluster.members[leader].client();
     let promotion = pb::MemberIdRequest { id };
     eventually("the learner is promoted", async || {
         client.member_promote(promotion.clone()).await.ok()
     })
     .await;
-    cluster.members[joiner].ready().await;
+    cluster.members[joining_member].ready().await;
     let listed = client.member_list(pb::MemberListRequest { linearizable: true }).await.unwrap();
     assert!(listed.members.len() == 4 && listed.members.iter().all(|member| !member.is_learner));
     let history = load.stop().await;
-    judge(&cluster, &history).await;
+    check_consistency(&cluster, &history).await;
 }
 
 pub async fn removed(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     let gone = cluster.follower().await;
     let asked = cluster.members[gone].client();
@@ -136,9 +138,9 @@ pub async fn removed(server: Server) {
     assert_eq!(left.len(), 2);
     let client = cluster.members[leader].client();
     // The member learns of its removal and exits. Restarted, it exits again. (etcd's exit status is 0 both times.)
-    cluster.members[gone].ends_within(Duration::from_secs(30)).await;
+    cluster.members[gone].exits_within(Duration::from_secs(30)).await;
     cluster.members[gone].start();
-    cluster.members[gone].ends_within(Duration::from_secs(30)).await;
+    cluster.members[gone].exits_within(Duration::from_secs(30)).await;
     client.put(put("a", "1")).await.unwrap();
     let listed = client.member_list(pb::MemberListRequest { linearizable: true }).await.unwrap();
     assert_eq!(listed.members.len(), 2);
@@ -147,7 +149,7 @@ pub async fn removed(server: Server) {
 /// With one of three members down, removing a live member must be rejected. Regression: the removal was proposed,
 /// blocked all commits until the dead member returned, and was then applied.
 pub async fn removal_without_majority(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     let dead = cluster.follower().await;
     let other = (0..3).find(|&index| index != leader && index != dead).unwrap();
@@ -157,8 +159,8 @@ pub async fn removal_without_majority(server: Server) {
     cluster.members[dead].kill();
     let unhealthy = "etcdserver: unhealthy cluster";
     assert_eq!(client.member_remove(alive).await.unwrap_err().message(), unhealthy);
-    let joiner = cluster.joiner("m4");
-    let peer_urls = vec![cluster.members[joiner].peer_url()];
+    let joining_member = cluster.joining_member("m4");
+    let peer_urls = vec![cluster.members[joining_member].peer_url()];
     let newcomer = pb::MemberAddRequest { peer_urls, is_learner: false };
     assert_eq!(client.member_add(newcomer).await.unwrap_err().message(), unhealthy);
     client.put(put("a", "1")).await.unwrap();
@@ -169,7 +171,7 @@ pub async fn removal_without_majority(server: Server) {
 
 /// A wiped member has forgotten its votes and its log, so it must not count towards a quorum.
 pub async fn wiped(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     cluster.members[leader].client().put(put("a", "1")).await.unwrap();
     let wiped = cluster.follower().await;
@@ -186,9 +188,11 @@ pub async fn wiped(server: Server) {
     }
     // With two valid disks there is a quorum again, and no data is lost.
     cluster.members[other].start();
-    eventually_within(Duration::from_secs(40), "the two members with valid disks serve", async || {
-        client.put(put("b", "2")).await.ok()
-    })
+    eventually_within(
+        Duration::from_secs(40),
+        "the two members with valid disks serve",
+        async || client.put(put("b", "2")).await.ok(),
+    )
     .await;
     let read = pb::RangeRequest { key: "a".into(), ..Default::default() };
     assert!(client.range(read).await.unwrap().kvs[0].version >= 1);

@@ -4,11 +4,11 @@ use std::net::TcpListener;
 use std::process::Stdio;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Member, MemberFlags, Server, Shape};
+use quorate_tests::{Cluster, ClusterConfig, Member, MemberFlags, Server};
 use tokio::process::Command;
 
 /// Deadline for a member to exit when it refuses to start.
-const REFUSAL: Duration = Duration::from_secs(15);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Runs the binary with these arguments, expects it to fail, and returns its error output.
 async fn fails(server: &Server, arguments: &[&str], environment: &[(&str, &str)]) -> String {
@@ -23,7 +23,7 @@ async fn fails(server: &Server, arguments: &[&str], environment: &[(&str, &str)]
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    let output = tokio::time::timeout(REFUSAL, child.wait_with_output())
+    let output = tokio::time::timeout(EXIT_TIMEOUT, child.wait_with_output())
         .await
         .unwrap_or_else(|_| panic!("{arguments:?} {environment:?} was not refused"))
         .unwrap();
@@ -81,13 +81,13 @@ pub async fn wrong_initial_cluster(server: Server) {
 }
 
 pub async fn port_in_use(server: Server) {
-    let mut cluster = Cluster::prepare(&server, Shape::of(1));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let addresses = [cluster.members[0].client_address(), cluster.members[0].peer_address()];
     for address in addresses {
         let holder = TcpListener::bind(&address).unwrap();
         cluster.members[0].clear_log();
         cluster.members[0].start();
-        let status = cluster.members[0].ends_within(REFUSAL).await;
+        let status = cluster.members[0].exits_within(EXIT_TIMEOUT).await;
         assert!(!status.success(), "{status}");
         let log = cluster.members[0].log();
         assert!(log.contains(&address), "{address} is not named:\n{log}");
@@ -99,7 +99,7 @@ pub async fn port_in_use(server: Server) {
 }
 
 pub async fn second_process(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let directory = cluster.members[0].data_dir().parent().unwrap().to_owned();
     let flags = MemberFlags {
         initial_cluster: String::new(),
@@ -110,7 +110,7 @@ pub async fn second_process(server: Server) {
     let mut second = Member::new(&server, "m1", &directory, flags);
     second.flags_mut().initial_cluster = format!("m1={}", second.peer_url());
     second.start();
-    let status = second.ends_within(REFUSAL).await;
+    let status = second.exits_within(EXIT_TIMEOUT).await;
     assert!(!status.success(), "{status}");
     let data_dir = second.data_dir().display().to_string();
     assert!(second.log().contains(&data_dir), "the directory is not named:\n{}", second.log());

@@ -1,12 +1,12 @@
 //! HTTP access control (Host, CORS, tokens), and the routes besides the API.
 
 use http::{Method, StatusCode};
-use quorate_tests::{Cluster, Page, Server, Shape, WebRequest, fetch};
+use quorate_tests::{Cluster, ClusterConfig, Page, Server, WebRequest, fetch};
 
 use super::ask::{json, post};
 
 async fn with(server: &Server, flags: &[&str]) -> (Cluster, String) {
-    let shape = flags.iter().fold(Shape::of(1), |shape, flag| shape.flag(*flag));
+    let shape = flags.iter().fold(ClusterConfig::of(1), |shape, flag| shape.flag(*flag));
     let cluster = Cluster::start(server, shape).await;
     let address = cluster.members[0].client_address();
     (cluster, address)

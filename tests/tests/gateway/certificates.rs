@@ -4,7 +4,7 @@ use bytes::Bytes;
 use http::{Method, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use quorate_tests::{Certificates, Cluster, Page, Port, Server, Shape};
+use quorate_tests::{Certificates, Cluster, ClusterConfig, Page, Port, Server};
 use tls::{Alpn, Client, ClientFiles, Policy};
 use tokio::net::TcpStream;
 
@@ -13,19 +13,19 @@ use super::ask::{json, post};
 const RANGE: &str = r#"{"key":"YQ=="}"#;
 
 /// A member with TLS, and its certificates.
-struct Site {
+struct TlsMember {
     certificates: Certificates,
     port: Port,
     cluster: Cluster,
 }
 
-impl Site {
+impl TlsMember {
     async fn start(server: &Server) -> Self {
         let certificates = Certificates::new();
         certificates.issue_client("root");
         certificates.issue_client("");
         let port = Port::claim();
-        let mut cluster = Cluster::prepare(server, Shape::of(1).flag("--bcrypt-cost=4"));
+        let mut cluster = Cluster::prepare(server, ClusterConfig::of(1).flag("--bcrypt-cost=4"));
         let member = &mut cluster.members[0];
         let urls = format!("--listen-client-urls={},{}", member.client_url(), port.tls_url());
         let extra = &mut member.flags_mut().extra;
@@ -93,11 +93,15 @@ impl Site {
 /// A client whose certificate has a common name would expect to act as that user. The gateway rejects its requests
 /// before processing them, even with a token. Routes outside the gateway are not affected.
 pub async fn a_name_is_refused(server: Server) {
-    let site = Site::start(&server).await;
+    let site = TlsMember::start(&server).await;
     let range = |token| site.request(Method::POST, "/v3/kv/range", token);
     for alpn in [Alpn::Http11, Alpn::H2] {
         let page = site.ask("root", alpn, range(None)).await;
-        assert_eq!(page.status, StatusCode::OK, "with authentication off, no credentials are needed: {page:?}");
+        assert_eq!(
+            page.status,
+            StatusCode::OK,
+            "with authentication off, no credentials are needed: {page:?}"
+        );
     }
     let token = site.enable_auth().await;
     for alpn in [Alpn::Http11, Alpn::H2] {

@@ -1,11 +1,11 @@
 //! Sends the same requests to two servers and compares the normalised responses.
 
 use http::Method;
-use quorate_tests::{Cluster, Server, Shape, WebRequest, eventually, fetch, readable_diff};
+use quorate_tests::{Cluster, ClusterConfig, Server, WebRequest, eventually, fetch, readable_diff};
 use serde_json::{Value, json};
 
 use super::ask::{Stream, post};
-use super::plays::{Same, Step};
+use super::requests::{ErrorMatch, Step};
 
 /// Runs the steps on both servers. Panics with a diff if the transcripts differ.
 pub async fn play(ours: &Server, reference: &Server, steps: &[Step]) {
@@ -23,7 +23,7 @@ pub async fn play(ours: &Server, reference: &Server, steps: &[Step]) {
 }
 
 async fn transcript(server: &Server, steps: &[Step]) -> Vec<String> {
-    let cluster = Cluster::start(server, Shape::of(1)).await;
+    let cluster = Cluster::start(server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     // A member serves clients before it has published its name.
     eventually("the member has its name", async || {
@@ -72,7 +72,7 @@ async fn streamed(address: &str, step: &Step, count: usize) -> Vec<String> {
 }
 
 /// An error's code and message in a version-independent form. The message is kept only if etcd itself produces it.
-fn refusal(status: u16, error: &Value, same: Same) -> String {
+fn refusal(status: u16, error: &Value, same: ErrorMatch) -> String {
     let code = error["code"].as_i64();
     // Routing errors are JSON in 3.6 and plain text before.
     let routed = status == 404 && code == Some(5);
@@ -82,8 +82,8 @@ fn refusal(status: u16, error: &Value, same: Same) -> String {
     // The only code that etcd 3.4 maps to a different HTTP status.
     let status = if code == Some(9) { 400 } else { status };
     let message = match same {
-        Same::Text => error["message"].clone(),
-        Same::Code => json!("..."),
+        ErrorMatch::Text => error["message"].clone(),
+        ErrorMatch::Code => json!("..."),
     };
     format!("{status} {}", json!({ "code": code, "message": message }))
 }
@@ -95,7 +95,7 @@ pub fn common(mut answer: Value) -> Value {
 }
 
 /// Fields whose values depend on the member or on timing.
-const OWN: &[&str] = &[
+const VARIABLE_FIELDS: &[&str] = &[
     "cluster_id",
     "member_id",
     "raft_term",
@@ -125,7 +125,7 @@ fn strip(value: &mut Value) {
             if fields.get("leader").is_some_and(Value::is_string) {
                 fields.remove("leader");
             }
-            fields.retain(|name, _| is_pair || !OWN.contains(&name.as_str()));
+            fields.retain(|name, _| is_pair || !VARIABLE_FIELDS.contains(&name.as_str()));
             if fields.contains_key("name") {
                 fields.remove("ID");
             }

@@ -1,7 +1,7 @@
 //! The format of responses: HTTP status, error fields and chunks.
 
 use http::{Method, StatusCode};
-use quorate_tests::{Cluster, Server, Shape, WebRequest, fetch, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, WebRequest, fetch, pb};
 use serde_json::{Value, json as value};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 use super::ask::{json, post};
 
 async fn one(server: &Server) -> (Cluster, String) {
-    let cluster = Cluster::start(server, Shape::of(1)).await;
+    let cluster = Cluster::start(server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     (cluster, address)
 }

@@ -7,9 +7,9 @@ mod ask;
 mod certificates;
 mod compare;
 mod forms;
-mod plays;
+mod requests;
+mod slow_clients;
 mod sockets;
-mod strangers;
 mod streams;
 
 use std::process::ExitCode;
@@ -18,7 +18,7 @@ use quorate_tests::{Server, Suite};
 
 fn main() -> ExitCode {
     let mut suite = Suite::new();
-    for (name, play) in plays::ALL {
+    for (name, play) in requests::ALL {
         against_etcd(&mut suite, name, play);
     }
     let (reference, skip) = newest_etcd();
@@ -29,7 +29,11 @@ fn main() -> ExitCode {
     suite.on_each("certificate_with_a_common_name_is_rejected", certificates::a_name_is_refused);
     // etcd's HTTP/1 server reads a body to its end before it answers.
     suite.on_ours("watch_streams_while_the_request_body_is_open", None, streams::a_watch_goes_on);
-    suite.on_ours("watchers_are_cancelled_when_the_client_disconnects", None, streams::a_client_that_left);
+    suite.on_ours(
+        "watchers_are_cancelled_when_the_client_disconnects",
+        None,
+        streams::a_client_that_left,
+    );
     suite.on_ours("slow_reader_does_not_affect_other_clients", None, streams::a_slow_reader);
     suite.on_each("large_response_arrives_complete", streams::a_large_answer);
     suite.on_each("errors_have_the_fields_of_every_release", forms::an_error);
@@ -45,13 +49,17 @@ fn main() -> ExitCode {
     suite.on_each("the_gateway_can_be_turned_off", access::turned_off);
     suite.on_each("debug_vars_are_served", access::variables);
     suite.on_ours("obsolete_paths_are_not_served", None, access::paths_of_old);
-    suite.on_ours("silent_and_slow_clients_block_no_other_client", None, strangers::silent_and_slow);
-    suite.on_ours("port_scan_does_not_disturb_the_member", None, strangers::a_port_scan);
+    suite.on_ours(
+        "silent_and_slow_clients_block_no_other_client",
+        None,
+        slow_clients::silent_and_slow,
+    );
+    suite.on_ours("port_scan_does_not_disturb_the_member", None, slow_clients::a_port_scan);
     suite.main()
 }
 
 /// Adds a case that compares one list of requests on the newest etcd and on Quorate.
-fn against_etcd(suite: &mut Suite, name: &'static str, play: &'static [plays::Step]) {
+fn against_etcd(suite: &mut Suite, name: &'static str, play: &'static [requests::Step]) {
     let (reference, skip) = newest_etcd();
     suite.on_ours(&format!("as_etcd::{name}"), skip, move |ours| async move {
         let reference = reference.expect("skipped without one");

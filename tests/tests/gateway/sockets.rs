@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::{SinkExt, StreamExt};
 use http::StatusCode;
-use quorate_tests::{Client, Cluster, Server, Shape, pb, readable_diff};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, pb, readable_diff};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -16,7 +16,7 @@ use super::ask::{json, post};
 use super::compare::common;
 
 /// Timeout for one message.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Size limit for the response headers.
 const HEAD_BYTES_MAX: usize = 4096;
@@ -45,7 +45,7 @@ impl Socket {
             }
             String::from_utf8(head).unwrap().to_lowercase()
         };
-        let head = tokio::time::timeout(PATIENCE, reading).await.expect("an answer");
+        let head = tokio::time::timeout(WAIT_TIMEOUT, reading).await.expect("an answer");
         assert!(head.starts_with("http/1.1 101 "), "{head}");
         let stream = WebSocketStream::from_raw_socket(stream, Role::Client, None).await;
         Self { head, stream, heard: vec![format!("open {path}")] }
@@ -57,7 +57,7 @@ impl Socket {
 
     /// The next message, or `None` at the end of the connection.
     async fn message(&mut self) -> Option<Message> {
-        let next = tokio::time::timeout(PATIENCE, self.stream.next()).await;
+        let next = tokio::time::timeout(WAIT_TIMEOUT, self.stream.next()).await;
         next.unwrap_or_else(|_| panic!("silence after {:?}", self.heard))?.ok()
     }
 
@@ -114,7 +114,7 @@ pub async fn as_etcd(ours: Server, reference: Server) {
 }
 
 async fn transcript(server: &Server) -> Vec<String> {
-    let cluster = Cluster::start(server, Shape::of(1).flag("--bcrypt-cost=4")).await;
+    let cluster = Cluster::start(server, ClusterConfig::of(1).flag("--bcrypt-cost=4")).await;
     let address = cluster.members[0].client_address();
     let client = cluster.client();
     let mut heard = past_and_present(&address, &client).await;
@@ -214,7 +214,7 @@ async fn enable_auth(address: &str) {
 /// A browser cannot set WebSocket headers, so the token is sent as a subprotocol. (etcd accepts this too, but before
 /// 3.6 not a simple token after `Bearer`.)
 pub async fn a_token(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1).flag("--bcrypt-cost=4")).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1).flag("--bcrypt-cost=4")).await;
     let address = cluster.members[0].client_address();
     enable_auth(&address).await;
     let page = post(&address, "auth/authenticate", r#"{"name":"root","password":"secret"}"#).await;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::StatusCode;
-use quorate_tests::{Cluster, Server, Shape, WebRequest, eventually, fetch, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, WebRequest, eventually, fetch, pb};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use super::ask::{Stream, json as parsed, post};
 
 async fn one(server: &Server) -> (Cluster, String) {
-    let cluster = Cluster::start(server, Shape::of(1)).await;
+    let cluster = Cluster::start(server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     (cluster, address)
 }

@@ -1,7 +1,7 @@
 //! kill -9 of the tool, the source and the target.
 
 use futures::future::join_all;
-use quorate_tests::{Cluster, Server, Shape, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, eventually, pb};
 
 use crate::contents::{assert_same, churn, grant, put, reaches, revision, write};
 use crate::tool::{Run, seeded, single, start};
@@ -9,7 +9,7 @@ use crate::tool::{Run, seeded, single, start};
 /// The target is three members that are already running and empty.
 pub async fn killed(ours: Server) {
     let mut source = Cluster::start(Server::references().first().unwrap_or(&ours), single()).await;
-    let mut target = Cluster::start(&ours, Shape::of(3)).await;
+    let mut target = Cluster::start(&ours, ClusterConfig::of(3)).await;
     let client = source.client();
     join_all((0..4).map(|_| churn(&client))).await;
     let run = Run::migrate(&source, &target, "");
@@ -45,7 +45,8 @@ pub async fn leases(ours: Server) {
     // The tool has never connected to the target, so only the snapshot can have suspended lease expiry.
     let id = grant(&target.client(), 2).await;
     let member = &target.members[0];
-    eventually("the lease's TTL has passed", async || member.log().find("leases do not expire")).await;
+    eventually("the lease's TTL has passed", async || member.log().find("leases do not expire"))
+        .await;
     let lease =
         member.client().lease_time_to_live(pb::LeaseTimeToLiveRequest { id, keys: false }).await;
     assert_eq!(lease.unwrap().granted_ttl, 2);

@@ -5,11 +5,11 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Kind, Server, Shape, etcdctl, eventually_within};
+use quorate_tests::{Cluster, ClusterConfig, Kind, Server, etcdctl, eventually_within};
 use tempfile::NamedTempFile;
 use tokio::process::{Child, Command};
 
-const PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A run of a tool; killed with SIGKILL when dropped.
 pub struct Run {
@@ -44,7 +44,7 @@ impl Run {
 
     /// Waits until the tool has printed this text.
     pub async fn says(&mut self, text: &str) {
-        eventually_within(PATIENCE, text, async || {
+        eventually_within(WAIT_TIMEOUT, text, async || {
             let has_ended = self.child.try_wait().unwrap().is_some();
             let has_said = self.said().contains(text);
             assert!(has_said || !has_ended, "the tool exited without printing {text:?}");
@@ -66,7 +66,7 @@ impl Run {
     }
 
     async fn ends(&mut self) -> bool {
-        tokio::time::timeout(PATIENCE, self.child.wait()).await.unwrap().unwrap().success()
+        tokio::time::timeout(WAIT_TIMEOUT, self.child.wait()).await.unwrap().unwrap().success()
     }
 
     fn said(&self) -> String {
@@ -92,8 +92,8 @@ pub async fn ctl(cluster: &Cluster, lines: &str) -> String {
 }
 
 /// One member with a low bcrypt cost.
-pub fn single() -> Shape {
-    Shape::of(1).flag("--bcrypt-cost=4")
+pub fn single() -> ClusterConfig {
+    ClusterConfig::of(1).flag("--bcrypt-cost=4")
 }
 
 /// A member that is restored from the source and not started yet, and the run that waits for it.

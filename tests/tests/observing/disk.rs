@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Server, Shape, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
 
 use crate::put;
 
@@ -18,7 +18,7 @@ pub fn add(suite: &mut Suite) {
 
 /// Sockets are opened before the data directory is inspected or even exists.
 async fn sockets_in_the_data_directory(server: Server) {
-    let mut cluster = Cluster::prepare(&server, Shape::of(1));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
     let (data, client) = (member.data_dir(), member.client_url());
     let socket = |name: &str| data.join(name).display().to_string();
@@ -37,7 +37,7 @@ async fn sockets_in_the_data_directory(server: Server) {
 async fn a_log_directory_of_its_own(server: Server) {
     let disk = tempfile::Builder::new().prefix("quorate-test-").tempdir().unwrap();
     let flag = format!("--wal-dir={}", disk.path().display());
-    let mut cluster = Cluster::start(&server, Shape::of(1).flag(flag.clone())).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1).flag(flag.clone())).await;
     put(&cluster, "a", "1").await;
     let logs: Vec<_> = fs::read_dir(disk.path()).unwrap().map(|entry| entry.unwrap()).collect();
     assert_eq!(logs.len(), 1, "{logs:?}");
@@ -58,7 +58,7 @@ async fn a_log_directory_of_its_own(server: Server) {
     flags.push(format!("--wal-dir={}", other.path().display()));
     cluster.members[0].clear_log();
     cluster.members[0].start();
-    let status = cluster.members[0].ends_within(Duration::from_secs(20)).await;
+    let status = cluster.members[0].exits_within(Duration::from_secs(20)).await;
     assert!(!status.success());
     let log = cluster.members[0].log();
     assert!(log.contains("the raft log of this member is in"), "{log}");

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_tests::{Cluster, Server, Shape, Suite, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
 use serde_json::Value;
 
 use crate::put;
@@ -32,7 +32,7 @@ fn is_timestamp(text: &str) -> bool {
 
 async fn every_line_is_an_object(server: Server) {
     let flag = if server.at_least(3, 5) { None } else { Some("--logger=zap") };
-    let mut shape = Shape::of(1);
+    let mut shape = ClusterConfig::of(1);
     if let Some(flag) = flag {
         shape = shape.flag(flag);
     }
@@ -59,7 +59,7 @@ fn lines_saying(cluster: &Cluster, message: &str) -> Vec<Value> {
 }
 
 async fn a_slow_request_says_so(server: Server) {
-    let shape = Shape::of(1).flag("--warning-unary-request-duration=1ns");
+    let shape = ClusterConfig::of(1).flag("--warning-unary-request-duration=1ns");
     let cluster = Cluster::start(&server, shape).await;
     put(&cluster, "a-secret-key", "a-secret-value").await;
     let line = eventually("the line of the put", async || {
@@ -78,7 +78,7 @@ async fn a_slow_request_says_so(server: Server) {
 }
 
 async fn a_slow_batch_is_told(server: Server) {
-    let shape = Shape::of(1).flag("--warning-apply-duration=1ns");
+    let shape = ClusterConfig::of(1).flag("--warning-apply-duration=1ns");
     let cluster = Cluster::start(&server, shape).await;
     put(&cluster, "a", "1").await;
     let lines = eventually("a line", async || {
@@ -102,7 +102,7 @@ async fn full_log_file_is_rotated(server: Server) {
     // As if an earlier process had filled it.
     let line = "{\"level\":\"info\",\"msg\":\"before\"}\n";
     fs::write(&file, line.repeat((1 << 20) / line.len())).unwrap();
-    let shape = Shape::of(1)
+    let shape = ClusterConfig::of(1)
         .flag(format!("--log-outputs=stderr,{}", file.display()))
         .flag("--enable-log-rotation")
         .flag("--log-rotation-config-json={\"maxsize\":1,\"compress\":true}");

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
 
 use crate::put;
 
 /// Prefixes of the Go runtime's and the Go Prometheus client's metrics.
-const GOS: [&str; 2] = ["go_", "promhttp_"];
+const GO_PREFIXES: [&str; 2] = ["go_", "promhttp_"];
 
 const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/metrics.md");
 
@@ -32,7 +32,7 @@ async fn page(cluster: &Cluster, member: usize) -> String {
 }
 
 async fn metrics_of(server: &Server) -> BTreeMap<String, Metric> {
-    let shape = Shape::of(1).flag("--metrics=extensive");
+    let shape = ClusterConfig::of(1).flag("--metrics=extensive");
     let cluster = Cluster::start(server, shape).await;
     put(&cluster, "a", "1").await;
     parse(&page(&cluster, 0).await)
@@ -86,7 +86,7 @@ async fn metric_types_labels_and_buckets_match_etcd(etcd: Server) {
 async fn every_metric_is_documented(etcd: Server) {
     let document = std::fs::read_to_string(DOCUMENT).unwrap();
     for name in metrics_of(&etcd).await.into_keys() {
-        if GOS.iter().any(|prefix| name.starts_with(prefix)) {
+        if GO_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
             continue;
         }
         assert!(document.contains(&format!("| `{name}` |")), "{name} is not in docs/metrics.md");
@@ -94,7 +94,7 @@ async fn every_metric_is_documented(etcd: Server) {
 }
 
 async fn three_members_export_peer_metrics(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(3)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     put(&cluster, "a", "1").await;
     let leader = cluster.leader().await;
     let text = eventually("both followers are connected to the leader", async || {

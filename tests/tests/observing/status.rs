@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch};
 
 use crate::put;
 
@@ -14,7 +14,11 @@ const BROWSERS: [&str; 3] = ["chromium", "chromium-browser", "google-chrome"];
 const BROWSER_S_MAX: &str = "60";
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("status_page_names_unreachable_members", None, status_page_names_unreachable_members);
+    suite.on_ours(
+        "status_page_names_unreachable_members",
+        None,
+        status_page_names_unreachable_members,
+    );
     let skipped = browser().is_none().then(|| "no chromium on the PATH".to_owned());
     suite.on_ours("a_browser_shows_the_status_page", skipped, a_browser_shows_the_status_page);
 }
@@ -25,7 +29,7 @@ async fn page(cluster: &Cluster, member: usize) -> String {
 }
 
 async fn status_page_names_unreachable_members(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     put(&cluster, "a", "1").await;
     let shows = async |cluster: &Cluster, member, texts: &[&str]| {
         let what = format!("{texts:?} on the page of member {member}");
@@ -48,7 +52,7 @@ async fn status_page_names_unreachable_members(server: Server) {
 
 /// Checks the parsed DOM, because a browser drops malformed markup.
 async fn a_browser_shows_the_status_page(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     put(&cluster, "a", "1").await;
     let url = format!("http://{}/status/", cluster.members[0].client_address());
     let browser = browser().unwrap();

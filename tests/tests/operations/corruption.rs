@@ -3,13 +3,15 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use quorate_tests::{Client, Cluster, Member, Server, Shape, WebRequest, eventually, fetch, pb};
+use quorate_tests::{
+    Client, Cluster, ClusterConfig, Member, Server, WebRequest, eventually, fetch, pb,
+};
 use rusqlite::Connection;
 use tonic::Code;
 
 const CORRUPT: i32 = 2;
 /// The text clients match on.
-const REFUSAL: &str = "etcdserver: corrupt cluster";
+const CORRUPT_ERROR: &str = "etcdserver: corrupt cluster";
 
 async fn put(client: &Client, key: &str, value: &str) -> i64 {
     let request = pb::PutRequest {
@@ -67,7 +69,7 @@ async fn damage(member: &mut Member, revision: i64) {
 
 async fn stop(member: &mut Member) {
     member.terminate();
-    member.ends_within(Duration::from_secs(15)).await;
+    member.exits_within(Duration::from_secs(15)).await;
 }
 
 async fn id(client: &Client) -> u64 {
@@ -81,7 +83,10 @@ async fn corrupt_members(client: &Client) -> Vec<u64> {
 }
 
 async fn named(client: &Client, ids: &[u64]) {
-    eventually("the CORRUPT alarm is raised", async || (corrupt_members(client).await == ids).then_some(())).await;
+    eventually("the CORRUPT alarm is raised", async || {
+        (corrupt_members(client).await == ids).then_some(())
+    })
+    .await;
 }
 
 async fn refuses(client: &Client) {
@@ -95,7 +100,7 @@ async fn refuses(client: &Client) {
         client.lease_grant(grant).await.map(drop),
     ] {
         let status = answer.expect_err("it must not serve");
-        assert_eq!((status.code(), status.message()), (Code::DataLoss, REFUSAL));
+        assert_eq!((status.code(), status.message()), (Code::DataLoss, CORRUPT_ERROR));
     }
 }
 
@@ -104,8 +109,8 @@ async fn ready(member: &Member, path: &str) -> (u16, String) {
     (page.status.as_u16(), page.body)
 }
 
-fn checked_often() -> Shape {
-    Shape::of(3).flag("--corrupt-check-time=300ms")
+fn checked_often() -> ClusterConfig {
+    ClusterConfig::of(3).flag("--corrupt-check-time=300ms")
 }
 
 pub async fn follower(server: Server) {
@@ -244,7 +249,7 @@ pub async fn leader(server: Server) {
 }
 
 pub async fn after_a_compaction(server: Server) {
-    let shape = Shape::of(3)
+    let shape = ClusterConfig::of(3)
         .flag("--feature-gates=CompactHashCheck=true")
         .flag("--compact-hash-check-time=200ms");
     let mut cluster = Cluster::start(&server, shape).await;
@@ -262,7 +267,7 @@ pub async fn after_a_compaction(server: Server) {
 }
 
 pub async fn nobody_knows(server: Server) {
-    let shape = Shape::of(2).flag("--corrupt-check-time=300ms");
+    let shape = ClusterConfig::of(2).flag("--corrupt-check-time=300ms");
     let mut cluster = Cluster::start(&server, shape).await;
     fill(&cluster.client(), 20).await;
     damage(&mut cluster.members[1], 7).await;
@@ -277,7 +282,7 @@ pub async fn nobody_knows(server: Server) {
 }
 
 pub async fn initial_check(server: Server) {
-    let shape = Shape::of(3).flag("--feature-gates=InitialCorruptCheck=true");
+    let shape = ClusterConfig::of(3).flag("--feature-gates=InitialCorruptCheck=true");
     let mut cluster = Cluster::start(&server, shape).await;
     fill(&cluster.client(), 20).await;
     let follower = cluster.follower().await;
@@ -288,7 +293,7 @@ pub async fn initial_check(server: Server) {
 
     let member = &mut cluster.members[follower];
     damage(member, 7).await;
-    let status = member.ends_within(Duration::from_secs(30)).await;
+    let status = member.exits_within(Duration::from_secs(30)).await;
     assert!(!status.success());
     let log = member.log();
     assert!(log.contains("replace this member"), "{log}");
@@ -296,7 +301,7 @@ pub async fn initial_check(server: Server) {
 }
 
 pub async fn no_false_alarm(server: Server) {
-    let shape = Shape::of(3)
+    let shape = ClusterConfig::of(3)
         .flag("--corrupt-check-time=50ms")
         .flag("--feature-gates=CompactHashCheck=true,InitialCorruptCheck=true")
         .flag("--compact-hash-check-time=50ms");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bolt::Reader;
 use bytes::Bytes;
 use prost::Message;
-use quorate_tests::{Client, Cluster, Server, Shape, Suite, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, pb};
 
 /// Key to version, as a range shows it.
 type Versions = BTreeMap<Bytes, pb::KeyValue>;
@@ -80,14 +80,14 @@ fn stored(reader: &Reader) -> Versions {
 }
 
 async fn read(reference: Server) {
-    let mut cluster = Cluster::start(&reference, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&reference, ClusterConfig::of(1)).await;
     let client = cluster.client();
     let lease = fill(&client).await;
     let expected = shown(&client).await;
     assert_eq!(expected.len(), 3_005);
     let member = &mut cluster.members[0];
     member.terminate();
-    member.ends_within(Duration::from_secs(20)).await;
+    member.exits_within(Duration::from_secs(20)).await;
 
     let reader = Reader::open(member.data_dir().join("member/snap/db")).unwrap();
     assert!(stored(&reader) == expected, "the file holds something else");

@@ -1,6 +1,6 @@
 //! The Downgrade RPC: its responses, and its effect on the cluster version.
 
-use quorate_tests::{Client, Cluster, Server, Shape, WebRequest, eventually, fetch, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, WebRequest, eventually, fetch, pb};
 use tonic::Code;
 
 const VALIDATE: i32 = 0;
@@ -29,7 +29,7 @@ fn versions(server: &Server) -> (String, String) {
 }
 
 pub async fn answers(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let client = cluster.client();
     let (own, below) = versions(&server);
     // Before 3.6 the response included a patch version.
@@ -85,7 +85,7 @@ async fn agreed(cluster: &Cluster, version: &str) {
 }
 
 pub async fn versions_follow(server: Server) {
-    let shape = Shape::of(3).flag("--downgrade-check-time=100ms");
+    let shape = ClusterConfig::of(3).flag("--downgrade-check-time=100ms");
     let mut cluster = Cluster::start(&server, shape).await;
     let (own, below) = versions(&server);
     let (own, below) = (format!("{own}.0"), format!("{below}.0"));

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Server, Shape, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, pb};
 
 use super::contents::{Contents, fill, names};
 use super::restore::writes_in;
@@ -23,7 +23,7 @@ pub async fn stopped(ours: Server, reference: Server) {
 /// etcd stops right after its last writes, and Quorate starts with the same flags and directory.
 async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
     let logs = tempfile::tempdir().unwrap();
-    let mut shape = Shape::of(1);
+    let mut shape = ClusterConfig::of(1);
     if !is_killed {
         shape = shape.flag(format!("--wal-dir={}", logs.path().join("etcd").display()));
     }
@@ -42,7 +42,7 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
         member.kill();
     } else {
         member.terminate();
-        member.ends_within(LIMIT).await;
+        member.exits_within(LIMIT).await;
     }
 
     member.run_as(&ours);
@@ -64,7 +64,8 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
         cluster.members[0].kill();
     }
     let left = names(&cluster.members[0].data_dir());
-    let kept = left.iter().find(|name| name.starts_with("member.etcd-")).expect("etcd's data is archived");
+    let kept =
+        left.iter().find(|name| name.starts_with("member.etcd-")).expect("etcd's data is archived");
     assert!(left.len() == 2 && left.contains(&"member".to_owned()), "{left:?}");
 
     // Roll back to etcd.
@@ -81,7 +82,7 @@ async fn goes_on(ours: Server, reference: Server, is_killed: bool) {
 }
 
 pub async fn interrupted(ours: Server, reference: Server) {
-    let mut cluster = Cluster::start(&reference, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&reference, ClusterConfig::of(1)).await;
     for number in 0..40 {
         put(&cluster.client(), &format!("big{number}"), vec![number; BIG_BYTES], 0).await;
     }
@@ -109,13 +110,13 @@ async fn member(cluster: &Cluster) -> (u64, String, Vec<String>) {
 }
 
 pub async fn restored(ours: Server, reference: Server) {
-    let etcd = Cluster::start(&reference, Shape::of(1)).await;
+    let etcd = Cluster::start(&reference, ClusterConfig::of(1)).await;
     let (client, url) = (etcd.client(), etcd.members[0].client_url());
     let oldest = fill(&client, &url).await;
     let before = Contents::of(&client, &url, oldest).await;
     let file = write(&etcd, "backup.db", &save(&client).await);
 
-    let mut cluster = Cluster::prepare(&ours, Shape::of(1));
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
     let (peer, data_dir) = (member.peer_url(), member.data_dir());
     let args = [
@@ -148,7 +149,7 @@ fn tree(directory: &Path) -> Vec<(String, u64)> {
 }
 
 pub async fn refused(ours: Server, reference: Server) {
-    let mut cluster = Cluster::start(&reference, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&reference, ClusterConfig::of(3)).await;
     put(&cluster.client(), "a", "1", 0).await;
     let start = ["--data-dir", cluster.members[0].data_dir().to_str().unwrap()].map(str::to_owned);
     let check: Vec<&str> =
@@ -164,7 +165,7 @@ pub async fn refused(ours: Server, reference: Server) {
     member.run_as(&ours);
     member.clear_log();
     member.start();
-    assert!(!member.ends_within(LIMIT).await.success());
+    assert!(!member.exits_within(LIMIT).await.success());
     let log = member.log();
     assert!(log.contains("holds the data of m1, one of the 3 members"), "{log}");
     assert!(log.contains("quorate snapshot restore"), "{log}");

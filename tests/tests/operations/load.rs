@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate_tests::{Client, Cluster, Server, Shape, eventually, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, pb};
 use tokio::task::JoinSet;
 
 /// The longest that a write may take during defragmentation: too short to hide an election.
@@ -21,7 +21,7 @@ async fn write(client: &Client, number: usize) -> Duration {
 }
 
 pub async fn defragment(server: Server) {
-    let cluster = Cluster::start_steady(&server, Shape::of(3)).await;
+    let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let mut writers = JoinSet::new();
     for client in cluster.clients() {
         writers.spawn(async move {
@@ -47,7 +47,7 @@ pub async fn defragment(server: Server) {
 }
 
 pub async fn hashes(server: Server) {
-    let cluster = Cluster::start_steady(&server, Shape::of(3)).await;
+    let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let client = cluster.client();
     for number in 0..300 {
         write(&client, number).await;

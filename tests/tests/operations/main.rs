@@ -10,8 +10,8 @@ mod downgrade;
 mod import;
 mod load;
 mod offline;
+mod quota;
 mod restore;
-mod room;
 mod sizes;
 mod small_disk;
 mod snapshot;
@@ -23,11 +23,7 @@ use quorate_tests::{Server, Suite, cannot_mount, etcdctl};
 
 fn main() -> ExitCode {
     let mut suite = Suite::new();
-    suite.on_ours(
-        "corrupt_follower_is_fenced_while_the_others_serve",
-        None,
-        corruption::follower,
-    );
+    suite.on_ours("corrupt_follower_is_fenced_while_the_others_serve", None, corruption::follower);
     suite.on_ours("corrupt_leader_transfers_leadership", None, corruption::leader);
     suite.on_ours("corrupt_member_campaigns_when_no_other_can_win", None, corruption::needed);
     suite.on_ours("a_corrupt_leader_sends_no_snapshot", None, corruption::no_snapshot);
@@ -37,7 +33,11 @@ fn main() -> ExitCode {
         corruption::third_restarts,
     );
     suite.on_ours("hashes_are_compared_after_a_compaction", None, corruption::after_a_compaction);
-    suite.on_ours("without_a_majority_hash_the_whole_cluster_is_fenced", None, corruption::nobody_knows);
+    suite.on_ours(
+        "without_a_majority_hash_the_whole_cluster_is_fenced",
+        None,
+        corruption::nobody_knows,
+    );
     suite.on_ours(
         "a_corrupt_member_does_not_start_with_the_initial_check",
         None,
@@ -58,7 +58,7 @@ fn main() -> ExitCode {
     );
     suite.on_ours("defragmenting_under_load_blocks_nobody", None, load::defragment);
     suite.on_ours("hashes_agree_while_members_compact_and_write", None, load::hashes);
-    suite.on_ours("delete_and_compact_succeed_over_quota", None, room::reserve);
+    suite.on_ours("delete_and_compact_succeed_over_quota", None, quota::reserve);
     suite.on_ours(
         "a_small_disk_that_the_member_filled_takes_writes_again_after_a_compaction",
         cannot_mount(),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use http::Method;
-use quorate_tests::{Cluster, Kind, Server, Shape, Tmpfs, WebRequest, fetch, pb};
+use quorate_tests::{Cluster, ClusterConfig, Kind, Server, Tmpfs, WebRequest, fetch, pb};
 use tokio::process::Command;
 
 use super::contents::{Contents, fill, names};
@@ -42,7 +42,7 @@ fn data_dir(cluster: &Cluster) -> String {
 
 async fn stop(cluster: &mut Cluster) {
     cluster.members[0].terminate();
-    cluster.members[0].ends_within(LIMIT).await;
+    cluster.members[0].exits_within(LIMIT).await;
 }
 
 async fn start(cluster: &mut Cluster) {
@@ -60,7 +60,7 @@ fn database_bytes(data_dir: &str) -> u64 {
 }
 
 pub async fn defragmented(ours: Server, server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(1).flag("--bcrypt-cost=4")).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1).flag("--bcrypt-cost=4")).await;
     let (tool, data) = (Tool::named("etcdutl", &ours, &cluster), data_dir(&cluster));
     let (client, url) = (cluster.client(), cluster.members[0].client_url());
     put(&client, "stays", "1", 0).await;
@@ -109,7 +109,7 @@ pub async fn defragmented(ours: Server, server: Server) {
 }
 
 pub async fn buckets(ours: Server, reference: Server) {
-    let mut etcd = Cluster::start(&reference, Shape::of(1)).await;
+    let mut etcd = Cluster::start(&reference, ClusterConfig::of(1)).await;
     let (tool, data) = (Tool::named("etcdutl", &ours, &etcd), data_dir(&etcd));
     etcd.client().lease_grant(pb::LeaseGrantRequest { ttl: 900, id: 0xab }).await.unwrap();
     put(&etcd.client(), "a", "1", 0).await;
@@ -167,7 +167,7 @@ rev={Revision:{Main:3 Sub:0} tombstone:false}, value=[key "b" | val "2\n" | crea
 
 /// Files of 3.6 and 3.7 are those of 3.5 with a storage version: here the tool adds it.
 pub async fn newer(ours: Server, reference: Server) {
-    let mut etcd = Cluster::start(&reference, Shape::of(1)).await;
+    let mut etcd = Cluster::start(&reference, ClusterConfig::of(1)).await;
     let (tool, data) = (Tool::named("etcdutl", &ours, &etcd), data_dir(&etcd));
     put(&etcd.client(), "a", "1", 0).await;
     let before = all(&etcd.client(), 0).await.kvs;
@@ -188,7 +188,8 @@ pub async fn newer(ours: Server, reference: Server) {
 
 pub async fn v2_keys(ours: Server, reference: Server) {
     let has_v2 = !reference.at_least(3, 6);
-    let shape = if has_v2 { Shape::of(1).flag("--enable-v2") } else { Shape::of(1) };
+    let shape =
+        if has_v2 { ClusterConfig::of(1).flag("--enable-v2") } else { ClusterConfig::of(1) };
     let mut etcd = Cluster::start(&reference, shape).await;
     let tool = Tool::named("etcdutl", &ours, &etcd);
     let check = format!("check v2store --data-dir {}", data_dir(&etcd));
@@ -206,7 +207,7 @@ pub async fn v2_keys(ours: Server, reference: Server) {
 
 /// Uses etcd's default data directory. `recover` must find the server binary through the symlink too.
 pub async fn as_etcdctl(ours: Server) {
-    let mut cluster = Cluster::start_steady(&ours, Shape::of(3)).await;
+    let mut cluster = Cluster::start_steady(&ours, ClusterConfig::of(3)).await;
     let (tool, data) = (Tool::named("etcdctl", &ours, &cluster), data_dir(&cluster));
     put(&cluster.client(), "a", "1", 0).await;
     let file = write(&cluster, "backup.db", &save(&cluster.client()).await);
@@ -231,7 +232,7 @@ pub async fn as_etcdctl(ours: Server) {
 }
 
 pub async fn full_disk(ours: Server) {
-    let cluster = Cluster::start(&ours, Shape::of(1)).await;
+    let cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let tool = Tool::named("etcdutl", &ours, &cluster);
     put(&cluster.client(), "a", vec![7; BIG_BYTES], 0).await;
     let saved = save(&cluster.client()).await;

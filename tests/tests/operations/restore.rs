@@ -4,7 +4,9 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Kind, Server, Shape, etcdctl, eventually, eventually_within, pb};
+use quorate_tests::{
+    Cluster, ClusterConfig, Kind, Server, etcdctl, eventually, eventually_within, pb,
+};
 use tokio::process::Command;
 
 use super::contents::{Contents, fill, names};
@@ -18,7 +20,7 @@ const TOKEN: &str = "restored";
 const LIMIT: Duration = Duration::from_secs(20);
 
 pub async fn everything(ours: Server, reference: Server) {
-    let etcd = Cluster::start(&reference, Shape::of(1)).await;
+    let etcd = Cluster::start(&reference, ClusterConfig::of(1)).await;
     let (client, url) = (etcd.client(), etcd.members[0].client_url());
     let oldest = fill(&client, &url).await;
     let before = Contents::of(&client, &url, oldest).await;
@@ -42,7 +44,7 @@ fn at(key: &str, revision: i64) -> pb::RangeRequest {
 }
 
 pub async fn users(ours: Server, reference: Server) {
-    let etcd = Cluster::start(&reference, Shape::of(1).flag("--bcrypt-cost=4")).await;
+    let etcd = Cluster::start(&reference, ClusterConfig::of(1).flag("--bcrypt-cost=4")).await;
     let tool = etcdctl().expect("skipped without it");
     let endpoint = format!("--endpoints={}", etcd.members[0].client_url());
     for line in ["put a 1", "user add root:rootpw", "user grant-role root root", "auth enable"] {
@@ -61,7 +63,7 @@ pub async fn users(ours: Server, reference: Server) {
 }
 
 pub async fn status(ours: Server, reference: Server) {
-    let etcd = Cluster::start(&reference, Shape::of(1)).await;
+    let etcd = Cluster::start(&reference, ClusterConfig::of(1)).await;
     put(&etcd.client(), "a", vec![7; BIG_BYTES], 0).await;
     let file = write(&etcd, "status.db", &save(&etcd.client()).await);
     for format in ["simple", "json", "table"] {
@@ -106,7 +108,7 @@ async fn refused(ours: &Server, words: &[String]) -> String {
 
 /// A member with some keys, and a backup of it.
 async fn backup(ours: &Server) -> (Cluster, String) {
-    let cluster = Cluster::start(ours, Shape::of(1)).await;
+    let cluster = Cluster::start(ours, ClusterConfig::of(1)).await;
     for number in 0..50 {
         put(&cluster.client(), &format!("k{number}"), format!("{number}"), 0).await;
     }
@@ -116,7 +118,7 @@ async fn backup(ours: &Server) -> (Cluster, String) {
 
 pub async fn three(ours: Server) {
     let (old, file) = backup(&ours).await;
-    let mut cluster = Cluster::prepare(&ours, Shape::of(3));
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(3));
     for member in &mut cluster.members {
         member.flags_mut().token = TOKEN.to_owned();
     }
@@ -133,7 +135,7 @@ pub async fn three(ours: Server) {
     }
     // A member with an empty directory must be rejected: its state could replace the restored data.
     cluster.members[2].start();
-    let status = cluster.members[2].ends_within(LIMIT).await;
+    let status = cluster.members[2].exits_within(LIMIT).await;
     let log = cluster.members[2].log();
     assert!(!status.success() && log.contains("has already been bootstrapped"), "{log}");
 
@@ -151,7 +153,7 @@ pub async fn three(ours: Server) {
 
 pub async fn bumped(ours: Server) {
     let (old, file) = backup(&ours).await;
-    let mut cluster = Cluster::prepare(&ours, Shape::of(1));
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let mut words = words(&cluster, 0, &file);
     words.push("--bump-revision=1000".to_owned());
     let text = refused(&ours, &words).await;
@@ -171,15 +173,15 @@ pub async fn bumped(ours: Server) {
 
 /// Restores a new cluster from one stopped member's database; other members then join.
 pub async fn one_of_three(ours: Server, reference: Server) {
-    let mut etcd = Cluster::start(&reference, Shape::of(3)).await;
+    let mut etcd = Cluster::start(&reference, ClusterConfig::of(3)).await;
     let follower = etcd.follower().await;
     let member = &mut etcd.members[follower];
     put(&member.client(), "a", "1", 0).await;
     let before = all(&member.client(), 0).await.kvs;
     member.terminate();
-    member.ends_within(LIMIT).await;
+    member.exits_within(LIMIT).await;
     let database = member.data_dir().join("member/snap/db");
-    let mut cluster = Cluster::prepare(&ours, Shape::of(1));
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let mut words = words(&cluster, 0, database.to_str().unwrap());
     words.push("--skip-hash-check".to_owned());
     restore(&ours, &words).await;
@@ -194,13 +196,13 @@ pub async fn copied_database(ours: Server) {
     let (mut old, _) = backup(&ours).await;
     let before = all(&old.client(), 0).await.kvs;
     old.members[0].terminate();
-    old.members[0].ends_within(LIMIT).await;
+    old.members[0].exits_within(LIMIT).await;
     let files = std::fs::read_dir(old.members[0].data_dir().join("member/snap")).unwrap();
     let database =
         files.map(|file| file.unwrap().path()).find(|path| path.extension() == Some("db".as_ref()));
     let bytes = std::fs::read(database.unwrap()).unwrap();
 
-    let mut cluster = Cluster::prepare(&ours, Shape::of(1));
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let mut cut = words(&cluster, 0, &write(&old, "cut.db", &bytes[..bytes.len() / 2]));
     cut.push("--skip-hash-check".to_owned());
     refused(&ours, &cut).await;
@@ -218,15 +220,15 @@ pub async fn copied_database(ours: Server) {
 /// Restored data is in no raft log, so a joining member must receive it as a snapshot.
 async fn joins(cluster: &mut Cluster) {
     let client = cluster.client();
-    let joiner = cluster.joiner("m2");
-    let peer_urls = vec![cluster.members[joiner].peer_url()];
+    let joining_member = cluster.joining_member("m2");
+    let peer_urls = vec![cluster.members[joining_member].peer_url()];
     let request = pb::MemberAddRequest { peer_urls, is_learner: false };
     eventually("a member can be added", async || client.member_add(request.clone()).await.ok())
         .await;
-    cluster.list_for(joiner, &[0, joiner]);
-    cluster.members[joiner].start();
-    serves(&mut cluster.members[joiner]).await;
-    let joined = cluster.members[joiner].client();
+    cluster.set_initial_cluster(joining_member, &[0, joining_member]);
+    cluster.members[joining_member].start();
+    serves(&mut cluster.members[joining_member]).await;
+    let joined = cluster.members[joining_member].client();
     assert!(all(&joined, 0).await.kvs == all(&client, 0).await.kvs);
 }
 
@@ -259,7 +261,7 @@ pub async fn killed(ours: Server) {
         put(&old.client(), &format!("big{number}"), vec![number; BIG_BYTES], 0).await;
     }
     let file = write(&old, "big.db", &save(&old.client()).await);
-    let mut cluster = Cluster::prepare(&ours, Shape::of(1));
+    let mut cluster = Cluster::prepare(&ours, ClusterConfig::of(1));
     let data_dir = cluster.members[0].data_dir();
     let words = words(&cluster, 0, &file);
 
@@ -274,14 +276,16 @@ pub async fn killed(ours: Server) {
     kill_while_it_writes(&ours, &words, &data_dir).await;
     assert_eq!(names(&data_dir), ["unfinished"]);
     cluster.members[0].start();
-    assert!(!cluster.members[0].ends_within(LIMIT).await.success());
+    assert!(!cluster.members[0].exits_within(LIMIT).await.success());
     let log = cluster.members[0].log();
     assert!(log.contains("holds a restore that was interrupted"), "{log}");
 
     restore(&ours, &words).await;
     assert_eq!(names(&data_dir), ["member"]);
     cluster.members[0].start();
-    eventually_within(LIMIT, "the restored member serves", async || cluster.client().range(at("k1", 0)).await.ok())
-        .await;
+    eventually_within(LIMIT, "the restored member serves", async || {
+        cluster.client().range(at("k1", 0)).await.ok()
+    })
+    .await;
     assert!(all(&cluster.client(), 0).await.kvs == all(&old.client(), 0).await.kvs);
 }

@@ -1,7 +1,7 @@
 //! The database sizes that members report.
 
 use bytes::Bytes;
-use quorate_tests::{Client, Cluster, Server, Shape, eventually, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, pb};
 
 const ROUNDS: usize = 100;
 /// A value size at which each row once took its own overflow page.
@@ -31,7 +31,7 @@ async fn sizes(client: &Client, in_use: i64) -> i64 {
 
 /// Regression: the size included SQLite's write-ahead file, whose length depends on recent load.
 pub async fn reported(server: Server) {
-    let cluster = Cluster::start_steady(&server, Shape::of(3)).await;
+    let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let client = cluster.client();
     let mut revision = 0;
     for round in 0..ROUNDS {

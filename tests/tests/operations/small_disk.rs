@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_tests::{Client, Cluster, Server, Shape, Tmpfs, eventually, eventually_within, pb};
+use quorate_tests::{
+    Client, Cluster, ClusterConfig, Server, Tmpfs, eventually, eventually_within, pb,
+};
 use tonic::Code;
 
 /// Deadline for a member to stop, start or free space, with a margin for busy machines.
 const WITHIN: Duration = Duration::from_secs(60);
 /// Writes of 50 kB that must fit: twice as many as an earlier version could store.
-const ENOUGH: usize = 200;
+const WRITES_MIN: usize = 200;
 /// If writes are rejected for longer than this, the disk counts as full.
-const MOMENT: Duration = Duration::from_secs(4);
+const FULL_AFTER: Duration = Duration::from_secs(4);
 /// Far less than fits.
 const SMALL_BYTES: i64 = 5 << 20;
 const CALL: Duration = Duration::from_secs(10);
@@ -39,24 +41,24 @@ struct Filled {
     /// Writes that were acknowledged.
     written: usize,
     /// Whether one more write timed out, so that its outcome is unknown.
-    has_doubt: bool,
+    has_unknown_write: bool,
 }
 
 /// Writes until the disk is full. Before that, writes are briefly rejected while the member frees space. Those are
 /// retried only until enough is written, because filling the last bytes is slow.
 async fn fill(client: &Client) -> Filled {
     for number in 0..2_000 {
-        if number >= ENOUGH
+        if number >= WRITES_MIN
             && let Err(refusal) = put(client, number).await
         {
-            let has_doubt = refusal.code() != Code::ResourceExhausted;
-            return Filled { written: number, has_doubt };
+            let has_unknown_write = refusal.code() != Code::ResourceExhausted;
+            return Filled { written: number, has_unknown_write };
         }
         let taken = eventually_within(WITHIN, "a write", async || put(client, number).await.ok());
-        if tokio::time::timeout(MOMENT, taken).await.is_err() {
+        if tokio::time::timeout(FULL_AFTER, taken).await.is_err() {
             let refusal = put(client, number).await.expect_err("writes were rejected throughout");
             assert_eq!(refusal.code(), Code::ResourceExhausted, "{refusal}");
-            return Filled { written: number, has_doubt: true };
+            return Filled { written: number, has_unknown_write: true };
         }
     }
     panic!("100 MB fit on the disk");
@@ -65,20 +67,20 @@ async fn fill(client: &Client) -> Filled {
 /// Regression: the disk stayed full forever. The raft log kept obsolete entries, SQLite's write-ahead file kept its
 /// length, and truncating either needed free space.
 pub async fn filled_by_the_member(server: Server) {
-    let mut cluster = Cluster::prepare(&server, Shape::of(1));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let _disk = Tmpfs::mount(&cluster.members[0].data_dir(), "size=45m").unwrap();
     cluster.members[0].start();
     cluster.all_ready().await;
     let client = cluster.client().with_timeout(CALL);
     for _ in 0..2 {
-        let Filled { written, has_doubt } = fill(&client).await;
-        assert!(written >= ENOUGH, "only {written} times 50 kB on a disk of 45 MB");
+        let Filled { written, has_unknown_write } = fill(&client).await;
+        assert!(written >= WRITES_MIN, "only {written} times 50 kB on a disk of 45 MB");
         let (key, range_end) = ("k/".into(), "k0".into());
         let everything = pb::DeleteRangeRequest { key, range_end, ..Default::default() };
         let deleted = client.delete_range(everything).await.expect("a deletion fits");
         let is_whole = |times: usize| deleted.deleted == 50 * times as i64;
         assert!(
-            is_whole(written) || (has_doubt && is_whole(written + 1)),
+            is_whole(written) || (has_unknown_write && is_whole(written + 1)),
             "{} keys, {written} times 50 acknowledged",
             deleted.deleted
         );
@@ -90,14 +92,15 @@ pub async fn filled_by_the_member(server: Server) {
             (size < SMALL_BYTES).then_some(())
         })
         .await;
-        eventually_within(WITHIN, "the member accepts writes", async || put(&client, 0).await.ok()).await;
+        eventually_within(WITHIN, "the member accepts writes", async || put(&client, 0).await.ok())
+            .await;
     }
     cluster.members[0].kill();
 }
 
 /// Regression: shutdown waited forever for free space, and startup could not create SQLite's shared-memory file.
 pub async fn filled_by_others(server: Server) {
-    let mut cluster = Cluster::prepare(&server, Shape::of(1));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let disk = Tmpfs::mount(&cluster.members[0].data_dir(), "size=45m").unwrap();
     cluster.members[0].start();
     cluster.all_ready().await;
@@ -111,7 +114,7 @@ pub async fn filled_by_others(server: Server) {
     let expected = Some(50 * acknowledged as i64);
     assert_eq!(count(&client).await, expected, "reads are served");
     cluster.members[0].terminate();
-    let status = cluster.members[0].ends_within(WITHIN).await;
+    let status = cluster.members[0].exits_within(WITHIN).await;
     assert!(status.success(), "{status}");
 
     // Shutdown has freed some space.
@@ -125,6 +128,7 @@ pub async fn filled_by_others(server: Server) {
     let refusal = put(&client, acknowledged).await.unwrap_err();
     assert_eq!(refusal.code(), Code::ResourceExhausted, "{refusal}");
     std::fs::remove_file(ballast).unwrap();
-    eventually_within(WITHIN, "the member accepts writes", async || put(&client, 0).await.ok()).await;
+    eventually_within(WITHIN, "the member accepts writes", async || put(&client, 0).await.ok())
+        .await;
     cluster.members[0].kill();
 }

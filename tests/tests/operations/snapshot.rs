@@ -11,8 +11,8 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use quorate_tests::{
-    Client, Cluster, Kind, MESSAGE_TIMEOUT, Member, Server, Shape, WebRequest, etcdctl, eventually,
-    fetch, pb,
+    Client, Cluster, ClusterConfig, Kind, MESSAGE_TIMEOUT, Member, Server, WebRequest, etcdctl,
+    eventually, fetch, pb,
 };
 use serde_json::Value;
 use tokio::process::Command;
@@ -85,7 +85,7 @@ pub(super) fn write(cluster: &Cluster, name: &str, saved: &[u8]) -> String {
 
 /// Restores a snapshot with the server's own tool and starts the server on the result.
 pub(super) async fn restored(reference: &Server, file: &str) -> Cluster {
-    let mut cluster = Cluster::prepare(reference, Shape::of(1));
+    let mut cluster = Cluster::prepare(reference, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
     let (peer, directory) = (member.peer_url(), member.data_dir());
     let args = [
@@ -177,7 +177,7 @@ async fn keep_writing(
 }
 
 pub async fn under_load(ours: Server, reference: Server) {
-    let cluster = Cluster::start(&ours, Shape::of(1)).await;
+    let cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let client = cluster.client();
     for number in 0..3 {
         put(&client, &format!("big/{number}"), vec![number as u8; BIG_BYTES + number], 0).await;
@@ -249,8 +249,8 @@ async fn play(client: &Client, stage: usize) {
 
 pub async fn compared_with_etcd(ours: Server, reference: Server) {
     let tool = tool_of(&reference);
-    let ours = Cluster::start(&ours, Shape::of(1)).await;
-    let theirs = Cluster::start(&reference, Shape::of(1)).await;
+    let ours = Cluster::start(&ours, ClusterConfig::of(1)).await;
+    let theirs = Cluster::start(&reference, ClusterConfig::of(1)).await;
     // 3.5 also stores the term and the voters, and 3.6 the storage version.
     let newer_pairs = if reference.at_least(3, 5) { 1 } else { 3 };
     for stage in 0..3 {
@@ -269,7 +269,7 @@ pub async fn compared_with_etcd(ours: Server, reference: Server) {
 }
 
 pub async fn empty(ours: Server, reference: Server) {
-    let cluster = Cluster::start(&ours, Shape::of(1)).await;
+    let cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let file = write(&cluster, "empty.db", &save(&cluster.client()).await);
     let etcd = restored(&reference, &file).await;
     assert_eq!(all(&etcd.client(), 0).await.count, 0);
@@ -277,7 +277,7 @@ pub async fn empty(ours: Server, reference: Server) {
 }
 
 pub async fn compacted(ours: Server, reference: Server) {
-    let cluster = Cluster::start(&ours, Shape::of(1)).await;
+    let cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let client = cluster.client();
     for number in 0..200 {
         put(&client, &format!("k{:02}", number % 40), format!("{number}"), 0).await;
@@ -337,7 +337,7 @@ async fn secure(tool: &Path, url: &str) {
 }
 
 pub async fn users(ours: Server, reference: Server) {
-    let cluster = Cluster::start(&ours, Shape::of(1).flag("--bcrypt-cost=4")).await;
+    let cluster = Cluster::start(&ours, ClusterConfig::of(1).flag("--bcrypt-cost=4")).await;
     let tool = etcdctl().expect("skipped without it");
     let url = cluster.members[0].client_url();
     secure(&tool, &url).await;
@@ -373,7 +373,7 @@ fn scratch_files(pid: u32) -> usize {
 }
 
 pub async fn clients_leave(ours: Server) {
-    let cluster = Cluster::start(&ours, Shape::of(1)).await;
+    let cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let member = &cluster.members[0];
     let pid = member.pid().unwrap();
     // More data than the connection's flow-control windows hold.
@@ -422,7 +422,7 @@ fn decoded(body: &str) -> Vec<u8> {
 }
 
 pub async fn gateway(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let client = cluster.client();
     put(&client, "a", vec![7; 100_000], 0).await;
     let mut request =
@@ -441,17 +441,17 @@ pub async fn gateway(server: Server) {
 }
 
 pub async fn learner(ours: Server) {
-    let mut cluster = Cluster::start(&ours, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&ours, ClusterConfig::of(1)).await;
     let client = cluster.client();
     put(&client, "a", "1", 0).await;
-    let joiner = cluster.joiner("m2");
-    let peer_urls = vec![cluster.members[joiner].peer_url()];
+    let joining_member = cluster.joining_member("m2");
+    let peer_urls = vec![cluster.members[joining_member].peer_url()];
     let request = pb::MemberAddRequest { peer_urls, is_learner: true };
     eventually("a learner can be added", async || client.member_add(request.clone()).await.ok())
         .await;
-    cluster.list_for(joiner, &[0, joiner]);
-    cluster.members[joiner].start();
-    let learner = cluster.members[joiner].client();
+    cluster.set_initial_cluster(joining_member, &[0, joining_member]);
+    cluster.members[joining_member].start();
+    let learner = cluster.members[joining_member].client();
     eventually("the learner has the key", async || {
         let request =
             pb::RangeRequest { key: "a".into(), serializable: true, ..Default::default() };

@@ -7,12 +7,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate_tests::{
-    Cluster, Member, MemberFlags, Server, Shape, Suite, WebRequest, etcdctl, eventually_within,
-    fetch,
+    Cluster, ClusterConfig, Member, MemberFlags, Server, Suite, WebRequest, etcdctl,
+    eventually_within, fetch,
 };
 use serde_json::Value;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Its rows have no checksums: a member adds them in the background after its start.
 const FIRST_RELEASE: &str = "75c00d7";
@@ -60,7 +60,7 @@ async fn open_whole(server: Server, sample: Sample) {
         }
         if start == 1 && sample.release == FIRST_RELEASE {
             let is_done = async || member.log().contains("\"percent\":100").then_some(());
-            eventually_within(PATIENCE, "the end of the migration", is_done).await;
+            eventually_within(WAIT_TIMEOUT, "the end of the migration", is_done).await;
         }
         member.kill();
     }
@@ -68,7 +68,7 @@ async fn open_whole(server: Server, sample: Sample) {
 
 /// A full backup and two incremental ones.
 async fn restore_whole(server: Server, sample: Sample) {
-    let mut cluster = Cluster::prepare(&server, Shape::of(1));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let store = cluster.directory().join("store");
     sample.unpack(1, &store);
     let member = &mut cluster.members[0];

@@ -1,6 +1,6 @@
 //! `grpc-proxy start` forwards all kinds of calls and avoids unreachable members.
 
-use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, pb};
 
 use crate::proxy::{Proxy, endpoints};
 
@@ -22,7 +22,7 @@ fn range(key: &str, serializable: bool) -> pb::RangeRequest {
 }
 
 async fn pass(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let client = proxy.client();
     client.put(put("a", "1")).await.unwrap();
@@ -47,7 +47,7 @@ async fn pass(server: Server) {
 }
 
 async fn goes_around(server: Server) {
-    let mut cluster = Cluster::start_steady(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let client = proxy.client();
     for away in 1..3 {

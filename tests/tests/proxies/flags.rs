@@ -1,6 +1,8 @@
 //! What the flags of `grpc-proxy start` do, and its health and metrics paths.
 
-use quorate_tests::{Cluster, Port, Server, Shape, Suite, WebRequest, eventually, fetch, pb};
+use quorate_tests::{
+    Cluster, ClusterConfig, Port, Server, Suite, WebRequest, eventually, fetch, pb,
+};
 use tonic::Code;
 
 use crate::proxy::{Proxy, endpoints};
@@ -26,7 +28,7 @@ fn all_keys() -> pb::RangeRequest {
 }
 
 async fn health_and_metrics(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let extra = Port::claim();
     let flag = format!("--metrics-addr={}", extra.url());
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster), &flag]).await;
@@ -59,7 +61,7 @@ async fn health_and_metrics(server: Server) {
 }
 
 async fn message_sizes(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let limits = ["--max-send-bytes=1000", "--max-recv-bytes=1500"];
     let words =
         ["grpc-proxy", "start", &endpoints(&cluster), limits[0], limits[1], "--namespace=/n/"];
@@ -78,7 +80,7 @@ async fn message_sizes(server: Server) {
 }
 
 async fn auto_sync(server: Server) {
-    let cluster = Cluster::start_steady(&server, Shape::of(3)).await;
+    let cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let first = format!("--endpoints={}", cluster.members[1].client_address());
     let words = ["grpc-proxy", "start", &first, "--endpoints-auto-sync-interval=100ms"];
     let proxy = Proxy::start(&server, &words).await;
@@ -97,7 +99,7 @@ async fn auto_sync(server: Server) {
 }
 
 async fn large_reads(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     for key in ["/n/a", "/n/b", "/n/c"] {
         cluster.client().put(put(key, 1 << 20)).await.unwrap();
     }

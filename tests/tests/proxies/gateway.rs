@@ -1,6 +1,6 @@
 //! `gateway start` distributes connections round-robin and skips unreachable members.
 
-use quorate_tests::{Cluster, Server, Shape, Suite, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually, pb};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
@@ -32,7 +32,7 @@ async fn answering(proxy: &Proxy, members: usize) {
 }
 
 async fn goes_around(server: Server) {
-    let mut cluster = Cluster::start_steady(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let words = ["gateway", "start", &endpoints(&cluster), "--retry-delay=200ms"];
     let proxy = Proxy::start(&server, &words).await;
     answering(&proxy, 3).await;
@@ -54,7 +54,7 @@ async fn goes_around(server: Server) {
 }
 
 async fn without_members(server: Server) {
-    let cluster = Cluster::prepare(&server, Shape::of(2));
+    let cluster = Cluster::prepare(&server, ClusterConfig::of(2));
     let proxy = Proxy::start(&server, &["gateway", "start", &endpoints(&cluster)]).await;
     for _ in 0..3 {
         let mut client = TcpStream::connect(proxy.port.address()).await.unwrap();

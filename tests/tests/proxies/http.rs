@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use http::{Method, StatusCode};
-use quorate_tests::{Cluster, Page, Server, Shape, Suite, WebRequest, eventually, fetch, pb};
+use quorate_tests::{
+    Cluster, ClusterConfig, Page, Server, Suite, WebRequest, eventually, fetch, pb,
+};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -16,9 +18,9 @@ pub fn add(suite: &mut Suite) {
 
 /// A cluster, and a proxy that is started with a member's flags.
 async fn proxied(server: &Server, mode: &str) -> (Cluster, usize) {
-    let mut cluster = Cluster::start_steady(server, Shape::of(3)).await;
-    let proxy = cluster.joiner("proxy");
-    cluster.list_for(proxy, &[0, 1, 2]);
+    let mut cluster = Cluster::start_steady(server, ClusterConfig::of(3)).await;
+    let proxy = cluster.joining_member("proxy");
+    cluster.set_initial_cluster(proxy, &[0, 1, 2]);
     let flags = [format!("--proxy={mode}"), "--proxy-refresh-interval=200".to_owned()];
     cluster.members[proxy].flags_mut().extra.extend(flags);
     cluster.members[proxy].flags_mut().state = "new";

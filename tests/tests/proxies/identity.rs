@@ -4,8 +4,8 @@ use std::process::Stdio;
 
 use http::{Method, StatusCode};
 use quorate_tests::{
-    Certificates, Client, Cluster, Kind, Page, Port, Server, Shape, Suite, WebRequest, eventually,
-    fetch, pb,
+    Certificates, Client, Cluster, ClusterConfig, Kind, Page, Port, Server, Suite, WebRequest,
+    eventually, fetch, pb,
 };
 use tokio::process::Command;
 use tonic::Code;
@@ -19,14 +19,14 @@ pub fn add(suite: &mut Suite) {
 }
 
 /// A member that requires client certificates on one port, behind both of our proxies.
-struct Site {
+struct ProxiedMember {
     cluster: Cluster,
     /// `host:port` of each proxy.
     proxies: [String; 2],
     _kept: (Proxy, Port, Certificates),
 }
 
-impl Site {
+impl ProxiedMember {
     async fn start(server: &Server) -> Self {
         let ours = Server::ours().unwrap();
         let (certificates, secure) = (Certificates::new(), Port::claim());
@@ -37,7 +37,7 @@ impl Site {
             let pairs = names.into_iter().zip([&ca, &cert, &key]);
             pairs.map(|(name, path)| format!("--{name}={}", path.display())).collect()
         };
-        let mut cluster = Cluster::prepare(server, Shape::of(1).flag("--enable-v2=true"));
+        let mut cluster = Cluster::prepare(server, ClusterConfig::of(1).flag("--enable-v2=true"));
         let member = &mut cluster.members[0];
         let listen = format!("--listen-client-urls={},{}", member.client_url(), secure.tls_url());
         let advertise = format!("--advertise-client-urls={}", secure.tls_url());
@@ -51,8 +51,8 @@ impl Site {
         let words = ["grpc-proxy", "start", &endpoints, &tls[0], &tls[1], &tls[2]];
         let grpc = Proxy::start(&ours, &words).await;
 
-        let index = cluster.joiner("proxy");
-        cluster.list_for(index, &[0]);
+        let index = cluster.joining_member("proxy");
+        cluster.set_initial_cluster(index, &[0]);
         let http = &mut cluster.members[index];
         http.run_as(&ours);
         http.flags_mut().state = "new";
@@ -107,7 +107,7 @@ pub async fn log_in(address: &str, user: &str) -> String {
 
 async fn v3(server: Server) {
     const KEY: &str = r#"{"key":"YQ=="}"#;
-    let site = Site::start(&server).await;
+    let site = ProxiedMember::start(&server).await;
     let put = pb::PutRequest { key: "a".into(), value: "1".into(), ..Default::default() };
     for proxy in &site.proxies {
         Client::new(&format!("http://{proxy}")).put(put.clone()).await.unwrap();
@@ -146,7 +146,7 @@ async fn v3(server: Server) {
 
 async fn v2(server: Server) {
     const ROOT: &str = "Basic cm9vdDpwdw==";
-    let site = Site::start(&server).await;
+    let site = ProxiedMember::start(&server).await;
     let member = site.cluster.members[0].client_address();
     for proxy in &site.proxies {
         succeeds(request(proxy, Method::PUT, "/v2/keys/a?value=1", "")).await;

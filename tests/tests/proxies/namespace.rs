@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use quorate_tests::{Client, Cluster, Server, Shape, Suite, eventually, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, eventually, pb};
 
 use crate::proxy::{Proxy, endpoints};
 
@@ -27,7 +27,7 @@ async fn keys(client: &Client, key: &str, range_end: &str) -> Vec<Bytes> {
 }
 
 async fn see_nothing_else(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let words = ["grpc-proxy", "start", &endpoints(&cluster), "--namespace=/n/"];
     let proxy = Proxy::start(&server, &words).await;
     let (outside, inside) = (cluster.client(), proxy.client());
@@ -81,7 +81,7 @@ async fn listed(proxy: &Proxy) -> BTreeSet<String> {
 }
 
 async fn tell_of_one_another(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let endpoints = endpoints(&cluster);
     let alone = ["grpc-proxy", "start", &endpoints, "--advertise-client-url=a:1"];
     let alone = Proxy::start(&server, &alone).await;

@@ -1,7 +1,7 @@
 //! Shared reads and watches of `grpc-proxy` never cross users, and a refused watch does not fall silent.
 
 use http::Method;
-use quorate_tests::{Cluster, Server, Shape, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
 use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status, Streaming};
 use tonic_prost::ProstCodec;
@@ -16,7 +16,7 @@ pub fn add(suite: &mut Suite) {
 
 /// A member with the users `root` and `bob`, who has no role; our proxy before it.
 async fn start(server: &Server) -> (Cluster, Proxy, [Option<String>; 3]) {
-    let cluster = Cluster::start(server, Shape::of(1).flag("--bcrypt-cost=4")).await;
+    let cluster = Cluster::start(server, ClusterConfig::of(1).flag("--bcrypt-cost=4")).await;
     let member = cluster.members[0].client_address();
     let bob = r#"{"name":"bob","password":"pw"}"#;
     succeeds(request(&member, Method::POST, "/v3/auth/user/add", bob)).await;

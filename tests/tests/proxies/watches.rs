@@ -1,7 +1,7 @@
 //! `grpc-proxy start` coalesces its clients' watches into one upstream watch.
 
 use quorate_tests::{
-    Client, Cluster, Duplex, Server, Shape, Suite, WebRequest, eventually, fetch, pb,
+    Client, Cluster, ClusterConfig, Duplex, Server, Suite, WebRequest, eventually, fetch, pb,
 };
 use tonic::transport::Endpoint;
 
@@ -60,7 +60,7 @@ async fn watchers(cluster: &Cluster) -> String {
 }
 
 async fn are_one(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let mut watches = Vec::new();
     for _ in 0..CLIENTS {
@@ -79,7 +79,7 @@ async fn are_one(server: Server) {
 }
 
 async fn miss_nothing(server: Server) {
-    let mut cluster = Cluster::start_steady(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start_steady(&server, ClusterConfig::of(3)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let (mut shared, _) = open(&proxy.client(), create("a", 0)).await;
     let direct = cluster.client();
@@ -99,7 +99,7 @@ async fn miss_nothing(server: Server) {
 }
 
 async fn as_one_of_a_member(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let client = proxy.client();
     for number in 0..5 {
@@ -136,7 +136,7 @@ async fn slow(server: Server) {
     const PUTS: usize = 500;
     const VALUE_BYTES: usize = 8 << 10;
     const FROM_THE_PAST: usize = 12;
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     // One connection, so that one thread of the proxy serves all.
     let narrow =
@@ -169,7 +169,7 @@ async fn slow(server: Server) {
 
 /// Clients match `created` responses to their requests by order.
 async fn in_order(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let (mut watch, _) = open(&proxy.client(), create("a", 0)).await;
     // The second needs no new upstream watch, so it would be ready first.
@@ -179,7 +179,7 @@ async fn in_order(server: Server) {
 }
 
 async fn fragments(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let proxy = Proxy::start(&server, &["grpc-proxy", "start", &endpoints(&cluster)]).await;
     let client = proxy.client();
     for key in ["a", "b"] {

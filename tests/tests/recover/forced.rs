@@ -1,14 +1,14 @@
 //! `--force-new-cluster`, compared with real etcd.
 
-use quorate_tests::{Cluster, Kind, Server, Shape, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Kind, Server, eventually, pb};
 
-use crate::program::{PATIENCE, lose, put, values, writes};
+use crate::program::{WAIT_TIMEOUT, lose, put, values, writes};
 
 const FLAG: &str = "--force-new-cluster";
 
 /// A cluster of three with some keys on every disk, and a follower of it.
 async fn three(server: &Server) -> (Cluster, usize, pb::Header) {
-    let cluster = Cluster::start(server, Shape::of(3)).await;
+    let cluster = Cluster::start(server, ClusterConfig::of(3)).await;
     let survivor = cluster.follower().await;
     for number in 0..20 {
         let client = cluster.members[survivor].client();
@@ -29,7 +29,7 @@ pub async fn alone(server: Server) {
     }
     // If killed, etcd would not know that the last write is committed, and would drop it.
     cluster.members[survivor].terminate();
-    cluster.members[survivor].ends_within(PATIENCE).await;
+    cluster.members[survivor].exits_within(WAIT_TIMEOUT).await;
     cluster.members[survivor].flags_mut().extra.push(FLAG.to_owned());
     cluster.members[survivor].start();
     cluster.members[survivor].ready().await;
@@ -68,7 +68,7 @@ pub async fn others(server: Server) {
     lose(&mut cluster, survivor, false);
     cluster.members[survivor].flags_mut().extra.push(FLAG.to_owned());
     cluster.members[survivor].start();
-    let ended = cluster.members[survivor].ends_within(PATIENCE).await;
+    let ended = cluster.members[survivor].exits_within(WAIT_TIMEOUT).await;
     let log = cluster.members[survivor].log();
     assert!(!ended.success() && log.contains("would create a second cluster"), "{log}");
 
@@ -82,7 +82,7 @@ pub async fn others(server: Server) {
         cluster.members[member].start();
     }
     for member in others {
-        let ended = cluster.members[member].ends_within(PATIENCE).await;
+        let ended = cluster.members[member].exits_within(WAIT_TIMEOUT).await;
         let log = cluster.members[member].log();
         assert!(ended.success() && log.contains("has been removed from the cluster"), "{log}");
         assert!(!log.contains("ready to serve"), "{log}");

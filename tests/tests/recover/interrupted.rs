@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Server, Shape, eventually_within};
+use quorate_tests::{Cluster, ClusterConfig, Server, eventually_within};
 
 use crate::program::{command, lose, put, recover, said, values};
 
@@ -13,7 +13,7 @@ const VALUES: usize = 40;
 const VALUE_BYTES: usize = 500_000;
 
 pub async fn killed(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let client = cluster.client();
     for number in 0..VALUES {
         let value = "v".repeat(VALUE_BYTES);

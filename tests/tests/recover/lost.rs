@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use quorate_tests::{Client, Cluster, Server, Shape, eventually, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, eventually, pb};
 
-use crate::program::{PATIENCE, lose, put, recover, values, vote, writes};
+use crate::program::{WAIT_TIMEOUT, lose, put, recover, values, vote, writes};
 
 /// Writes that have to be acknowledged before the members are lost.
 const WRITES_MIN: usize = 200;
@@ -23,7 +23,7 @@ async fn write(client: Client, acknowledged: Arc<AtomicUsize>) {
 
 /// The leader is among the lost, and the survivor has been killed too.
 pub async fn destroyed(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let survivor = cluster.follower().await;
     let lost = [(survivor + 1) % 3, (survivor + 2) % 3];
     let count = Arc::new(AtomicUsize::new(0));
@@ -58,7 +58,7 @@ pub async fn destroyed(server: Server) {
         cluster.members[member].start();
     }
     for member in lost {
-        cluster.members[member].ready_within(PATIENCE).await;
+        cluster.members[member].ready_within(WAIT_TIMEOUT).await;
         writes(&cluster.members[member], "back").await;
         all_are_there(&cluster.members[member].client(), acknowledged).await;
     }
@@ -75,7 +75,7 @@ pub async fn destroyed(server: Server) {
     cluster.members[lost[1]].ready().await;
     all_are_there(&cluster.members[lost[1]].client(), acknowledged).await;
     cluster.members[survivor].start();
-    cluster.members[survivor].ready_within(PATIENCE).await;
+    cluster.members[survivor].ready_within(WAIT_TIMEOUT).await;
 }
 
 async fn all_are_there(client: &Client, acknowledged: usize) {

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-mod beside;
+mod edge_cases;
 mod forced;
 mod interrupted;
 mod lost;
@@ -25,8 +25,8 @@ fn main() -> ExitCode {
     suite.on_ours("a_recovery_that_is_killed_is_repeated", None, interrupted::killed);
     suite.on_each("force_new_cluster_restarts_the_survivor_alone", forced::alone);
     suite.on_ours("force_new_cluster_is_refused_while_other_members_run", None, forced::others);
-    suite.on_ours("healthy_cluster_is_not_recovered", None, beside::not_lost);
-    suite.on_ours("a_learner_may_be_the_survivor", None, beside::learner);
+    suite.on_ours("healthy_cluster_is_not_recovered", None, edge_cases::not_lost);
+    suite.on_ours("a_learner_may_be_the_survivor", None, edge_cases::learner);
     suite.on_ours("peers_are_queried_over_tls", None, secured::over_tls);
     suite.main()
 }

@@ -2,14 +2,14 @@
 
 use std::fs;
 
-use quorate_tests::{Cluster, Server, Shape, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, pb};
 
-use crate::program::{PATIENCE, lose, put, recover, values, vote, writes};
+use crate::program::{WAIT_TIMEOUT, lose, put, recover, values, vote, writes};
 
 const SUPERSEDED: &str = "after a restart this member joins the recovered cluster";
 
 pub async fn come_back(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let survivor = cluster.leader().await;
     let others = [(survivor + 1) % 3, (survivor + 2) % 3];
     cluster.members[survivor].client().put(put("k/a", "old")).await.unwrap();
@@ -31,12 +31,9 @@ pub async fn come_back(server: Server) {
     }
     writes(&cluster.members[others[0]], "late").await;
     cluster.members[survivor].start();
-    let ended = cluster.members[survivor].ends_within(PATIENCE).await;
+    let ended = cluster.members[survivor].exits_within(WAIT_TIMEOUT).await;
     let log = cluster.members[survivor].log();
-    assert!(
-        !ended.success() && log.contains("2 members of the original cluster"),
-        "{log}"
-    );
+    assert!(!ended.success() && log.contains("2 members of the original cluster"), "{log}");
     for member in others {
         lose(&mut cluster, member, false);
     }
@@ -51,7 +48,7 @@ pub async fn come_back(server: Server) {
         cluster.members[member].start();
     }
     for member in others {
-        let ended = cluster.members[member].ends_within(PATIENCE).await;
+        let ended = cluster.members[member].exits_within(WAIT_TIMEOUT).await;
         let log = cluster.members[member].log();
         assert!(!ended.success() && log.contains(SUPERSEDED), "{log}");
         assert!(!log.contains("became leader") && !log.contains("ready to serve"), "{log}");
@@ -63,7 +60,7 @@ pub async fn come_back(server: Server) {
         cluster.members[member].start();
     }
     for member in others {
-        cluster.members[member].ready_within(PATIENCE).await;
+        cluster.members[member].ready_within(WAIT_TIMEOUT).await;
         writes(&cluster.members[member], "back").await;
         assert_eq!(values(&cluster.members[member].client()).await, ["new"]);
         let folders = fs::read_dir(cluster.members[member].data_dir()).unwrap();
@@ -77,7 +74,7 @@ pub async fn come_back(server: Server) {
     let id = status.header.unwrap().member_id;
     client.member_remove(pb::MemberIdRequest { id }).await.unwrap();
     for _ in 0..2 {
-        let ended = cluster.members[others[0]].ends_within(PATIENCE).await;
+        let ended = cluster.members[others[0]].exits_within(WAIT_TIMEOUT).await;
         assert!(ended.success(), "{}", cluster.members[others[0]].log());
         cluster.members[others[0]].start();
     }

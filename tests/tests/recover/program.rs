@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_tests::{Client, Cluster, Member, Server, eventually_within, pb};
 
 /// Long enough for an election and a snapshot on a busy machine.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The command for a member's data directory, without a terminal to prompt on.
 pub fn command(server: &Server, member: &Member, flags: &[&str]) -> Command {
@@ -50,12 +50,12 @@ pub async fn values(client: &Client) -> Vec<String> {
 pub async fn writes(member: &Member, key: &str) {
     let client = member.client().with_timeout(Duration::from_secs(5));
     let what = format!("{} accepts a write", member.name());
-    eventually_within(PATIENCE, &what, async || client.put(put(key, "1")).await.ok()).await;
+    eventually_within(WAIT_TIMEOUT, &what, async || client.put(put(key, "1")).await.ok()).await;
 }
 
 /// Waits until the member list consists of exactly `count` voters.
 pub async fn vote(client: &Client, count: usize) {
-    eventually_within(PATIENCE, "all members are voters", async || {
+    eventually_within(WAIT_TIMEOUT, "all members are voters", async || {
         let listed = client.member_list(pb::MemberListRequest { linearizable: true }).await.ok()?;
         let voters = listed.members.iter().filter(|it| !it.is_learner && !it.name.is_empty());
         (voters.count() == count && listed.members.len() == count).then_some(())

@@ -1,8 +1,8 @@
 //! Recovery of a cluster with peer TLS.
 
-use quorate_tests::{Certificates, Cluster, Member, Server, Shape};
+use quorate_tests::{Certificates, Cluster, ClusterConfig, Member, Server};
 
-use crate::program::{PATIENCE, lose, put, recover, values};
+use crate::program::{WAIT_TIMEOUT, lose, put, recover, values};
 
 /// A member's peer TLS flags.
 fn peer_flags(certificates: &Certificates) -> Vec<String> {
@@ -20,7 +20,7 @@ fn secure(member: &mut Member, certificates: &Certificates) {
 
 pub async fn over_tls(server: Server) {
     let certificates = Certificates::new();
-    let mut cluster = Cluster::prepare(&server, Shape::of(3));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     for member in &mut cluster.members {
         secure(member, &certificates);
         member.start();
@@ -47,6 +47,6 @@ pub async fn over_tls(server: Server) {
     cluster.members[0].start();
     cluster.members[0].ready().await;
     cluster.members[1].start();
-    cluster.members[1].ready_within(PATIENCE).await;
+    cluster.members[1].ready_within(WAIT_TIMEOUT).await;
     assert_eq!(values(&cluster.members[1].client()).await, ["1"]);
 }

@@ -10,9 +10,9 @@ mod boot;
 mod hosts;
 mod kubelet;
 mod list;
+mod maintenance;
 mod manifests;
 mod platform;
-mod upkeep;
 
 use std::process::ExitCode;
 
@@ -21,7 +21,7 @@ fn main() -> ExitCode {
     let mut list = list::List::default();
     hosts::register(&mut list);
     boot::register(&mut list);
-    upkeep::register(&mut list);
+    maintenance::register(&mut list);
     platform::register(&mut list);
     manifests::register(&mut list);
     list.main()

@@ -11,7 +11,9 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use quorate_tests::{Script, Server, Suite, Way, etcdctl, extended, readable_diff, run_script};
+use quorate_tests::{
+    Script, Server, Suite, Transport, etcdctl, extended, readable_diff, run_script,
+};
 
 /// Scripts that run both with and without TLS, because their results may depend on the caller's identity.
 const ALSO_OVER_TLS: &[&str] = &[
@@ -54,8 +56,8 @@ fn main() -> ExitCode {
         }
     }
     for (name, way) in [
-        ("extended_check_perf_passes", Way::Plain),
-        ("over_tls::extended_check_perf_passes", Way::Tls),
+        ("extended_check_perf_passes", Transport::Plain),
+        ("over_tls::extended_check_perf_passes", Transport::Tls),
     ] {
         let skip = etcdctl.is_none().then(|| "no etcdctl".to_owned()).or_else(extended);
         let tool = etcdctl.clone().unwrap_or_default();
@@ -67,7 +69,7 @@ fn main() -> ExitCode {
 }
 
 /// `check perf` runs for a minute and prints rates, so only its verdict is checked.
-async fn check_perf(server: &Server, etcdctl: &Path, way: Way) {
+async fn check_perf(server: &Server, etcdctl: &Path, way: Transport) {
     let script = Script::parse("$ etcdctl check perf --load=s").expect("a script");
     let said = run_script(server, etcdctl, &script, way).await;
     assert!(said.trim_end().ends_with("\nPASS"), "{said}");
@@ -80,7 +82,7 @@ struct Case {
     name: String,
     path: PathBuf,
     script: Script,
-    way: Way,
+    way: Transport,
 }
 
 fn cases() -> Vec<Case> {
@@ -92,14 +94,14 @@ fn cases() -> Vec<Case> {
         let script = script.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         if !script.needs_tls {
             let (name, script, path) = (stem.to_owned(), script.clone(), path.clone());
-            cases.push(Case { name, path, script, way: Way::Plain });
+            cases.push(Case { name, path, script, way: Transport::Plain });
         }
         if script.needs_tls || ALSO_OVER_TLS.contains(&stem) {
             let name = format!("over_tls::{stem}");
-            cases.push(Case { name, path: path.clone(), script, way: Way::Tls });
+            cases.push(Case { name, path: path.clone(), script, way: Transport::Tls });
         }
     }
-    let twice = cases.iter().filter(|case| case.way == Way::Tls && !case.script.needs_tls);
+    let twice = cases.iter().filter(|case| case.way == Transport::Tls && !case.script.needs_tls);
     assert_eq!(twice.count(), ALSO_OVER_TLS.len(), "a script of the list is gone");
     cases
 }

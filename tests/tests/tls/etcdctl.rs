@@ -4,18 +4,22 @@ use std::path::Path;
 use std::process::Output;
 use std::time::Duration;
 
-use quorate_tests::{Cluster, Server, Shape, Suite, etcdctl, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, etcdctl, eventually};
 use tokio::process::Command;
 
-use crate::secure::{cluster, is_let_in, issue_all};
-use crate::site::{Site, authority};
+use crate::secure::{cluster, is_accepted, issue_all};
+use crate::site::{CertificateDir, authority};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "there is no etcdctl".to_owned());
     suite.on_ours("etcdctl_uses_members_with_tls", skip.clone(), etcdctl_uses_members_with_tls);
     suite.on_ours("clients_with_p521_keys_are_accepted", skip.clone(), clients_with_keys_on_p521);
     suite.on_ours("a_revoked_client_is_refused_at_every_port", skip.clone(), revoked_everywhere);
-    suite.on_ours("etcdctl_connects_over_a_unix_socket", skip.clone(), etcdctl_connects_over_a_unix_socket);
+    suite.on_ours(
+        "etcdctl_connects_over_a_unix_socket",
+        skip.clone(),
+        etcdctl_connects_over_a_unix_socket,
+    );
     suite.on_ours("auto_tls_encrypts_both_ports", skip, auto_tls_encrypts_both_ports);
 }
 
@@ -39,7 +43,7 @@ async fn succeeds(words: &[&str]) -> String {
 }
 
 /// The flags of a client that presents `<name>.pem`.
-pub fn identity(site: &Site, name: &str, trust: &str) -> Vec<String> {
+pub fn identity(site: &CertificateDir, name: &str, trust: &str) -> Vec<String> {
     vec![
         site.flag("cacert", trust),
         site.flag("cert", &format!("{name}.pem")),
@@ -48,7 +52,7 @@ pub fn identity(site: &Site, name: &str, trust: &str) -> Vec<String> {
 }
 
 async fn etcdctl_uses_members_with_tls(server: Server) {
-    let site = Site::new();
+    let site = CertificateDir::new();
     issue_all(&site, &authority("only"));
     let foreign = authority("foreign");
     site.write("foreign-ca.pem", foreign.cert_pem());
@@ -76,7 +80,10 @@ async fn etcdctl_uses_members_with_tls(server: Server) {
         let log: String = cluster.members.iter().map(quorate_tests::Member::log).collect();
         let line = log.lines().find(|line| line.contains("CN=stranger"))?;
         assert!(line.contains("rejected a connection"), "{line}");
-        assert!(line.contains("127.0.0.1:") && line.contains("not signed by a trusted CA"), "{line}");
+        assert!(
+            line.contains("127.0.0.1:") && line.contains("not signed by a trusted CA"),
+            "{line}"
+        );
         Some(())
     })
     .await;
@@ -88,7 +95,7 @@ async fn etcdctl_uses_members_with_tls(server: Server) {
 /// etcd's `--auto-tls` generates P-521 keys. The signature that a client makes with such a key depends on the TLS
 /// version.
 async fn clients_with_keys_on_p521(server: Server) {
-    let site = Site::new();
+    let site = CertificateDir::new();
     let own = authority("only");
     issue_all(&site, &own);
     let folder =
@@ -107,7 +114,7 @@ async fn clients_with_keys_on_p521(server: Server) {
 }
 
 async fn revoked_everywhere(server: Server) {
-    let site = Site::new();
+    let site = CertificateDir::new();
     let authority = authority("only");
     issue_all(&site, &authority);
     site.issue(&authority, "thief", 30);
@@ -125,14 +132,16 @@ async fn revoked_everywhere(server: Server) {
     let (thief, client) =
         (site.client(Some("thief"), "trust.pem"), site.client(Some("client"), "trust.pem"));
     let (http, metrics) = (ports[0].address(), ports[1].address());
-    assert!(is_let_in(&http, &thief).await);
+    assert!(is_accepted(&http, &thief).await);
     // That port now serves only gRPC.
-    assert!(!is_let_in(&member.client_address(), &thief).await);
+    assert!(!is_accepted(&member.client_address(), &thief).await);
 
     site.revoke(&authority, "thief", "revoked.pem");
-    eventually("the revoked certificate is rejected", async || (!is_let_in(&http, &thief).await).then_some(()))
-        .await;
-    assert!(is_let_in(&http, &client).await, "other certificates are still accepted");
+    eventually("the revoked certificate is rejected", async || {
+        (!is_accepted(&http, &thief).await).then_some(())
+    })
+    .await;
+    assert!(is_accepted(&http, &client).await, "other certificates are still accepted");
     let handshake = async |address: &str, tls: &tls::Client| {
         let page = crate::secure::page(address, tls, "/health").await;
         page.map_err(|error| error.to_string())
@@ -148,8 +157,8 @@ async fn revoked_everywhere(server: Server) {
 }
 
 async fn etcdctl_connects_over_a_unix_socket(server: Server) {
-    let site = Site::new();
-    let mut cluster = Cluster::prepare(&server, Shape::of(1));
+    let site = CertificateDir::new();
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
     let path = site.path("q.sock");
     let url = format!("unix://{}", path.display());
@@ -167,24 +176,24 @@ async fn etcdctl_connects_over_a_unix_socket(server: Server) {
     member.ready().await;
     assert_eq!(succeeds(&[&endpoint, "get", "k"]).await, "k\nv\n");
 
-    let mut second = Cluster::prepare(&server, Shape::of(1));
+    let mut second = Cluster::prepare(&server, ClusterConfig::of(1));
     let urls = format!("--listen-client-urls={url}");
     second.members[0].flags_mut().extra.push(urls);
     second.members[0].start();
-    assert!(!second.members[0].ends_within(Duration::from_secs(15)).await.success());
+    assert!(!second.members[0].exits_within(Duration::from_secs(15)).await.success());
     let log = second.members[0].log();
     assert!(log.contains("another process listens there: stop it or choose another"), "{log}");
 
     member.terminate();
-    assert!(member.ends_within(Duration::from_secs(15)).await.success());
+    assert!(member.exits_within(Duration::from_secs(15)).await.success());
     assert!(!path.exists(), "the socket file is removed on exit");
 }
 
 async fn auto_tls_encrypts_both_ports(server: Server) {
-    let mut cluster = Cluster::prepare(&server, Shape::of(3));
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(3));
     let told = cluster.members[0].flags_mut().initial_cluster.replace("http://", "https://");
     for member in &mut cluster.members {
-        let flags = crate::secure::ways(member, crate::secure::Ways::Tls);
+        let flags = crate::secure::ways(member, crate::secure::ListenMode::Tls);
         member.flags_mut().initial_cluster.clone_from(&told);
         member.flags_mut().extra.extend(flags);
         member.flags_mut().extra.extend(["--auto-tls".to_owned(), "--peer-auto-tls".to_owned()]);
@@ -213,5 +222,9 @@ async fn auto_tls_encrypts_both_ports(server: Server) {
     let words = [&endpoint, "--insecure-transport=false", "--insecure-skip-tls-verify", "get", "k"];
     eventually("a read after a restart", async || run(&words).await.status.success().then_some(()))
         .await;
-    assert_eq!(std::fs::read(made(&cluster.members[0])).unwrap(), first, "the generated certificate is reused");
+    assert_eq!(
+        std::fs::read(made(&cluster.members[0])).unwrap(),
+        first,
+        "the generated certificate is reused"
+    );
 }

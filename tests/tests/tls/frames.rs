@@ -24,7 +24,7 @@ pub const WINDOW_BYTES: usize = 65_535;
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// How long a member may take for one frame.
-const PATIENCE: Duration = Duration::from_secs(10);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One frame from the member.
 pub struct Frame {
@@ -42,9 +42,9 @@ impl Frame {
 }
 
 /// A raw HTTP/2 connection.
-pub struct Wire(TcpStream);
+pub struct RawHttp2(TcpStream);
 
-impl Wire {
+impl RawHttp2 {
     /// Connects to the first member and exchanges SETTINGS.
     pub async fn open(cluster: &Cluster) -> Self {
         let mut stream = TcpStream::connect(cluster.members[0].client_address()).await.unwrap();
@@ -67,7 +67,7 @@ impl Wire {
     /// The next frame, or `None` at the end of the connection. Acknowledges the member's own pings.
     pub async fn read(&mut self) -> Option<Frame> {
         loop {
-            let reading = tokio::time::timeout(PATIENCE, self.frame());
+            let reading = tokio::time::timeout(WAIT_TIMEOUT, self.frame());
             let frame = reading.await.expect("a frame or the end")?;
             if (frame.kind, frame.flags) != (PING, 0) {
                 return Some(frame);

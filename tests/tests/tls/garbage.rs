@@ -6,22 +6,30 @@ use quorate_tests::{Server, Suite, eventually, eventually_within};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::secure::{client, cluster, is_let_in, issue_all, page, serves};
-use crate::site::{Site, authority};
+use crate::secure::{client, cluster, is_accepted, issue_all, page, serves};
+use crate::site::{CertificateDir, authority};
 
 /// More than a member's limit of pending handshakes.
-const CROWD: usize = 1_500;
+const SILENT_CONNECTIONS: usize = 1_500;
 
 /// A real client must connect before the silent connections' 10 s timeout.
-const ENTRY_MAX: Duration = Duration::from_secs(9);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(9);
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("non_tls_connections_are_logged_and_counted", None, non_tls_connections_are_logged_and_counted);
-    suite.on_ours("silent_connections_do_not_block_new_clients", None, silent_connections_do_not_block_new_clients);
+    suite.on_ours(
+        "non_tls_connections_are_logged_and_counted",
+        None,
+        non_tls_connections_are_logged_and_counted,
+    );
+    suite.on_ours(
+        "silent_connections_do_not_block_new_clients",
+        None,
+        silent_connections_do_not_block_new_clients,
+    );
 }
 
 async fn non_tls_connections_are_logged_and_counted(server: Server) {
-    let site = Site::new();
+    let site = CertificateDir::new();
     issue_all(&site, &authority("only"));
     let cluster = cluster(&server, &site, 1, &[]).await;
     let address = cluster.members[0].client_address();
@@ -60,7 +68,7 @@ async fn said(address: &str, bytes: &[u8]) -> String {
 }
 
 async fn silent_connections_do_not_block_new_clients(server: Server) {
-    let site = Site::new();
+    let site = CertificateDir::new();
     issue_all(&site, &authority("only"));
     let cluster = cluster(&server, &site, 1, &[]).await;
     let address = cluster.members[0].client_address();
@@ -68,13 +76,13 @@ async fn silent_connections_do_not_block_new_clients(server: Server) {
     let steady = client(&address, &tls);
     serves(&steady).await;
     let mut crowd = Vec::new();
-    for _ in 0..CROWD {
+    for _ in 0..SILENT_CONNECTIONS {
         crowd.push(TcpStream::connect(&address).await.unwrap());
     }
     let started = Instant::now();
-    assert!(is_let_in(&address, &tls).await, "a new client can connect");
+    assert!(is_accepted(&address, &tls).await, "a new client can connect");
     serves(&steady).await;
-    assert!(started.elapsed() < ENTRY_MAX, "{:?}", started.elapsed());
+    assert!(started.elapsed() < CONNECT_TIMEOUT, "{:?}", started.elapsed());
     // The oldest connections were evicted; the newest ones time out.
     eventually_within(Duration::from_secs(40), "every silent client is cut off", async || {
         crowd.iter().all(|stream| !would_block(stream)).then_some(())

@@ -2,10 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+mod early_responses;
 mod etcdctl;
 mod frames;
 mod garbage;
-mod overtaking;
 mod pings;
 mod rotation;
 mod secure;
@@ -22,7 +22,7 @@ fn main() -> ExitCode {
     let mut suite = Suite::new();
     etcdctl::add(&mut suite);
     garbage::add(&mut suite);
-    overtaking::add(&mut suite);
+    early_responses::add(&mut suite);
     pings::add(&mut suite);
     rotation::add(&mut suite);
     sockets::add(&mut suite);

@@ -3,18 +3,18 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_tests::{Cluster, Server, Shape, Suite, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, pb};
 
 use crate::frames::{
-    ACK, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY, HEADERS, PING, WINDOW_BYTES, WINDOW_UPDATE,
-    Wire, post,
+    ACK, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY, HEADERS, PING, RawHttp2, WINDOW_BYTES,
+    WINDOW_UPDATE, post,
 };
 
 /// The minimum ping interval allowed during a call.
-const FAIR: &str = "--grpc-keepalive-min-time=200ms";
+const MIN_PING_INTERVAL_FLAG: &str = "--grpc-keepalive-min-time=200ms";
 
 /// A ping interval that respects the minimum.
-const PACE: Duration = Duration::from_millis(300);
+const PING_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Pings to send before concluding that the member tolerates them.
 const PINGS_MAX: usize = 10;
@@ -32,7 +32,7 @@ pub fn add(suite: &mut Suite) {
 }
 
 /// Sends pings one at a time. Returns how many were acknowledged, and the final frame if there was one.
-async fn ping(wire: &mut Wire, pause: Duration, count: usize) -> (usize, Option<Vec<u8>>) {
+async fn ping(wire: &mut RawHttp2, pause: Duration, count: usize) -> (usize, Option<Vec<u8>>) {
     for answered in 0..count {
         if !wire.send(PING, 0, 0, &[7; 8]).await {
             return (answered, None);
@@ -51,8 +51,8 @@ async fn ping(wire: &mut Wire, pause: Duration, count: usize) -> (usize, Option<
 }
 
 async fn idle_pings(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
-    let mut wire = Wire::open(&cluster).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
+    let mut wire = RawHttp2::open(&cluster).await;
     let (answered, last) = ping(&mut wire, Duration::ZERO, PINGS_MAX).await;
     // The fourth ping may or may not be acknowledged before the GOAWAY.
     assert!((3..=4).contains(&answered), "{answered}");
@@ -65,10 +65,10 @@ async fn idle_pings(server: Server) {
 }
 
 async fn pings_beside_a_watch(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1).flag(FAIR)).await;
-    let mut wire = Wire::open(&cluster).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1).flag(MIN_PING_INTERVAL_FLAG)).await;
+    let mut wire = RawHttp2::open(&cluster).await;
     call(&mut wire, "/etcdserverpb.Watch/Watch").await;
-    assert_eq!(ping(&mut wire, PACE, PINGS_MAX).await, (PINGS_MAX, None));
+    assert_eq!(ping(&mut wire, PING_INTERVAL, PINGS_MAX).await, (PINGS_MAX, None));
     // Faster pings are rejected even during a watch.
     is_cut_off(&mut wire).await;
 }
@@ -76,19 +76,19 @@ async fn pings_beside_a_watch(server: Server) {
 /// A slow reader sends keepalive pings, and a bandwidth-estimation ping for each piece it reads, as grpc-go does. These
 /// pings count as too many only once the response is complete and the connection is idle.
 async fn pings_beside_a_large_answer(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1).flag(FAIR)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1).flag(MIN_PING_INTERVAL_FLAG)).await;
     for key in 0..LARGE_KEYS {
         let value = Bytes::from(vec![b'v'; 1 << 20]);
         let put = pb::PutRequest { key: format!("k{key}").into(), value, ..Default::default() };
         cluster.client().put(put).await.unwrap();
     }
-    let mut wire = Wire::open(&cluster).await;
+    let mut wire = RawHttp2::open(&cluster).await;
     call(&mut wire, "/etcdserverpb.KV/Range").await;
     // From `k` to `l`, with gRPC's prefix.
     assert!(wire.send(DATA, END_STREAM, 1, b"\0\0\0\0\x06\x0a\x01k\x12\x01l").await);
     let (mut taken, mut has_ended) = take_window(&mut wire).await;
     assert!(!has_ended && taken == WINDOW_BYTES, "{taken}");
-    let answered = ping(&mut wire, PACE, PINGS_WHILE_STALLED).await;
+    let answered = ping(&mut wire, PING_INTERVAL, PINGS_WHILE_STALLED).await;
     assert_eq!(answered, (PINGS_WHILE_STALLED, None), "the client has not read yet");
     while !has_ended {
         for stream in [0, 1] {
@@ -104,12 +104,12 @@ async fn pings_beside_a_large_answer(server: Server) {
 }
 
 /// Begins a call on the first stream.
-async fn call(wire: &mut Wire, path: &str) {
+async fn call(wire: &mut RawHttp2, path: &str) {
     assert!(wire.send(HEADERS, END_HEADERS, 1, &post(path, "application/grpc")).await);
 }
 
 /// Reads until the window is used up, or to the end of the answer.
-async fn take_window(wire: &mut Wire) -> (usize, bool) {
+async fn take_window(wire: &mut RawHttp2) -> (usize, bool) {
     let mut taken = 0;
     while taken < WINDOW_BYTES {
         let frame = wire.read().await.expect("the answer goes on");
@@ -125,7 +125,7 @@ async fn take_window(wire: &mut Wire) -> (usize, bool) {
 }
 
 /// Pings as fast as possible and expects a GOAWAY.
-async fn is_cut_off(wire: &mut Wire) {
+async fn is_cut_off(wire: &mut RawHttp2) {
     let (answered, last) = ping(wire, Duration::ZERO, PINGS_MAX).await;
     // Two to four, plus one for each stall of the machine that spaced two pings far enough apart.
     assert!((2..PINGS_MAX).contains(&answered), "{answered}");

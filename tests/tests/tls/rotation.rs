@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use quorate_tests::{Cluster, Server, Suite, eventually};
 
-use crate::secure::{client, cluster, is_let_in, issue_all, page, serves};
-use crate::site::{Site, authority};
+use crate::secure::{client, cluster, is_accepted, issue_all, page, serves};
+use crate::site::{CertificateDir, authority};
 use crate::writers::Writers;
 
 pub fn add(suite: &mut Suite) {
@@ -15,13 +15,17 @@ pub fn add(suite: &mut Suite) {
         None,
         leaf_and_ca_certificates_rotate_under_load,
     );
-    suite.on_ours("invalid_certificate_file_is_not_loaded", None, invalid_certificate_file_is_not_loaded);
+    suite.on_ours(
+        "invalid_certificate_file_is_not_loaded",
+        None,
+        invalid_certificate_file_is_not_loaded,
+    );
 }
 
 const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 
 async fn leaf_and_ca_certificates_rotate_under_load(server: Server) {
-    let site = Arc::new(Site::new());
+    let site = Arc::new(CertificateDir::new());
     let (old, new) = (authority("old"), authority("new"));
     issue_all(&site, &old);
     let mut cluster = cluster(&server, &site, 3, &[]).await;
@@ -71,7 +75,7 @@ async fn leaf_and_ca_certificates_rotate_under_load(server: Server) {
     let strict = site.client(Some("client"), "new.pem");
     for address in &addresses {
         eventually("the certificate from the new CA is served", async || {
-            is_let_in(address, &strict).await.then_some(())
+            is_accepted(address, &strict).await.then_some(())
         })
         .await;
     }
@@ -88,23 +92,29 @@ async fn leaf_and_ca_certificates_rotate_under_load(server: Server) {
     // Restart the members, so that all peer connections need a new handshake.
     for (member, address) in cluster.members.iter_mut().zip(&addresses) {
         member.terminate();
-        assert!(member.ends_within(Duration::from_secs(20)).await.success());
+        assert!(member.exits_within(Duration::from_secs(20)).await.success());
         member.start();
         serves(&client(address, &site.client(Some("client"), "trust.pem"))).await;
     }
 }
 
 /// Waits until every member accepts this client, or until every member rejects it.
-async fn all(cluster: &Cluster, addresses: &[String], site: &Site, name: &str, is_in: bool) {
+async fn all(
+    cluster: &Cluster,
+    addresses: &[String],
+    site: &CertificateDir,
+    name: &str,
+    is_in: bool,
+) {
     let tls = site.client(Some(name), "trust.pem");
     for (address, member) in addresses.iter().zip(&cluster.members) {
         let what = format!("{} {} {name}", member.name(), if is_in { "takes" } else { "refuses" });
-        eventually(&what, async || (is_let_in(address, &tls).await == is_in).then_some(())).await;
+        eventually(&what, async || (is_accepted(address, &tls).await == is_in).then_some(())).await;
     }
 }
 
 async fn invalid_certificate_file_is_not_loaded(server: Server) {
-    let site = Site::new();
+    let site = CertificateDir::new();
     issue_all(&site, &authority("only"));
     let cluster = cluster(&server, &site, 1, &[]).await;
     let member = &cluster.members[0];
@@ -113,5 +123,5 @@ async fn invalid_certificate_file_is_not_loaded(server: Server) {
         member.log().contains("certificates not reloaded").then_some(())
     })
     .await;
-    assert!(is_let_in(&member.client_address(), &site.client(Some("client"), "trust.pem")).await);
+    assert!(is_accepted(&member.client_address(), &site.client(Some("client"), "trust.pem")).await);
 }

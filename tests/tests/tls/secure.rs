@@ -5,39 +5,44 @@ use std::time::Duration;
 
 use http::Uri;
 use hyper_util::rt::TokioIo;
-use quorate_tests::{Client, Cluster, Member, STEADY, Server, Shape, eventually, pb};
+use quorate_tests::{
+    Client, Cluster, ClusterConfig, Member, STABLE_ELECTION_TIMEOUT, Server, eventually, pb,
+};
 use tls::make::Authority;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tonic::transport::Endpoint;
 
-use crate::site::Site;
+use crate::site::CertificateDir;
 
 /// Timeout for an HTTP request: shorter than the member's timeout for silent clients.
 const PAGE_MAX: Duration = Duration::from_secs(9);
 
 /// Which URL schemes a member listens on and advertises.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ways {
+pub enum ListenMode {
     /// Plaintext only.
     Plain,
     /// Listens on both, advertises plaintext.
     Both,
     /// Listens on both, advertises TLS.
-    BothToldTls,
+    BothAdvertiseTls,
     /// TLS only.
     Tls,
 }
 
 /// The listen and advertise flags for this mode, without the certificate flags.
-pub fn ways(member: &Member, ways: Ways) -> Vec<String> {
+pub fn ways(member: &Member, ways: ListenMode) -> Vec<String> {
     let (client, peer) = (member.client_address(), member.peer_address());
     let urls = |address: &str| match ways {
-        Ways::Plain => format!("http://{address}"),
-        Ways::Both | Ways::BothToldTls => format!("http://{address},https://{address}"),
-        Ways::Tls => format!("https://{address}"),
+        ListenMode::Plain => format!("http://{address}"),
+        ListenMode::Both | ListenMode::BothAdvertiseTls => {
+            format!("http://{address},https://{address}")
+        }
+        ListenMode::Tls => format!("https://{address}"),
     };
-    let scheme = if matches!(ways, Ways::Plain | Ways::Both) { "http" } else { "https" };
+    let scheme =
+        if matches!(ways, ListenMode::Plain | ListenMode::Both) { "http" } else { "https" };
     vec![
         format!("--listen-client-urls={}", urls(&client)),
         format!("--listen-peer-urls={}", urls(&peer)),
@@ -47,7 +52,7 @@ pub fn ways(member: &Member, ways: Ways) -> Vec<String> {
 }
 
 /// A member's mTLS flags: `<name>.pem` as certificate and `ca.pem` as CA.
-pub fn certificates(site: &Site, name: &str) -> Vec<String> {
+pub fn certificates(site: &CertificateDir, name: &str) -> Vec<String> {
     let (cert, key) = (format!("{name}.pem"), format!("{name}.key"));
     vec![
         site.flag("cert-file", &cert),
@@ -62,7 +67,7 @@ pub fn certificates(site: &Site, name: &str) -> Vec<String> {
 }
 
 /// Issues what a cluster of three and its clients need: `ca.pem`, `m1` to `m3`, `client`.
-pub fn issue_all(site: &Site, authority: &Authority) {
+pub fn issue_all(site: &CertificateDir, authority: &Authority) {
     site.write("ca.pem", authority.cert_pem());
     site.write("trust.pem", authority.cert_pem());
     for name in ["m1", "m2", "m3", "client"] {
@@ -71,12 +76,17 @@ pub fn issue_all(site: &Site, authority: &Authority) {
 }
 
 /// Starts a TLS-only cluster whose first member becomes and stays leader.
-pub async fn cluster(server: &Server, site: &Site, members: usize, extra: &[String]) -> Cluster {
-    let mut cluster = Cluster::prepare(server, Shape::of(members));
+pub async fn cluster(
+    server: &Server,
+    site: &CertificateDir,
+    members: usize,
+    extra: &[String],
+) -> Cluster {
+    let mut cluster = Cluster::prepare(server, ClusterConfig::of(members));
     let told = cluster.members[0].flags_mut().initial_cluster.replace("http://", "https://");
-    cluster.first_leads(STEADY);
+    cluster.prefer_first_as_leader(STABLE_ELECTION_TIMEOUT);
     for member in &mut cluster.members {
-        let (name, flags) = (member.name().to_owned(), ways(member, Ways::Tls));
+        let (name, flags) = (member.name().to_owned(), ways(member, ListenMode::Tls));
         member.flags_mut().initial_cluster.clone_from(&told);
         member.flags_mut().extra.extend(flags);
         member.flags_mut().extra.extend(certificates(site, &name));
@@ -114,7 +124,7 @@ pub async fn serves(client: &Client) {
 }
 
 /// Whether a client with these TLS settings gets a response.
-pub async fn is_let_in(address: &str, tls: &tls::Client) -> bool {
+pub async fn is_accepted(address: &str, tls: &tls::Client) -> bool {
     page(address, tls, "/version").await.is_ok_and(|page| page.contains("etcdserver"))
 }
 

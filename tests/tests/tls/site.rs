@@ -9,11 +9,11 @@ use tls::make::{Authority, Request, Usage, Validity};
 use tls::{Alpn, Client, ClientFiles, Policy};
 
 /// Files of one test.
-pub struct Site {
+pub struct CertificateDir {
     directory: TempDir,
 }
 
-impl Site {
+impl CertificateDir {
     pub fn new() -> Self {
         Self { directory: tempfile::tempdir().unwrap() }
     }

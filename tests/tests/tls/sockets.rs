@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
-use quorate_tests::{Client, Cluster, Member, Port, Server, Shape, Suite, etcdctl, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Member, Port, Server, Suite, etcdctl, pb};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 use tonic::transport::Endpoint;
 
 use crate::etcdctl::{identity, run_in};
 use crate::secure::{certificates, issue_all};
-use crate::site::{Site, authority};
+use crate::site::{CertificateDir, authority};
 
 pub fn add(suite: &mut Suite) {
     let skip = etcdctl().is_none().then(|| "there is no etcdctl".to_owned());
@@ -24,10 +24,10 @@ pub fn add(suite: &mut Suite) {
 }
 
 /// Prepares a member that also listens on `url`, with new certificates.
-fn prepare(server: &Server, url: &str) -> (Site, Cluster) {
-    let site = Site::new();
+fn prepare(server: &Server, url: &str) -> (CertificateDir, Cluster) {
+    let site = CertificateDir::new();
     issue_all(&site, &authority("only"));
-    let mut cluster = Cluster::prepare(server, Shape::of(1));
+    let mut cluster = Cluster::prepare(server, ClusterConfig::of(1));
     let member = &mut cluster.members[0];
     let urls = format!("--listen-client-urls={},{url}", member.client_url());
     let flags = certificates(&site, member.name());
@@ -125,5 +125,5 @@ async fn etcdctl_comes_in(server: Server) {
 
 async fn ends(member: &mut Member) {
     member.terminate();
-    assert!(member.ends_within(Duration::from_secs(15)).await.success());
+    assert!(member.exits_within(Duration::from_secs(15)).await.success());
 }

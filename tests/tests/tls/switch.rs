@@ -4,20 +4,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate_tests::{Client, Cluster, Server, Shape, Suite, eventually, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Server, Suite, eventually, pb};
 
-use crate::secure::{Ways, certificates, client, issue_all, serves, ways};
-use crate::site::{Site, authority};
+use crate::secure::{ListenMode, certificates, client, issue_all, serves, ways};
+use crate::site::{CertificateDir, authority};
 use crate::writers::Writers;
 
 pub fn add(suite: &mut Suite) {
-    suite.on_ours("cluster_switches_to_tls_and_back_without_failed_writes", None, cluster_switches_to_tls_and_back_without_failed_writes);
+    suite.on_ours(
+        "cluster_switches_to_tls_and_back_without_failed_writes",
+        None,
+        cluster_switches_to_tls_and_back_without_failed_writes,
+    );
 }
 
 async fn cluster_switches_to_tls_and_back_without_failed_writes(server: Server) {
-    let site = Site::new();
+    let site = CertificateDir::new();
     issue_all(&site, &authority("only"));
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let tls = site.client(Some("client"), "trust.pem");
     let members = cluster.members.iter();
     let plain: Vec<Client> = members.map(|member| member.client()).collect();
@@ -27,7 +31,7 @@ async fn cluster_switches_to_tls_and_back_without_failed_writes(server: Server) 
     let mut writers = Writers::new();
     for first in 0..3 {
         let (plain, secure, speaks_tls) = (plain.clone(), secure.clone(), speaks_tls.clone());
-        writers.add_patient(Arc::new(move || {
+        writers.add_with_failover(Arc::new(move || {
             let now = if speaks_tls.load(Ordering::Relaxed) { &secure } else { &plain };
             let mut now = now.clone();
             now.rotate_left(first);
@@ -36,8 +40,12 @@ async fn cluster_switches_to_tls_and_back_without_failed_writes(server: Server) 
     }
     writers.more(30).await;
 
-    for (to, by) in [(Ways::Both, &plain), (Ways::BothToldTls, &secure), (Ways::Tls, &secure)] {
-        if to == Ways::BothToldTls {
+    for (to, by) in [
+        (ListenMode::Both, &plain),
+        (ListenMode::BothAdvertiseTls, &secure),
+        (ListenMode::Tls, &secure),
+    ] {
+        if to == ListenMode::BothAdvertiseTls {
             tell(&cluster, &plain[0], "https").await;
             speaks_tls.store(true, Ordering::Relaxed);
         }
@@ -46,8 +54,12 @@ async fn cluster_switches_to_tls_and_back_without_failed_writes(server: Server) 
     }
     assert!(plain[0].with_timeout(Duration::from_secs(2)).status(pb::Empty {}).await.is_err());
 
-    for (to, by) in [(Ways::BothToldTls, &secure), (Ways::Both, &plain), (Ways::Plain, &plain)] {
-        if to == Ways::Both {
+    for (to, by) in [
+        (ListenMode::BothAdvertiseTls, &secure),
+        (ListenMode::Both, &plain),
+        (ListenMode::Plain, &plain),
+    ] {
+        if to == ListenMode::Both {
             tell(&cluster, &secure[0], "http").await;
             speaks_tls.store(false, Ordering::Relaxed);
         }
@@ -59,15 +71,15 @@ async fn cluster_switches_to_tls_and_back_without_failed_writes(server: Server) 
 }
 
 /// Restarts the members one at a time with new listen and advertise URLs.
-async fn roll(cluster: &mut Cluster, site: &Site, to: Ways, by: &[Client]) {
+async fn roll(cluster: &mut Cluster, site: &CertificateDir, to: ListenMode, by: &[Client]) {
     for (index, client) in by.iter().enumerate() {
         let member = &mut cluster.members[index];
         let mut flags = ways(member, to);
-        if to != Ways::Plain {
+        if to != ListenMode::Plain {
             flags.extend(certificates(site, member.name()));
         }
         member.terminate();
-        assert!(member.ends_within(Duration::from_secs(20)).await.success());
+        assert!(member.exits_within(Duration::from_secs(20)).await.success());
         member.flags_mut().extra = flags;
         member.start();
         serves(client).await;

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Answer, Client, eventually_within, pb};
+use quorate_tests::{Client, RpcResult, eventually_within, pb};
 use tokio::task::JoinHandle;
 
 /// Timeout of a write that is not retried, sized for a busy machine.
 const ATTEMPT: Duration = Duration::from_secs(10);
 
 /// How long one attempt may take when there are other members to try.
-const PATIENT_ATTEMPT: Duration = Duration::from_secs(3);
+const FAILOVER_ATTEMPT: Duration = Duration::from_secs(3);
 
 /// Total time for a write across all members. A leader that shuts down cleanly transfers leadership in a fraction of
 /// this.
@@ -42,8 +42,8 @@ impl Writers {
     }
 
     /// Adds a writer that fails over to other members, as client libraries do.
-    pub fn add_patient(&mut self, endpoints: Endpoints) {
-        self.spawn(endpoints, PATIENT_ATTEMPT, WRITE);
+    pub fn add_with_failover(&mut self, endpoints: Endpoints) {
+        self.spawn(endpoints, FAILOVER_ATTEMPT, WRITE);
     }
 
     /// Waits until so many more writes have succeeded.
@@ -85,7 +85,7 @@ async fn write(
     number: usize,
     attempt: Duration,
     patience: Duration,
-) -> Answer<pb::PutResponse> {
+) -> RpcResult<pb::PutResponse> {
     let deadline = Instant::now() + patience;
     loop {
         let mut last = None;

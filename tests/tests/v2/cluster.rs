@@ -1,7 +1,7 @@
 //! v2 keys in a cluster of three, and across restarts.
 
 use http::StatusCode;
-use quorate_tests::{Cluster, Server, Shape, Suite, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
 
 use crate::ask::{answer, ask, index};
 
@@ -10,12 +10,16 @@ const WRITES: usize = 60;
 
 pub fn add(suite: &mut Suite) {
     suite.on_ours("every_member_accepts_writes", None, every_member_accepts_writes);
-    suite.on_ours("no_write_is_lost_when_the_leader_dies", None, no_write_is_lost_when_the_leader_dies);
+    suite.on_ours(
+        "no_write_is_lost_when_the_leader_dies",
+        None,
+        no_write_is_lost_when_the_leader_dies,
+    );
     suite.on_ours("restart_keeps_keys_ttls_and_index", None, a_restart_keeps_everything);
 }
 
 async fn every_member_accepts_writes(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(3)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let addresses: Vec<String> = cluster.members.iter().map(|m| m.client_address()).collect();
     for (number, address) in addresses.iter().enumerate() {
         let written = answer(address, &format!("PUT /k{number} value={number}")).await;
@@ -40,7 +44,7 @@ async fn every_member_accepts_writes(server: Server) {
 }
 
 async fn no_write_is_lost_when_the_leader_dies(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     let follower = cluster.follower().await;
     let address = cluster.members[follower].client_address();
@@ -55,7 +59,10 @@ async fn no_write_is_lost_when_the_leader_dies(server: Server) {
             acknowledged.push(number);
         }
     }
-    assert!(acknowledged.len() > WRITES / 3, "too few writes succeeded after the leader was killed");
+    assert!(
+        acknowledged.len() > WRITES / 3,
+        "too few writes succeeded after the leader was killed"
+    );
     cluster.members[leader].start();
     cluster.all_ready().await;
     for member in &cluster.members {
@@ -67,7 +74,7 @@ async fn no_write_is_lost_when_the_leader_dies(server: Server) {
 }
 
 async fn a_restart_keeps_everything(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     answer(&address, "PUT /d/a value=1").await;
     answer(&address, "PUT /d/t value=2&ttl=1000").await;

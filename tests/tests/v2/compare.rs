@@ -1,6 +1,8 @@
 //! Sends every request in the table to etcd and to Quorate.
 
-use quorate_tests::{Cluster, Server, Shape, Suite, WebRequest, eventually, fetch, readable_diff};
+use quorate_tests::{
+    Cluster, ClusterConfig, Server, Suite, WebRequest, eventually, fetch, readable_diff,
+};
 
 use crate::ask::{answer, index, shown};
 use crate::rows::ROWS;
@@ -18,7 +20,7 @@ pub fn add(suite: &mut Suite) {
 
 /// Starts one member with the v2 API, at the same initial index as etcd.
 pub async fn one(server: &Server, begin: Option<u64>) -> (Cluster, String, u64) {
-    let cluster = Cluster::start(server, Shape::of(1).flag("--enable-v2=true")).await;
+    let cluster = Cluster::start(server, ClusterConfig::of(1).flag("--enable-v2=true")).await;
     let address = cluster.members[0].client_address();
     // etcd writes its name and the cluster version to its own part of the tree.
     let version = format!(r#""etcdcluster":"{}.{}.0""#, server.version.major, server.version.minor);

@@ -79,7 +79,11 @@ root:r DELETE /auth/enable
 pub fn add(suite: &mut Suite) {
     let skip = reference().is_none().then(|| "no etcd 3.4 or 3.5 installed".to_owned());
     suite.on_ours("users_and_roles_are_as_in_etcd", skip, as_in_etcd);
-    suite.on_ours("users_are_not_readable_through_the_keys_api", None, users_are_not_readable_through_the_keys_api);
+    suite.on_ours(
+        "users_are_not_readable_through_the_keys_api",
+        None,
+        users_are_not_readable_through_the_keys_api,
+    );
 }
 
 async fn as_in_etcd(ours: Server) {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use quorate_tests::{Cluster, Server, Shape, Suite, eventually};
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -31,12 +31,16 @@ async fn watch(address: &str, query: &str) -> (TcpStream, Vec<u8>) {
 
 async fn read_until(stream: &mut TcpStream, received: &mut Vec<u8>, end: &str) {
     while !String::from_utf8_lossy(received).contains(end) {
-        assert_ne!(stream.read_buf(received).await.unwrap(), 0, "the connection closed before {end:?}");
+        assert_ne!(
+            stream.read_buf(received).await.unwrap(),
+            0,
+            "the connection closed before {end:?}"
+        );
     }
 }
 
 async fn a_thousand_waiters(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     answer(&address, "PUT /other value=1").await;
     // Exclude the one-time allocations of the first connection from the measurement.
@@ -62,7 +66,7 @@ async fn a_thousand_waiters(server: Server) {
 }
 
 async fn a_stream_has_every_event(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(1)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     let (mut stream, mut received) = watch(&address, "stream=true&recursive=true").await;
     for number in 1..=20 {

@@ -5,7 +5,9 @@
 use std::process::ExitCode;
 
 use http::{Method, StatusCode};
-use quorate_tests::{Cluster, Page, Server, Shape, Suite, WebRequest, eventually, fetch, pb};
+use quorate_tests::{
+    Cluster, ClusterConfig, Page, Server, Suite, WebRequest, eventually, fetch, pb,
+};
 use serde_json::Value;
 
 fn main() -> ExitCode {
@@ -30,7 +32,7 @@ fn main() -> ExitCode {
 }
 
 async fn one(server: &Server) -> (Cluster, String) {
-    let cluster = Cluster::start(server, Shape::of(1)).await;
+    let cluster = Cluster::start(server, ClusterConfig::of(1)).await;
     let address = cluster.members[0].client_address();
     (cluster, address)
 }
@@ -77,7 +79,7 @@ async fn health_reports_an_alarm(server: Server) {
 }
 
 async fn health_without_quorum_is_false(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(3)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let address = cluster.members[0].client_address();
     cluster.members[1].kill();
     cluster.members[2].kill();
@@ -201,7 +203,7 @@ async fn cors_headers_are_always_there(server: Server) {
 
 async fn metrics_listener_serves_the_same(server: Server) {
     let port = quorate_tests::Port::claim();
-    let shape = Shape::of(1).flag(format!("--listen-metrics-urls={}", port.url()));
+    let shape = ClusterConfig::of(1).flag(format!("--listen-metrics-urls={}", port.url()));
     let cluster = Cluster::start(&server, shape).await;
     let address = port.address();
     assert_eq!(metric(&get(&address, "/metrics").await.body, "etcd_server_has_leader"), Some(1.0));

@@ -1,7 +1,7 @@
 //! Shorthands for building requests and checking responses.
 
 use bytes::Bytes;
-use quorate_tests::{Answer, Client, Cluster, Duplex, Server, Shape, pb};
+use quorate_tests::{Client, Cluster, ClusterConfig, Duplex, RpcResult, Server, pb};
 use tonic::Code;
 
 /// A single member with default flags, and a connection to it.
@@ -11,7 +11,7 @@ pub async fn one(server: &Server) -> (Cluster, Client) {
 
 /// A single member with extra flags.
 pub async fn one_with(server: &Server, flags: &[&str]) -> (Cluster, Client) {
-    let shape = flags.iter().fold(Shape::of(1), |shape, flag| shape.flag(*flag));
+    let shape = flags.iter().fold(ClusterConfig::of(1), |shape, flag| shape.flag(*flag));
     let cluster = Cluster::start(server, shape).await;
     let client = cluster.client();
     (cluster, client)
@@ -93,7 +93,7 @@ pub fn keys(answer: &pb::RangeResponse) -> Vec<String> {
 
 /// Asserts that the result is an error with this code and message.
 #[track_caller]
-pub fn refused<T: std::fmt::Debug>(answer: Answer<T>, code: Code, text: &str) {
+pub fn refused<T: std::fmt::Debug>(answer: RpcResult<T>, code: Code, text: &str) {
     let status = answer.expect_err(text);
     assert_eq!((status.code(), status.message()), (code, text));
 }

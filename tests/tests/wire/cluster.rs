@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_tests::{Answer, Cluster, Port, Server, Shape, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Port, RpcResult, Server, eventually, pb};
 use tonic::Code;
 
 use crate::ask::{get, one, put_at, refused};
@@ -13,7 +13,7 @@ fn urls(urls: &[&str]) -> Vec<String> {
 
 /// Repeats a membership change until it is decided: etcd drops one that is proposed while the one
 /// before is not applied yet, and its caller runs into the timeout.
-async fn settled<T>(ask: impl AsyncFn() -> Answer<T>) -> Answer<T> {
+async fn settled<T>(ask: impl AsyncFn() -> RpcResult<T>) -> RpcResult<T> {
     eventually("the membership change is decided", async || match ask().await {
         Err(status) if status.code() == Code::DeadlineExceeded => None,
         answer => Some(answer),
@@ -73,10 +73,10 @@ pub async fn bad_member_urls_and_ids_are_refused(server: Server) {
 }
 
 pub async fn an_added_member_is_nameless_until_it_starts(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let client = cluster.client();
-    let joiner = cluster.joiner("m2");
-    let peer_urls = vec![cluster.members[joiner].peer_url()];
+    let joining_member = cluster.joining_member("m2");
+    let peer_urls = vec![cluster.members[joining_member].peer_url()];
     let request = pb::MemberAddRequest { peer_urls: peer_urls.clone(), is_learner: true };
     let added = eventually("a learner can be added", async || {
         client.member_add(request.clone()).await.ok()
@@ -90,25 +90,25 @@ pub async fn an_added_member_is_nameless_until_it_starts(server: Server) {
     assert!(member.is_learner && added.members.len() == 2);
     assert_eq!(added.header.unwrap().revision, 0);
 
-    cluster.list_for(joiner, &[0, joiner]);
-    cluster.members[joiner].start();
+    cluster.set_initial_cluster(joining_member, &[0, joining_member]);
+    cluster.members[joining_member].start();
     let listed = eventually("the joiner has published its name", async || {
         let listed = client.member_list(pb::MemberListRequest::default()).await.ok()?;
         listed.members.into_iter().find(|member| member.name == "m2")
     })
     .await;
-    assert_eq!(listed.client_urls, [cluster.members[joiner].client_url()]);
+    assert_eq!(listed.client_urls, [cluster.members[joining_member].client_url()]);
     assert!(listed.is_learner);
     // Kept until the end: the joiner must not outlive the assertion on its cluster.
     put_at(&client, "still", "works").await;
 }
 
 pub async fn learners_are_limited_and_promoted_when_ready(server: Server) {
-    let mut cluster = Cluster::start(&server, Shape::of(1)).await;
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(1)).await;
     let client = cluster.client();
     put_at(&client, "a", "1").await;
-    let joiner = cluster.joiner("m2");
-    let peer_urls = vec![cluster.members[joiner].peer_url()];
+    let joining_member = cluster.joining_member("m2");
+    let peer_urls = vec![cluster.members[joining_member].peer_url()];
     let request = pb::MemberAddRequest { peer_urls, is_learner: true };
     let added = eventually("a learner can be added", async || {
         client.member_add(request.clone()).await.ok()
@@ -123,9 +123,9 @@ pub async fn learners_are_limited_and_promoted_when_ready(server: Server) {
     let text = "etcdserver: can only promote a learner member which is in sync with leader";
     refused(early, Code::FailedPrecondition, text);
 
-    cluster.list_for(joiner, &[0, joiner]);
-    cluster.members[joiner].start();
-    let learner = cluster.members[joiner].client().with_timeout(Duration::from_secs(2));
+    cluster.set_initial_cluster(joining_member, &[0, joining_member]);
+    cluster.members[joining_member].start();
+    let learner = cluster.members[joining_member].client().with_timeout(Duration::from_secs(2));
     let local = pb::RangeRequest { serializable: true, ..get("a") };
     eventually("the learner has caught up", async || {
         learner.range(local.clone()).await.ok().filter(|answer| answer.count == 1)
@@ -145,13 +145,13 @@ pub async fn learners_are_limited_and_promoted_when_ready(server: Server) {
     })
     .await;
     assert!(promoted.members.iter().all(|member| !member.is_learner), "{promoted:?}");
-    cluster.members[joiner].ready().await;
-    assert_eq!(cluster.members[joiner].client().range(get("a")).await.unwrap().count, 1);
+    cluster.members[joining_member].ready().await;
+    assert_eq!(cluster.members[joining_member].client().range(get("a")).await.unwrap().count, 1);
 }
 
 /// etcdctl prints the cluster after `member add` from a list it asks the same member for.
 pub async fn added_member_is_listed_by_the_responding_member_of_three(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(3)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     for client in cluster.clients() {
         let port = Port::claim();
         let request = pb::MemberAddRequest { peer_urls: vec![port.url()], is_learner: true };

@@ -111,7 +111,8 @@ pub async fn a_candidate_that_gives_up_leaves_no_key(server: Server) {
     campaign(&client, "e", 7, "v").await.unwrap();
     let waiting = waiting_campaign(&client, "e", 8, "w").await;
     waiting.abort();
-    eventually("the key is deleted", async || (line(&client, "e").await == ["e/7"]).then_some(())).await;
+    eventually("the key is deleted", async || (line(&client, "e").await == ["e/7"]).then_some(()))
+        .await;
 }
 
 pub async fn observers_see_each_value_and_each_leader(server: Server) {

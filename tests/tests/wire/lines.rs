@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message;
-use quorate_tests::{Answer, Client, eventually, pb};
+use quorate_tests::{Client, RpcResult, eventually, pb};
 use tokio::task::JoinHandle;
 
 use crate::ask::{between, keys};
 
 /// Timeout for a call that waits for a lock or for leadership.
-const TURN: Duration = Duration::from_secs(60);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone, PartialEq, Message)]
 pub struct LockRequest {
@@ -96,12 +96,12 @@ fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
 }
 
-pub async fn lock(client: &Client, name: &str, lease: i64) -> Answer<LockResponse> {
+pub async fn lock(client: &Client, name: &str, lease: i64) -> RpcResult<LockResponse> {
     let request = LockRequest { name: bytes(name), lease };
-    client.with_timeout(TURN).unary("/v3lockpb.Lock/Lock", request).await
+    client.with_timeout(QUEUE_TIMEOUT).unary("/v3lockpb.Lock/Lock", request).await
 }
 
-pub async fn unlock(client: &Client, key: &Bytes) -> Answer<pb::HeaderOnly> {
+pub async fn unlock(client: &Client, key: &Bytes) -> RpcResult<pb::HeaderOnly> {
     client.unary("/v3lockpb.Lock/Unlock", UnlockRequest { key: key.clone() }).await
 }
 
@@ -110,25 +110,25 @@ pub async fn campaign(
     name: &str,
     lease: i64,
     value: &str,
-) -> Answer<CampaignResponse> {
+) -> RpcResult<CampaignResponse> {
     let request = CampaignRequest { name: bytes(name), lease, value: bytes(value) };
-    client.with_timeout(TURN).unary("/v3electionpb.Election/Campaign", request).await
+    client.with_timeout(QUEUE_TIMEOUT).unary("/v3electionpb.Election/Campaign", request).await
 }
 
 pub async fn proclaim(
     client: &Client,
     leader: Option<LeaderKey>,
     value: &str,
-) -> Answer<pb::HeaderOnly> {
+) -> RpcResult<pb::HeaderOnly> {
     let request = ProclaimRequest { leader, value: bytes(value) };
     client.unary("/v3electionpb.Election/Proclaim", request).await
 }
 
-pub async fn resign(client: &Client, leader: Option<LeaderKey>) -> Answer<pb::HeaderOnly> {
+pub async fn resign(client: &Client, leader: Option<LeaderKey>) -> RpcResult<pb::HeaderOnly> {
     client.unary("/v3electionpb.Election/Resign", ResignRequest { leader }).await
 }
 
-pub async fn leader(client: &Client, name: &str) -> Answer<LeaderResponse> {
+pub async fn leader(client: &Client, name: &str) -> RpcResult<LeaderResponse> {
     client.unary("/v3electionpb.Election/Leader", LeaderRequest { name: bytes(name) }).await
 }
 
@@ -152,7 +152,7 @@ pub async fn waiting_lock(
     client: &Client,
     name: &'static str,
     lease: i64,
-) -> JoinHandle<Answer<LockResponse>> {
+) -> JoinHandle<RpcResult<LockResponse>> {
     let calling = client.clone();
     let task = tokio::spawn(async move { lock(&calling, name, lease).await });
     standing(client, name, lease).await;
@@ -165,7 +165,7 @@ pub async fn waiting_campaign(
     name: &'static str,
     lease: i64,
     value: &'static str,
-) -> JoinHandle<Answer<CampaignResponse>> {
+) -> JoinHandle<RpcResult<CampaignResponse>> {
     let calling = client.clone();
     let task = tokio::spawn(async move { campaign(&calling, name, lease, value).await });
     standing(client, name, lease).await;
@@ -174,8 +174,6 @@ pub async fn waiting_campaign(
 
 async fn standing(client: &Client, name: &str, lease: i64) {
     let key = format!("{name}/{lease:x}");
-    eventually("the key is queued", async || {
-        line(client, name).await.contains(&key).then_some(())
-    })
-    .await;
+    eventually("the key is queued", async || line(client, name).await.contains(&key).then_some(()))
+        .await;
 }

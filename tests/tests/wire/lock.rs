@@ -126,7 +126,8 @@ pub async fn cancelled_waiter_leaves_no_key(server: Server) {
     lock(&client, "l", 7).await.unwrap();
     let waiting = waiting_lock(&client, "l", 8).await;
     waiting.abort();
-    eventually("the key is deleted", async || (line(&client, "l").await == ["l/7"]).then_some(())).await;
+    eventually("the key is deleted", async || (line(&client, "l").await == ["l/7"]).then_some(()))
+        .await;
 }
 
 /// The Go client's recipe makes the same keys without this service.

@@ -1,7 +1,7 @@
 //! Status, compaction, hashes, alarms, defragmentation, leadership, health.
 
 use bytes::Bytes;
-use quorate_tests::{Cluster, Server, Shape, eventually, pb};
+use quorate_tests::{Cluster, ClusterConfig, Server, eventually, pb};
 use tonic::Code;
 
 use crate::ask::{compact, delete, everything, get, keys, one, one_with, put, put_at, refused};
@@ -149,7 +149,7 @@ pub async fn defragmentation_releases_compacted_space(server: Server) {
 }
 
 pub async fn move_leader_checks_its_target(server: Server) {
-    let cluster = Cluster::start(&server, Shape::of(3)).await;
+    let cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
     let leader = cluster.leader().await;
     let follower = cluster.follower().await;
     let id = async |index: usize| {

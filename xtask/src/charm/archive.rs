@@ -17,14 +17,14 @@ pub(crate) const CHARM_BYTES_MAX: u64 = 20_000_000;
 
 /// The deflate compression level.
 #[derive(Clone, Copy)]
-pub(crate) enum Effort {
+pub(crate) enum CompressionLevel {
     /// Best compression: the archive is built once and uploaded often.
     Best,
     /// Fastest compression, for tests.
     Quick,
 }
 
-impl Effort {
+impl CompressionLevel {
     fn level(self) -> i64 {
         match self {
             Self::Best => 9,
@@ -48,7 +48,7 @@ pub(crate) struct Sizes {
 ///
 /// # Errors
 /// On symlinks and special files: Juju's own tools disagree on them.
-pub(crate) fn pack(directory: &Path, charm: &Path, effort: Effort) -> Result<Vec<Sizes>> {
+pub(crate) fn pack(directory: &Path, charm: &Path, effort: CompressionLevel) -> Result<Vec<Sizes>> {
     let mut files = Vec::new();
     list(directory, "", DEPTH_MAX, &mut files)?;
     files.sort_by(|a, b| a.path.cmp(&b.path));
@@ -75,7 +75,8 @@ pub(crate) fn refuse_large(charm: &Path) -> Result<()> {
 pub(crate) fn table(sizes: &[Sizes]) -> String {
     let mut text = format!("{:>12} {:>12}  file\n", "bytes", "packed");
     let mut line = |plain: u64, packed: u64, path: &str| {
-        writeln!(text, "{plain:>12} {packed:>12}  {path}").expect("writing to a String cannot fail");
+        writeln!(text, "{plain:>12} {packed:>12}  {path}")
+            .expect("writing to a String cannot fail");
     };
     for size in sizes {
         line(size.plain_bytes, size.packed_bytes, &size.path);
@@ -111,7 +112,9 @@ fn list(directory: &Path, prefix: &str, depth: usize, files: &mut Vec<Entry>) ->
         } else if kind.is_file() {
             files.push(Entry { mode: mode(&entry)?, bytes: entry.metadata()?.len(), path });
         } else {
-            bail!("{path} is neither a file nor a directory; a charm cannot contain symlinks or special files");
+            bail!(
+                "{path} is neither a file nor a directory; a charm cannot contain symlinks or special files"
+            );
         }
     }
     Ok(())
@@ -124,7 +127,7 @@ fn mode(entry: &fs::DirEntry) -> Result<u32> {
     Ok(if is_program { MODE_PROGRAM } else { MODE_DATA })
 }
 
-fn write(directory: &Path, files: &[Entry], effort: Effort, part: &Path) -> Result<()> {
+fn write(directory: &Path, files: &[Entry], effort: CompressionLevel, part: &Path) -> Result<()> {
     let bar = progress(files.iter().map(|file| file.bytes).sum());
     let mut zip = ZipWriter::new(File::create(part)?);
     for file in files {
@@ -199,7 +202,7 @@ mod tests {
             let then = SystemTime::now() - Duration::from_secs(age_s);
             File::open(tree.join("metadata.yaml")).unwrap().set_modified(then).unwrap();
             let charm = place.path().join("x.charm");
-            pack(&tree, &charm, Effort::Best).unwrap();
+            pack(&tree, &charm, CompressionLevel::Best).unwrap();
             fs::read(charm).unwrap()
         };
         let first = pack_at(&names, 0);
@@ -213,7 +216,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let tree = sample(place.path(), &["metadata.yaml", "hooks/stop", "hooks/install"]);
         let charm = place.path().join("x.charm");
-        let sizes = pack(&tree, &charm, Effort::Best).unwrap();
+        let sizes = pack(&tree, &charm, CompressionLevel::Best).unwrap();
         let names: Vec<_> = sizes.iter().map(|size| &*size.path).collect();
         assert_eq!(names, ["hooks/install", "hooks/stop", "metadata.yaml"]);
 
@@ -237,7 +240,8 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let tree = sample(place.path(), &["hooks/install"]);
         symlink("install", tree.join("hooks/start")).unwrap();
-        let error = pack(&tree, &place.path().join("x.charm"), Effort::Quick).err().unwrap();
+        let error =
+            pack(&tree, &place.path().join("x.charm"), CompressionLevel::Quick).err().unwrap();
         assert!(error.to_string().starts_with("hooks/start is neither"), "{error:#}");
         assert!(!place.path().join("x.charm").exists());
     }

@@ -33,7 +33,7 @@ impl Profile {
 }
 
 /// The packages whose programs the charm ships, and `quorate-model`, the stand-in for Juju that runs it.
-const PLAYED: &[&str] =
+const SIMULATED_PACKAGES: &[&str] =
     &["quorate", "quorate-ctl", "quorate-hooks", "quorate-actions", "quorate-model"];
 
 /// The launcher binary that is shipped under every hook and action name. The launchers differ only in the path by which
@@ -83,7 +83,7 @@ pub(crate) fn build(profile: Profile) -> Result<Executables> {
     match profile {
         Profile::Dist => build_programs(profile, &SHIPPED)?,
         Profile::Dev => build_workspace()?,
-        Profile::Played => build_played()?,
+        Profile::Played => build_for_simulator()?,
     }
     let directory = profile.directory();
     Ok(Executables {
@@ -103,8 +103,8 @@ pub(crate) fn build_workspace() -> Result<()> {
 }
 
 /// Builds `quorate-model` and the charm's programs, also in one invocation.
-fn build_played() -> Result<()> {
-    let packages = PLAYED.iter().flat_map(|package| ["--package", package]);
+fn build_for_simulator() -> Result<()> {
+    let packages = SIMULATED_PACKAGES.iter().flat_map(|package| ["--package", package]);
     must(&mut cargo(["build", "--locked", "--bins"].into_iter().chain(packages)))
 }
 

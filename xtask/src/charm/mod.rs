@@ -19,7 +19,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 
-use self::archive::Effort;
+use self::archive::CompressionLevel;
 pub(crate) use self::build::{Profile, SHIPPED, architecture, build_workspace, member, tool};
 use crate::step::{root, target_dir};
 
@@ -56,9 +56,9 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
 /// Packs a charm directory into an archive under the target directory. Only `dist` builds have to be small.
 pub(crate) fn pack(profile: Profile, directory: &Path) -> Result<PathBuf> {
     let (name, effort) = match profile {
-        Profile::Dist => (format!("quorate_{}.charm", architecture()?), Effort::Best),
+        Profile::Dist => (format!("quorate_{}.charm", architecture()?), CompressionLevel::Best),
         Profile::Dev | Profile::Played => {
-            (format!("quorate-dev_{}.charm", architecture()?), Effort::Quick)
+            (format!("quorate-dev_{}.charm", architecture()?), CompressionLevel::Quick)
         }
     };
     let charm = target_dir().join("charm").join(name);

@@ -152,7 +152,11 @@ fn storage_and_resources_are_optional() {
     let metadata = descriptor("metadata.yaml");
     let data = section(&section(&metadata, "storage"), "data");
     assert_eq!(text(&data, "type"), "filesystem");
-    assert_eq!(text(&section(&data, "multiple"), "range"), "0-1", "the charm must be deployable without storage");
+    assert_eq!(
+        text(&section(&data, "multiple"), "range"),
+        "0-1",
+        "the charm must be deployable without storage"
+    );
     let release = section(&section(&metadata, "resources"), "release");
     assert_eq!(text(&release, "type"), "file");
     assert!(!text(&release, "filename").is_empty());

@@ -139,7 +139,10 @@ mod tests {
         ] {
             assert_eq!(data.get(path).map(|(mode, _)| *mode), Some(mode), "{path}");
         }
-        assert!(!data.keys().any(|path| path.starts_with("./var")), "the package contains no data directory");
+        assert!(
+            !data.keys().any(|path| path.starts_with("./var")),
+            "the package contains no data directory"
+        );
         let mut page = String::new();
         let compressed = &data["./usr/share/man/man1/quorate.1.gz"].1;
         GzDecoder::new(&**compressed).read_to_string(&mut page).unwrap();

@@ -58,7 +58,8 @@ pub(crate) fn run(options: &Options) -> Result<ExitCode> {
 }
 
 fn add_outcomes(list: &mut List, report: &str, results: &Path) -> Result<()> {
-    let report = roxmltree::Document::parse(report).context("cannot access the test runner's report")?;
+    let report =
+        roxmltree::Document::parse(report).context("cannot access the test runner's report")?;
     for entry in &mut list.entries {
         let Some(test) = entry.test.as_deref() else { continue };
         let names = (entry.binary.as_deref(), Some(test));

@@ -1,8 +1,8 @@
 //! `cargo xtask test`: runs all tests, or those that a filter selects. The runner's summary is printed last, followed
 //! only by the names of flaky tests.
 
-mod once_more;
 mod repeat;
+mod retry;
 mod touched;
 
 use std::ffi::{OsStr, OsString};
@@ -62,7 +62,7 @@ fn run_once(filter: &[String]) -> Result<ExitCode> {
     let mut command = suites.nextest();
     command.args(filter);
     if std::env::var_os("CI").is_some() {
-        once_more::run(&suites, &mut command)
+        retry::run(&suites, &mut command)
     } else {
         step::run(&mut command)
     }

@@ -15,7 +15,9 @@ pub(super) fn run(times: u16, since: &str, filter: &[String]) -> Result<ExitCode
     }
     let selected = if filter.is_empty() {
         let Some(expression) = touched::since(since)? else {
-            eprintln!("no file with tests has changed since {since}; choose another commit with --since");
+            eprintln!(
+                "no file with tests has changed since {since}; choose another commit with --since"
+            );
             return Ok(ExitCode::SUCCESS);
         };
         vec!["-E".to_owned(), expression]
@@ -26,7 +28,7 @@ pub(super) fn run(times: u16, since: &str, filter: &[String]) -> Result<ExitCode
     // Build before starting the CPU load.
     let mut build = cargo(["nextest", "run", "--locked", "--no-run"]);
     step::must(suites.tell(&mut build))?;
-    let failed = beside_a_busy_processor(|| -> Result<u16> {
+    let failed = under_cpu_load(|| -> Result<u16> {
         // Loop here: with `--stress-count`, nextest reports success whenever the last round passes.
         let mut failed = 0;
         for round in 1..=times {
@@ -42,7 +44,7 @@ pub(super) fn run(times: u16, since: &str, filter: &[String]) -> Result<ExitCode
 }
 
 /// Keeps every core busy with a spinning thread until `work` returns.
-fn beside_a_busy_processor<T>(work: impl FnOnce() -> T) -> T {
+fn under_cpu_load<T>(work: impl FnOnce() -> T) -> T {
     let is_done = AtomicBool::new(false);
     let cores = thread::available_parallelism().map_or(1, usize::from);
     thread::scope(|scope| {

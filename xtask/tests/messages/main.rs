@@ -31,9 +31,14 @@ fn generated_code_matches_the_proto_files() {
 /// JSON.
 fn generate(directory: &Path) {
     let files = protox::compile(FILES, [PROTO]).expect("the files can be parsed");
-    fs::write(directory.join("schema.rs"), schema::tables(&files)).expect("the generated file can be written");
+    fs::write(directory.join("schema.rs"), schema::tables(&files))
+        .expect("the generated file can be written");
     let mut config = prost_build::Config::new();
-    config.bytes(["."]).out_dir(directory).compile_fds(files).expect("prost supports every feature that the .proto files use");
+    config
+        .bytes(["."])
+        .out_dir(directory)
+        .compile_fds(files)
+        .expect("prost supports every feature that the .proto files use");
 }
 
 /// Names and contents.

@@ -37,7 +37,8 @@ struct Empty {}
 fn member(lifecycle: &Lifecycle) -> Result<Arc<Member>, AdminError> {
     lifecycle.member().ok_or_else(|| {
         let stage = lifecycle.stage();
-        let mut error = format!("no member is running in this process: the state is {}", stage.state.as_str());
+        let mut error =
+            format!("no member is running in this process: the state is {}", stage.state.as_str());
         if !stage.reason.is_empty() {
             error = format!("{error} ({})", stage.reason);
         }

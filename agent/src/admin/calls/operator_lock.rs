@@ -64,8 +64,9 @@ pub async fn release_lock(
     lifecycle: &Arc<Lifecycle>,
     request: &Request<Incoming>,
 ) -> Result<ReleaseResponse, AdminError> {
-    let name = request::query(request, "name")
-        .ok_or_else(|| AdminError::bad_request("missing lock name; use for example /v1/turn?name=restart"))?;
+    let name = request::query(request, "name").ok_or_else(|| {
+        AdminError::bad_request("missing lock name; use for example /v1/turn?name=restart")
+    })?;
     check_name(name)?;
     operator_lock::release(&*member(lifecycle)?, name, lifecycle.name()).await?;
     Ok(ReleaseResponse {})

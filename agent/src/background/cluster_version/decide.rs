@@ -4,7 +4,7 @@ use crate::member::version::Version;
 
 /// The inputs of the decision.
 #[derive(Clone, Copy, Debug)]
-pub struct Known<'a> {
+pub struct VersionInputs<'a> {
     /// The version the cluster has agreed on.
     pub cluster: Option<Version>,
     /// The target version of a downgrade in progress.
@@ -19,7 +19,7 @@ pub struct Known<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Nothing to do until the cluster version or the downgrade changes.
-    Rest,
+    Idle,
     /// Check again later: a member was unreachable or does not run the required version yet.
     Wait,
     /// Propose this cluster version.
@@ -29,7 +29,7 @@ pub enum Step {
 }
 
 /// Returns the next step. Pure, so a new leader resumes from the same inputs.
-pub fn decide(known: Known<'_>) -> Step {
+pub fn decide(known: VersionInputs<'_>) -> Step {
     let Some(cluster) = known.cluster else { return Step::Agree(known.own) };
     let lowest = known.members.and_then(|members| members.iter().min().copied());
     match (known.target, known.members) {
@@ -39,7 +39,7 @@ pub fn decide(known: Known<'_>) -> Step {
         }
         (Some(_), _) => Step::Wait,
         // The cluster version goes up when the last member does, and down only by a downgrade.
-        (None, _) if cluster >= known.own => Step::Rest,
+        (None, _) if cluster >= known.own => Step::Idle,
         (None, _) => match lowest {
             Some(lowest) if lowest > cluster => Step::Agree(lowest),
             _ => Step::Wait,
@@ -57,7 +57,7 @@ mod tests {
 
     fn step(cluster: &str, target: &str, own: &str, members: &[&str]) -> Step {
         let members: Vec<Version> = members.iter().map(|text| version(text)).collect();
-        decide(Known {
+        decide(VersionInputs {
             cluster: Version::parse(cluster),
             target: Version::parse(target),
             own: version(own),
@@ -68,7 +68,7 @@ mod tests {
     #[test]
     fn new_cluster_takes_the_version_of_its_leader() {
         assert_eq!(step("", "", "3.7.1", &[]), Step::Agree(version("3.7")));
-        assert_eq!(step("3.7.0", "", "3.7.1", &[]), Step::Rest);
+        assert_eq!(step("3.7.0", "", "3.7.1", &[]), Step::Idle);
     }
 
     #[test]
@@ -76,7 +76,11 @@ mod tests {
         assert_eq!(step("3.6.0", "", "3.7.0", &[]), Step::Wait, "one member has not responded");
         assert_eq!(step("3.6.0", "", "3.7.0", &["3.7.0", "3.6.5"]), Step::Wait);
         assert_eq!(step("3.6.0", "", "3.7.0", &["3.7.0", "3.7.2"]), Step::Agree(version("3.7")));
-        assert_eq!(step("3.7.0", "", "3.6.0", &["3.6.0", "3.6.0"]), Step::Rest, "the version is never lowered without a downgrade");
+        assert_eq!(
+            step("3.7.0", "", "3.6.0", &["3.6.0", "3.6.0"]),
+            Step::Idle,
+            "the version is never lowered without a downgrade"
+        );
     }
 
     #[test]

@@ -8,13 +8,13 @@ use api::Error;
 use bytes::Bytes;
 use store::Op;
 
-use super::decide::{Known, Step, decide};
+use super::decide::{Step, VersionInputs, decide};
 use crate::member::Member;
 use crate::member::peer_request::PeerRequest;
 use crate::member::version::{Version, agreed};
 
 /// Timeout for a member's version response.
-const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Delay after a failed proposal.
 const RETRY: Duration = Duration::from_secs(1);
@@ -25,9 +25,9 @@ pub async fn run(member: Arc<Member>, every: Duration) {
     let mut leadership = member.node.leadership();
     loop {
         let is_leader = leadership.borrow_and_update().is_self;
-        let step = if is_leader { next(&member).await } else { Step::Rest };
+        let step = if is_leader { next(&member).await } else { Step::Idle };
         let pause = match step {
-            Step::Rest => None,
+            Step::Idle => None,
             Step::Wait => Some(every),
             Step::Agree(_) | Step::Complete => match take(&member, step).await {
                 Ok(()) => continue,
@@ -54,12 +54,12 @@ pub async fn run(member: Arc<Member>, every: Duration) {
 async fn next(member: &Member) -> Step {
     let (cluster, target) = agreed(member);
     let own = Version::own();
-    let known = Known { cluster, target, own, members: None };
+    let known = VersionInputs { cluster, target, own, members: None };
     // Only a `Wait` can change with the other members' versions, so fetch them only then.
     match decide(known) {
         Step::Wait => {
             let members = ask_all(member, own).await;
-            decide(Known { members: members.as_deref(), ..known })
+            decide(VersionInputs { members: members.as_deref(), ..known })
         }
         step => step,
     }
@@ -74,7 +74,7 @@ async fn ask_all(member: &Member, own: Version) -> Option<Vec<Version>> {
             other.id,
             PeerRequest::Version as u8,
             Bytes::new(),
-            ANSWER_LIMIT,
+            RESPONSE_TIMEOUT,
         );
         async move { Version::parse(std::str::from_utf8(&asked.await.ok()?).ok()?) }
     });
@@ -95,7 +95,7 @@ async fn take(member: &Member, step: Step) -> Result<(), Error> {
             member.node.propose_op(Op::Downgrade(None)).await?;
             tracing::info!("the downgrade is complete");
         }
-        Step::Rest | Step::Wait => {}
+        Step::Idle | Step::Wait => {}
     }
     Ok(())
 }

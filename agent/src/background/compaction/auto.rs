@@ -13,7 +13,7 @@ use crate::config::AutoCompaction;
 use crate::member::Member;
 
 /// Interval between checks for compactable history during a NOSPACE alarm.
-const LOOK_EVERY_WHEN_FULL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL_WHEN_FULL: Duration = Duration::from_secs(1);
 
 /// A compaction policy and its state.
 enum Policy {
@@ -83,12 +83,13 @@ pub async fn run(member: Arc<Member>, mode: AutoCompaction) {
             policy.compacted(now_ms());
         }
         // Only the timeout ends this wait.
-        let _ = tokio::time::timeout(policy.pause(), make_room(&member, &policy, now_ms)).await;
+        let _ = tokio::time::timeout(policy.pause(), compact_on_nospace(&member, &policy, now_ms))
+            .await;
     }
 }
 
 /// During a NOSPACE alarm, compacts without waiting for the interval, but never into the retention.
-async fn make_room(member: &Member, policy: &Policy, now_ms: impl Fn() -> u64) {
+async fn compact_on_nospace(member: &Member, policy: &Policy, now_ms: impl Fn() -> u64) {
     let mut alarms = member.applied.alarms.subscribe();
     while alarms.wait_for(|_| member.applied.is_out_of_space()).await.is_ok() {
         let store = &member.store;
@@ -96,7 +97,7 @@ async fn make_room(member: &Member, policy: &Policy, now_ms: impl Fn() -> u64) {
         if let Some(revision) = target.filter(|_| member.node.status().is_leader) {
             compact(member, revision).await;
         }
-        tokio::time::sleep(LOOK_EVERY_WHEN_FULL).await;
+        tokio::time::sleep(CHECK_INTERVAL_WHEN_FULL).await;
     }
 }
 

@@ -67,7 +67,7 @@ mod tests {
     const MINUTE_MS: u64 = 60_000;
 
     /// A simulated member with a manual clock.
-    struct World {
+    struct Simulation {
         periodic: Periodic,
         now_ms: u64,
         compacted: i64,
@@ -75,7 +75,7 @@ mod tests {
         done: Vec<(u64, i64)>,
     }
 
-    impl World {
+    impl Simulation {
         fn new(retention_ms: u64) -> Self {
             Self { periodic: Periodic::new(retention_ms), now_ms: 0, compacted: -1, done: vec![] }
         }
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn ten_minute_retention_compacts_every_ten_minutes() {
-        let mut world = World::new(10 * MINUTE_MS);
+        let mut world = Simulation::new(10 * MINUTE_MS);
         world.pass(40, true, busy);
         assert_eq!(world.done, [(11, 1), (21, 11), (31, 21)]);
     }
@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn a_long_retention_is_compacted_every_hour() {
         let hour = 60;
-        let mut world = World::new(5 * HOUR_MS);
+        let mut world = Simulation::new(5 * HOUR_MS);
         world.pass(9 * hour, true, |minute| busy(minute) + 1);
         let expected: Vec<_> = (0..4).map(|n| ((5 + n) * hour, (n * hour) as i64 + 1)).collect();
         assert_eq!(world.done, expected);
@@ -121,7 +121,7 @@ mod tests {
     /// than that never compacted.
     #[test]
     fn new_leader_compacts_from_samples_taken_as_a_follower() {
-        let mut world = World::new(10 * MINUTE_MS);
+        let mut world = Simulation::new(10 * MINUTE_MS);
         world.pass(30, false, busy);
         assert_eq!(world.done, []);
         world.pass(2, true, busy);
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn after_an_idle_period_compaction_waits_only_for_the_retention() {
-        let mut world = World::new(10 * MINUTE_MS);
+        let mut world = Simulation::new(10 * MINUTE_MS);
         world.pass(60, true, |_| 7);
         assert_eq!(world.done, [(10, 7)], "there is nothing new to compact");
         world.pass(30, true, |minute| if minute < 63 { 7 } else { 8 });

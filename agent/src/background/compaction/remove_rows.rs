@@ -8,8 +8,8 @@ use crate::member::Member;
 /// A step waits while more rows than this are queued for the database: a quarter of the queue's capacity.
 const PENDING_ROWS_MAX: usize = 10_000;
 /// Interval and maximum number of queue checks per step. The bound keeps compaction going under any load.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
-const LOOKS_MAX: usize = 100;
+const CHECK_INTERVAL: Duration = Duration::from_millis(10);
+const CHECKS_MAX: usize = 100;
 
 /// Pause between attempts while a reader pins rows of a compaction.
 const PINNED_RETRY: Duration = Duration::from_millis(100);
@@ -81,10 +81,10 @@ async fn remove(member: &Arc<Member>, revision: i64, steps: Steps) -> bool {
 
 /// Rows are found faster than the database deletes them, and nothing is applied while its queue is full.
 async fn wait_for_database(member: &Member) {
-    for _ in 0..LOOKS_MAX {
+    for _ in 0..CHECKS_MAX {
         if member.node.backend().pending_rows() <= PENDING_ROWS_MAX {
             return;
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }

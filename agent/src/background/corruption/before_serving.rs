@@ -10,17 +10,17 @@ use store::{HashKv, MemberId};
 use thiserror::Error as ThisError;
 
 use super::ask_all::ask_all;
-use super::majority::{Agreement, are_comparable, judge, voters};
-use super::peer_hash::{self, HASH_LIMIT};
+use super::majority::{HashComparison, are_comparable, compare_hashes, voters};
+use super::peer_hash::{self, HASH_TIMEOUT};
 
 /// Minimum timeout for the other members' hashes.
-const ANSWER_LIMIT_MIN: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT_MIN: Duration = Duration::from_secs(10);
 
 /// The timeout as a multiple of this member's hashing time; the others are also serving clients.
-const ANSWER_TIMES: u32 = 4;
+const RESPONSE_TIMEOUT_FACTOR: u32 = 4;
 
 /// Delay before retrying members that returned no hash.
-const ASK_PAUSE: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// This member's data differs from that of other members.
 #[derive(Debug, ThisError)]
@@ -29,7 +29,7 @@ const ASK_PAUSE: Duration = Duration::from_millis(500);
      {others}, and no majority shares it; replace this member, or start it without InitialCorruptCheck if \
      the other members are the corrupt ones; the data was not modified"
 )]
-pub struct Differs {
+pub struct HashMismatch {
     own: MemberId,
     others: String,
     revision: i64,
@@ -39,28 +39,28 @@ pub struct Differs {
 /// behind, or compacted further are skipped: only an actual mismatch keeps this member from serving.
 ///
 /// # Errors
-/// [`Differs`], as [`anyhow::Error`]; and when the own data cannot be read.
+/// [`HashMismatch`], as [`anyhow::Error`]; and when the own data cannot be read.
 pub async fn check(node: &Node) -> anyhow::Result<()> {
     let begin = Instant::now();
     let own = peer_hash::of_store(node.store().clone(), 0).await?;
-    let hashes = gather(node, own, answer_limit(begin.elapsed())).await;
+    let hashes = gather(node, own, response_timeout(begin.elapsed())).await;
     let others: Vec<String> = hashes
         .iter()
         .filter(|(_, digest)| digest.hash != own.hash)
         .map(|(id, _)| id.to_string())
         .collect();
-    match judge(&voters(&node.members()), &hashes) {
-        Agreement::Differ(wrong) if !wrong.contains(&node.member_id()) => {
+    match compare_hashes(&voters(&node.members()), &hashes) {
+        HashComparison::Differ(wrong) if !wrong.contains(&node.member_id()) => {
             tracing::error!(members = ?wrong, "data inconsistency: these members differ from the majority, which includes this member");
             Ok(())
         }
-        Agreement::Differ(_) | Agreement::NoMajority => Err(Differs {
+        HashComparison::Differ(_) | HashComparison::NoMajority => Err(HashMismatch {
             own: node.member_id(),
             others: others.join(", "),
             revision: own.hash_revision,
         }
         .into()),
-        Agreement::Same => {
+        HashComparison::Same => {
             let compared = hashes.len() - 1;
             tracing::info!(compared, "initial corruption check passed");
             Ok(())
@@ -68,8 +68,8 @@ pub async fn check(node: &Node) -> anyhow::Result<()> {
     }
 }
 
-fn answer_limit(own_took: Duration) -> Duration {
-    (ANSWER_TIMES * own_took).clamp(ANSWER_LIMIT_MIN, HASH_LIMIT)
+fn response_timeout(own_took: Duration) -> Duration {
+    (RESPONSE_TIMEOUT_FACTOR * own_took).clamp(RESPONSE_TIMEOUT_MIN, HASH_TIMEOUT)
 }
 
 /// Collects comparable hashes. While hashes differ and none has a majority, retries the missing members:
@@ -88,15 +88,17 @@ async fn gather(node: &Node, own: HashKv, limit: Duration) -> BTreeMap<MemberId,
                 Ok(_) | Err(Error::Compacted | Error::FutureRevision) => {
                     tracing::info!(%member, "corruption check skipped a member that is at a different revision");
                 }
-                Err(error) => tracing::warn!(%member, %error, "corruption check skipped a member that returned no hash"),
+                Err(error) => {
+                    tracing::warn!(%member, %error, "corruption check skipped a member that returned no hash")
+                }
             }
         }
-        let is_settled = judge(&voters(&members), &hashes) != Agreement::NoMajority
+        let is_settled = compare_hashes(&voters(&members), &hashes) != HashComparison::NoMajority
             || members.iter().all(|member| hashes.contains_key(&member.id));
         if is_settled || begin.elapsed() >= limit {
             return hashes;
         }
-        tokio::time::sleep(ASK_PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
@@ -107,8 +109,8 @@ mod tests {
     #[test]
     fn hash_timeout_is_a_multiple_of_the_local_hashing_time() {
         let seconds = Duration::from_secs;
-        assert_eq!(answer_limit(Duration::ZERO), ANSWER_LIMIT_MIN);
-        assert_eq!(answer_limit(seconds(20)), seconds(80));
-        assert_eq!(answer_limit(seconds(10_000)), HASH_LIMIT);
+        assert_eq!(response_timeout(Duration::ZERO), RESPONSE_TIMEOUT_MIN);
+        assert_eq!(response_timeout(seconds(20)), seconds(80));
+        assert_eq!(response_timeout(seconds(10_000)), HASH_TIMEOUT);
     }
 }

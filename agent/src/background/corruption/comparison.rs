@@ -8,14 +8,14 @@ use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType};
 use store::{HashKv, MemberId, Op, WHOLE_CLUSTER};
 
-use super::majority::{Agreement, are_comparable, judge, voters};
+use super::majority::{HashComparison, are_comparable, compare_hashes, voters};
 use super::peer_hash;
 use crate::member::Member;
 
 /// How long to retry unresponsive members while hashes differ and none has a majority. A lagging or
 /// restarting member may break the tie; without it, the resulting alarm stops the whole cluster.
-const ASK_AGAIN_FOR: Duration = Duration::from_secs(30);
-const ASK_PAUSE: Duration = Duration::from_millis(500);
+const RETRY_PERIOD: Duration = Duration::from_secs(30);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The hashes of one revision and compaction, as far as they are known.
 #[derive(Debug)]
@@ -35,12 +35,12 @@ impl HashCheck {
         let begin = Instant::now();
         loop {
             let is_complete = self.ask_once(member).await;
-            let agreement = judge(&voters(&member.node.members()), &self.hashes);
-            let is_settled = is_complete || agreement != Agreement::NoMajority;
-            if is_settled || begin.elapsed() >= ASK_AGAIN_FOR {
+            let agreement = compare_hashes(&voters(&member.node.members()), &self.hashes);
+            let is_settled = is_complete || agreement != HashComparison::NoMajority;
+            if is_settled || begin.elapsed() >= RETRY_PERIOD {
                 return is_complete;
             }
-            tokio::time::sleep(ASK_PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
@@ -55,7 +55,9 @@ impl HashCheck {
                 Ok(hash) if are_comparable(&hash, &self.own) => drop(self.hashes.insert(*id, hash)),
                 // That member has compacted since; the next comparison covers it.
                 Ok(_) => {}
-                Err(error) => tracing::debug!(%id, %error, "cannot get a member's hash for the corruption check"),
+                Err(error) => {
+                    tracing::debug!(%id, %error, "cannot get a member's hash for the corruption check")
+                }
             }
         }
         self.hashes.retain(|id, _| ids.contains(id));
@@ -68,10 +70,10 @@ impl HashCheck {
     /// Those of a proposal.
     pub async fn conclude(&self, member: &Member) -> Result<(), Error> {
         let revision = self.own.hash_revision;
-        let suspects = match judge(&voters(&member.node.members()), &self.hashes) {
-            Agreement::Same => return Ok(()),
-            Agreement::Differ(members) => members,
-            Agreement::NoMajority => vec![MemberId(WHOLE_CLUSTER)],
+        let suspects = match compare_hashes(&voters(&member.node.members()), &self.hashes) {
+            HashComparison::Same => return Ok(()),
+            HashComparison::Differ(members) => members,
+            HashComparison::NoMajority => vec![MemberId(WHOLE_CLUSTER)],
         };
         for suspect in suspects {
             if suspect.0 == WHOLE_CLUSTER {

@@ -16,7 +16,7 @@ use crate::member::Member;
 const RETRY: Duration = Duration::from_secs(5);
 
 /// How long the cluster must be without a leader before the corrupt member campaigns.
-const STAND_AFTER: Duration = Duration::from_secs(5);
+const CAMPAIGN_AFTER: Duration = Duration::from_secs(5);
 
 /// The operator wait of a fenced leader that finds no successor. It sends no snapshots, so a follower that needs
 /// one cannot become that successor.
@@ -51,7 +51,7 @@ pub async fn run(member: Arc<Member>) {
         tokio::select! {
             ended = alarms.changed() => if ended.is_err() { return },
             ended = leadership.changed() => if ended.is_err() { return },
-            () = tokio::time::sleep(STAND_AFTER), if waits => {
+            () = tokio::time::sleep(CAMPAIGN_AFTER), if waits => {
                 tracing::warn!("this member is corrupt but campaigns because no other member was elected leader");
                 is_needed = true;
             }

@@ -7,7 +7,7 @@ use store::{HashKv, MemberId};
 
 /// The result of a hash comparison.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Agreement {
+pub enum HashComparison {
     /// All comparable hashes match.
     Same,
     /// A majority of all voters has the same hash, and these members differ from it.
@@ -24,19 +24,19 @@ pub fn voters(members: &[MemberInfo]) -> Vec<MemberId> {
 /// Compares hashes of the same revision and compaction; `voters` includes unreachable ones. Learners are
 /// checked but do not count towards the majority, so a corrupt member's replacement cannot break the
 /// majority while it joins.
-pub fn judge(voters: &[MemberId], hashes: &BTreeMap<MemberId, HashKv>) -> Agreement {
+pub fn compare_hashes(voters: &[MemberId], hashes: &BTreeMap<MemberId, HashKv>) -> HashComparison {
     let mut holders: BTreeMap<u32, usize> = BTreeMap::new();
     for (id, digest) in hashes {
         *holders.entry(digest.hash).or_default() += usize::from(voters.contains(id));
     }
     if holders.len() <= 1 {
-        return Agreement::Same;
+        return HashComparison::Same;
     }
     let Some((&right, _)) = holders.iter().find(|(_, count)| **count > voters.len() / 2) else {
-        return Agreement::NoMajority;
+        return HashComparison::NoMajority;
     };
     let differs = hashes.iter().filter(|(_, digest)| digest.hash != right).map(|(id, _)| *id);
-    Agreement::Differ(differs.collect())
+    HashComparison::Differ(differs.collect())
 }
 
 /// Whether two hashes cover the same range of revisions.
@@ -53,36 +53,36 @@ mod tests {
         (1..).map(MemberId).zip(of.iter().map(digest)).collect()
     }
 
-    fn differ(ids: &[u64]) -> Agreement {
-        Agreement::Differ(ids.iter().copied().map(MemberId).collect())
+    fn differ(ids: &[u64]) -> HashComparison {
+        HashComparison::Differ(ids.iter().copied().map(MemberId).collect())
     }
 
     #[test]
     fn hash_of_the_majority_of_all_voters_wins() {
         for (voters, of, agreement) in [
-            (3, &[7, 7, 7][..], Agreement::Same),
-            (3, &[7, 7], Agreement::Same),
-            (3, &[7], Agreement::Same),
+            (3, &[7, 7, 7][..], HashComparison::Same),
+            (3, &[7, 7], HashComparison::Same),
+            (3, &[7], HashComparison::Same),
             (3, &[7, 7, 8], differ(&[3])),
             (3, &[8, 7, 7], differ(&[1])),
             (5, &[7, 8, 7, 9, 7], differ(&[2, 4])),
             // Two of three answer and differ: the third would have to say.
-            (3, &[7, 8], Agreement::NoMajority),
-            (3, &[7, 8, 9], Agreement::NoMajority),
-            (2, &[7, 8], Agreement::NoMajority),
-            (4, &[7, 7, 8, 8], Agreement::NoMajority),
-            (5, &[7, 7, 8], Agreement::NoMajority),
+            (3, &[7, 8], HashComparison::NoMajority),
+            (3, &[7, 8, 9], HashComparison::NoMajority),
+            (2, &[7, 8], HashComparison::NoMajority),
+            (4, &[7, 7, 8, 8], HashComparison::NoMajority),
+            (5, &[7, 7, 8], HashComparison::NoMajority),
         ] {
             let ids: Vec<MemberId> = (1..=voters).map(MemberId).collect();
-            assert_eq!(judge(&ids, &hashes(of)), agreement, "{of:?} of {voters}");
+            assert_eq!(compare_hashes(&ids, &hashes(of)), agreement, "{of:?} of {voters}");
         }
     }
 
     #[test]
     fn learner_is_checked_but_does_not_count_toward_the_majority() {
         let voters = [1, 2, 3].map(MemberId);
-        assert_eq!(judge(&voters, &hashes(&[7, 7, 7, 8])), differ(&[4]));
-        assert_eq!(judge(&voters, &hashes(&[7, 8, 9, 8])), Agreement::NoMajority);
+        assert_eq!(compare_hashes(&voters, &hashes(&[7, 7, 7, 8])), differ(&[4]));
+        assert_eq!(compare_hashes(&voters, &hashes(&[7, 8, 9, 8])), HashComparison::NoMajority);
     }
 
     #[test]

@@ -23,7 +23,7 @@ mod peer_hash;
 mod periodic;
 
 pub use after_compaction::run as run_at_compactions;
-pub use before_serving::{Differs, check as check_before_serving};
+pub use before_serving::{HashMismatch, check as check_before_serving};
 pub use corrupt_member::run as run_fence;
-pub use peer_hash::Hashing;
+pub use peer_hash::PeerHasher;
 pub use periodic::run as run_periodic;

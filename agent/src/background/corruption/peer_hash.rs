@@ -20,22 +20,22 @@ use crate::member::fault;
 use crate::member::peer_request::PeerRequest;
 
 /// How long one member may work at a hash: it reads everything it holds.
-pub const HASH_LIMIT: Duration = Duration::from_secs(300);
+pub const HASH_TIMEOUT: Duration = Duration::from_secs(300);
 
-const QUESTION_BYTES: usize = 8;
-const ANSWER_BYTES: usize = 4 + 8 + 8;
+const REQUEST_BYTES: usize = 8;
+const RESPONSE_BYTES: usize = 4 + 8 + 8;
 
 /// Computes hashes for other members, one at a time.
 #[derive(Debug)]
-pub struct Hashing(Arc<Semaphore>);
+pub struct PeerHasher(Arc<Semaphore>);
 
-impl Default for Hashing {
+impl Default for PeerHasher {
     fn default() -> Self {
         Self(Arc::new(Semaphore::new(1)))
     }
 }
 
-impl Hashing {
+impl PeerHasher {
     /// Handles another member's hash request.
     ///
     /// # Errors
@@ -45,7 +45,7 @@ impl Hashing {
         store: Option<Arc<SharedStore>>,
         mut question: Bytes,
     ) -> Result<Bytes, Error> {
-        if question.len() != QUESTION_BYTES {
+        if question.len() != REQUEST_BYTES {
             return Err(Error::Internal("malformed hash request".to_owned()));
         }
         let revision = question.get_i64_le();
@@ -72,11 +72,11 @@ pub async fn of_store(store: Arc<SharedStore>, revision: i64) -> Result<HashKv, 
 /// The member's error, or a timeout or connection error.
 pub async fn of_member(node: &Node, id: MemberId, revision: i64) -> Result<HashKv, Error> {
     let question = Bytes::copy_from_slice(&revision.to_le_bytes());
-    decode(node.call_member(id, PeerRequest::HashKv as u8, question, HASH_LIMIT).await?)
+    decode(node.call_member(id, PeerRequest::HashKv as u8, question, HASH_TIMEOUT).await?)
 }
 
 fn encode(digest: HashKv) -> Bytes {
-    let mut bytes = BytesMut::with_capacity(ANSWER_BYTES);
+    let mut bytes = BytesMut::with_capacity(RESPONSE_BYTES);
     bytes.put_u32_le(digest.hash);
     bytes.put_i64_le(digest.compact_revision);
     bytes.put_i64_le(digest.hash_revision);
@@ -84,7 +84,7 @@ fn encode(digest: HashKv) -> Bytes {
 }
 
 fn decode(mut answer: Bytes) -> Result<HashKv, Error> {
-    if answer.len() != ANSWER_BYTES {
+    if answer.len() != RESPONSE_BYTES {
         return Err(Error::Internal("malformed hash response from a member".to_owned()));
     }
     Ok(HashKv {
@@ -104,7 +104,7 @@ mod tests {
         let encoded = encode(digest);
         assert_eq!(decode(encoded.clone()), Ok(digest));
         assert!(decode(encoded.slice(1..)).is_err());
-        let refused = Hashing::default().answer(None, Bytes::from_static(b"1")).await;
+        let refused = PeerHasher::default().answer(None, Bytes::from_static(b"1")).await;
         assert!(matches!(refused, Err(Error::Internal(_))));
     }
 }

@@ -3,10 +3,10 @@
 
 mod clustering;
 mod earlier_releases;
+mod extensions;
 mod features;
 mod member;
 mod monitoring;
-mod own;
 #[cfg(test)]
 mod reference;
 mod security;
@@ -157,7 +157,7 @@ impl Flag {
 pub const GROUPS: [(Group, &[Flag]); 12] = [
     (Group::Member, member::FLAGS),
     (Group::Clustering, clustering::FLAGS),
-    (Group::Quorate, own::FLAGS),
+    (Group::Quorate, extensions::FLAGS),
     (Group::Monitoring, monitoring::MONITORING),
     (Group::Logging, monitoring::LOGGING),
     (Group::Features, features::FEATURES),

@@ -75,7 +75,10 @@ fn invalid_feature_gate_gives_a_one_line_error() {
     let refusals = [
         ("LeaseCheckpoint", "has no ="),
         ("LeaseCheckpoint=maybe", "expected true or false for feature gate LeaseCheckpoint"),
-        ("NoSuchGate=true", "unknown feature gate NoSuchGate; known gates: StopGRPCServiceOnDefrag, "),
+        (
+            "NoSuchGate=true",
+            "unknown feature gate NoSuchGate; known gates: StopGRPCServiceOnDefrag, ",
+        ),
     ];
     for (gates, reason) in refusals {
         let (line, code) = refused(&[&format!("--feature-gates={gates}")], &[], &[]);

@@ -45,7 +45,11 @@ fn a_joining_member_need_not_repeat_its_addresses() {
 #[test]
 fn join_seeds_enable_automatic_join() {
     assert_eq!(of_args(&["--initial-cluster-state=existing"]).join, None);
-    assert_eq!(of_args(&["--join-seeds=", "--join-seeds-file="]).join, None, "an empty value means unset");
+    assert_eq!(
+        of_args(&["--join-seeds=", "--join-seeds-file="]).join,
+        None,
+        "an empty value means unset"
+    );
     let config = of_args(&["--name=a", "--join-seeds=http://b:2380,http://a:2380"]);
     let urls = Url::parse_list("http://a:2380,http://b:2380").unwrap();
     assert_eq!(config.join, Some(JoinSeeds { urls, file: None }));

@@ -187,7 +187,10 @@ fn each_config_file_mistake_has_its_own_error() {
             "client-transport-security: 3\n",
             "invalid value \"3\" for key client-transport-security in q.yaml: expected a mapping",
         ),
-        ("- a\n", "config file q.yaml: expected a mapping of flag names to values, such as name: node-1"),
+        (
+            "- a\n",
+            "config file q.yaml: expected a mapping of flag names to values, such as name: node-1",
+        ),
         (
             "quota-backend-bytes: 8GB\n",
             "invalid value \"8GB\" for key quota-backend-bytes in q.yaml: expected a whole number, \

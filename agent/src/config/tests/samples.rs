@@ -3,11 +3,11 @@
 use super::*;
 
 /// The file that packages install.
-const OURS: &str = include_str!("../../../../deploy/quorate.yaml");
+const PACKAGED_CONFIG: &str = include_str!("../../../../deploy/quorate.yaml");
 
 #[test]
 fn packaged_config_starts_one_member_on_loopback() {
-    let config = of_file(OURS);
+    let config = of_file(PACKAGED_CONFIG);
     assert_eq!(config.warnings, [""; 0]);
     assert_eq!(config.check_bootstrap(), Ok(()));
     assert_eq!(config.data_dir, Path::new("/var/lib/quorate"));
@@ -18,8 +18,8 @@ fn packaged_config_starts_one_member_on_loopback() {
 
 #[test]
 fn one_line_in_the_packaged_config_enables_self_healing_for_start_and_check() {
-    assert!(!of_file(OURS).boot.is_on);
-    let text = OURS.replace("#self-healing: true", "self-healing: true");
+    assert!(!of_file(PACKAGED_CONFIG).boot.is_on);
+    let text = PACKAGED_CONFIG.replace("#self-healing: true", "self-healing: true");
     let files = [("q.yaml", text.as_str())];
     let booted = config(&["boot", "--config-file=q.yaml"], &[], &files);
     let Ok(Request::Check(checked)) = run(&["check", "--config-file=q.yaml"], &[], &files) else {
@@ -36,7 +36,7 @@ fn admin_commands_default_to_the_socket_of_the_packaged_service() {
     let socket = |args: &[&str], variables: &[(&str, &str)]| match run(
         args,
         variables,
-        &[(PACKAGED_FILE, OURS)],
+        &[(PACKAGED_FILE, PACKAGED_CONFIG)],
     ) {
         Ok(Request::Admin(command)) => command.socket.to_str().map(str::to_owned),
         _ => None,
@@ -59,7 +59,7 @@ fn every_commented_setting_in_the_packaged_config_is_valid() {
         });
         setting.unwrap_or(line).to_owned() + "\n"
     };
-    let text: String = OURS.lines().map(taken_up).collect();
+    let text: String = PACKAGED_CONFIG.lines().map(taken_up).collect();
     assert!(text.contains("\n  cert-file: ") && text.contains("\nlog-level: "), "{text}");
     let settings = file::parse("q.yaml", &|_| Ok(text.clone())).unwrap();
     let warning = "initial-cluster appears more than once in q.yaml: the last value is used";
@@ -82,7 +82,7 @@ fn numeric_looking_values_of_string_settings_are_kept_verbatim() {
     for name in ["853e1", "0123", "4_294", "yes", "2024-01-01", "0x10", "1.50"] {
         let config = of_file(&format!("name: {name}\n"));
         assert_eq!(config.name, name);
-        assert_eq!(config.founding_members[0].name, name);
+        assert_eq!(config.initial_members[0].name, name);
     }
 }
 
@@ -226,7 +226,10 @@ fn tabs_and_no_break_spaces_get_a_hint() {
     );
     assert_eq!(of_file("name:\ta\t\n").name, "a");
     let (line, _) = refused(&["--config-file=q.yaml"], &[], &[("q.yaml", "name:\u{a0}a\nb: c\n")]);
-    assert!(line.ends_with("line 1 has a no-break space, replace it with a normal space"), "{line}");
+    assert!(
+        line.ends_with("line 1 has a no-break space, replace it with a normal space"),
+        "{line}"
+    );
 }
 
 #[test]

@@ -8,8 +8,8 @@ fn defaults_match_etcd() {
     assert_eq!(config.name, "default");
     assert_eq!(config.data_dir, Path::new("default.etcd"));
     assert_eq!(config.urls.listen_client[0].as_str(), "http://localhost:2379");
-    assert_eq!(config.founding_members[0].name, "default");
-    assert_eq!(config.founding_members[0].peer_urls[0].as_str(), "http://localhost:2380");
+    assert_eq!(config.initial_members[0].name, "default");
+    assert_eq!(config.initial_members[0].peer_urls[0].as_str(), "http://localhost:2380");
     assert_eq!((config.timing.heartbeat_ms, config.timing.election_ms), (100, 1000));
     assert_eq!(config.limits.quota, Quota::Bytes(2 << 30));
     assert_eq!(config.limits.request_bytes_max, 1_572_864);
@@ -37,7 +37,7 @@ fn go_flag_notations_are_equivalent() {
 fn name_determines_the_default_data_dir_and_initial_cluster() {
     let config = of_args(&["--name", "a", "--initial-advertise-peer-urls", "http://10.0.0.1:1"]);
     assert_eq!(config.data_dir, Path::new("a.etcd"));
-    assert_eq!(config.founding_members[0].name, "a");
+    assert_eq!(config.initial_members[0].name, "a");
     assert_eq!(config.check_bootstrap(), Ok(()));
 }
 

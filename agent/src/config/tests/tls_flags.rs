@@ -29,14 +29,14 @@ fn certificate_flags_apply_only_to_their_own_port() {
     assert_eq!(config.warnings, [warning]);
     let client = config.certificates.client.expect("given");
     let pair = KeyPair { cert: "c.pem".into(), key: "k.pem".into() };
-    assert_eq!(client.shown, Some(Shown::Files(pair)));
+    assert_eq!(client.shown, Some(CertificateSource::Files(pair)));
     assert_eq!(client.trusted_ca.as_deref(), Some(Path::new("ca.pem")));
     assert!(client.names_users);
     assert_eq!(client.policy.min, tls::Version::Tls13);
     let peer = config.certificates.peer.expect("given");
     let directory = "default.etcd/fixtures/peer".into();
     let hosts = vec!["127.0.0.1".to_owned()];
-    assert_eq!(peer.shown, Some(Shown::Made { directory, hosts, years: 3 }));
+    assert_eq!(peer.shown, Some(CertificateSource::Made { directory, hosts, years: 3 }));
     assert!(!peer.names_users && !peer.checks_origin);
     assert_eq!(peer.policy.allowed_cn, ["a", "b"]);
 }
@@ -52,7 +52,8 @@ fn deprecated_ca_flags_require_client_certificates() {
 #[test]
 fn unused_certificate_causes_a_warning() {
     let warnings = of_args(&["--cert-file=c", "--key-file=k", "--client-cert-auth"]).warnings;
-    let place = "--listen-client-urls has http://localhost:2379: connections to it are not encrypted";
+    let place =
+        "--listen-client-urls has http://localhost:2379: connections to it are not encrypted";
     let expected = [
         format!("{place}, --cert-file is not used"),
         format!("{place}, --client-cert-auth does not apply to them"),

@@ -94,9 +94,9 @@ impl Access {
     pub(crate) fn proposer(&self, member: &Member) -> Option<AuthInfo> {
         let revision = match &self.0 {
             Identity::Session(session) => {
-                // Read this first, so that `is_void` reflects every revocation up to this revision.
+                // Read this first, so that `is_revoked` reflects every revocation up to this revision.
                 let settled = member.authenticator.settled();
-                if session.is_void() { NEVER } else { settled }
+                if session.is_revoked() { NEVER } else { settled }
             }
             Identity::Anonymous | Identity::User(_) | Identity::Signed(_) => {
                 member.store.auth_revision()
@@ -116,9 +116,11 @@ impl Access {
     ///
     /// # Errors
     /// `InvalidAuthToken`.
-    pub(crate) fn still(&self, member: &Member) -> Result<(), Error> {
+    pub(crate) fn check_not_revoked(&self, member: &Member) -> Result<(), Error> {
         match &self.0 {
-            Identity::Session(session) if session.is_void() && member.store.auth_is_enabled() => {
+            Identity::Session(session)
+                if session.is_revoked() && member.store.auth_is_enabled() =>
+            {
                 Err(Error::InvalidAuthToken)
             }
             _ => Ok(()),
@@ -166,7 +168,7 @@ impl Access {
         if !member.store.auth_is_enabled() {
             return Ok(());
         }
-        self.still(member)?;
+        self.check_not_revoked(member)?;
         member.store.read(|store| question(store, self.info(store.auth().revision()).as_ref()))
     }
 

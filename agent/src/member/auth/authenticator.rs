@@ -117,7 +117,7 @@ impl Authenticator {
     fn revoked(&self, user: Option<&str>) {
         self.sessions.end(user);
         if let Tokens::Simple(tokens) = &self.tokens {
-            tokens.forget_void();
+            tokens.remove_revoked();
         }
     }
 

@@ -18,7 +18,7 @@ const UNUSED_MAX: usize = 1024;
 #[derive(Debug)]
 pub struct Session {
     user: Arc<str>,
-    is_void: AtomicBool,
+    is_revoked: AtomicBool,
 }
 
 impl Session {
@@ -28,12 +28,12 @@ impl Session {
     }
 
     /// Whether this session, and with it all of its tokens, has been revoked.
-    pub fn is_void(&self) -> bool {
-        self.is_void.load(Ordering::Acquire)
+    pub fn is_revoked(&self) -> bool {
+        self.is_revoked.load(Ordering::Acquire)
     }
 
     fn end(&self) {
-        self.is_void.store(true, Ordering::Release);
+        self.is_revoked.store(true, Ordering::Release);
     }
 }
 
@@ -41,12 +41,12 @@ impl Session {
 #[derive(Debug, Default)]
 pub struct Sessions {
     /// Write-locked on a user's first login. Its size is bounded by the live sessions.
-    held: RwLock<Held>,
+    held: RwLock<SessionTable>,
     endings: AtomicU64,
 }
 
 #[derive(Debug, Default)]
-struct Held {
+struct SessionTable {
     of_users: HashMap<Arc<str>, Weak<Session>>,
     /// The map size that triggers the next purge of unreferenced entries.
     full_at: usize,
@@ -85,7 +85,7 @@ fn end(session: &Weak<Session>) {
     }
 }
 
-impl Held {
+impl SessionTable {
     fn enter(&mut self, user: &str) -> Arc<Session> {
         // Another thread may have been first.
         if let Some(session) = self.of_users.get(user).and_then(Weak::upgrade) {
@@ -96,7 +96,7 @@ impl Held {
             self.full_at = 2 * self.of_users.len() + UNUSED_MAX;
         }
         let user: Arc<str> = user.into();
-        let session = Arc::new(Session { user: user.clone(), is_void: AtomicBool::new(false) });
+        let session = Arc::new(Session { user: user.clone(), is_revoked: AtomicBool::new(false) });
         self.of_users.insert(user, Arc::downgrade(&session));
         session
     }
@@ -111,12 +111,12 @@ mod tests {
         let sessions = Sessions::default();
         let (one, same, bob) = (sessions.of("alice"), sessions.of("alice"), sessions.of("bob"));
         sessions.end(Some("alice"));
-        assert!(one.is_void() && same.is_void() && !bob.is_void());
+        assert!(one.is_revoked() && same.is_revoked() && !bob.is_revoked());
         let next = sessions.of("alice");
-        assert!(!next.is_void());
+        assert!(!next.is_revoked());
         assert_eq!(&**next.user(), "alice");
         sessions.end(None);
-        assert!(next.is_void() && bob.is_void());
+        assert!(next.is_revoked() && bob.is_revoked());
         assert_eq!(sessions.endings(), 2);
     }
 
@@ -129,6 +129,6 @@ mod tests {
             assert!(sessions.held.read().of_users.len() <= UNUSED_MAX + 2);
         }
         sessions.end(Some("kept"));
-        assert!(kept.is_void());
+        assert!(kept.is_revoked());
     }
 }

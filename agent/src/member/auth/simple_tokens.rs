@@ -24,10 +24,10 @@ pub struct SimpleTokens {
     ttl_ms: u64,
     started: Instant,
     /// Write-locked on login; read-locked by every request.
-    held: RwLock<HashMap<Box<str>, Held>>,
+    held: RwLock<HashMap<Box<str>, TokenEntry>>,
 }
 
-struct Held {
+struct TokenEntry {
     session: Arc<Session>,
     /// Expiry time, extended on every use.
     ends_ms: AtomicU64,
@@ -50,17 +50,17 @@ impl SimpleTokens {
     }
 
     /// Removes revoked tokens.
-    pub fn forget_void(&self) {
-        self.held.write().retain(|_, held| !held.session.is_void());
+    pub fn remove_revoked(&self) {
+        self.held.write().retain(|_, held| !held.session.is_revoked());
     }
 
     fn insert_at(&self, token: &str, session: Arc<Session>, now_ms: u64) {
         let mut held = self.held.write();
         if held.len() >= TOKENS_MAX {
-            make_room(&mut held, now_ms);
+            evict(&mut held, now_ms);
         }
         let ends_ms = AtomicU64::new(now_ms.saturating_add(self.ttl_ms));
-        held.insert(token.into(), Held { session, ends_ms });
+        held.insert(token.into(), TokenEntry { session, ends_ms });
     }
 
     fn session_at(&self, token: &str, now_ms: u64) -> Option<Arc<Session>> {
@@ -80,7 +80,7 @@ impl SimpleTokens {
 }
 
 /// Drops expired tokens or, if there are none, the tokens closest to expiry.
-fn make_room(held: &mut HashMap<Box<str>, Held>, now_ms: u64) {
+fn evict(held: &mut HashMap<Box<str>, TokenEntry>, now_ms: u64) {
     held.retain(|_, held| held.ends_ms.load(Ordering::Relaxed) > now_ms);
     if held.len() < TOKENS_MAX {
         return;
@@ -119,12 +119,12 @@ mod tests {
     use crate::member::auth::session::Sessions;
 
     /// Tokens, and the sessions behind them.
-    struct Known {
+    struct TokenFixture {
         tokens: SimpleTokens,
         sessions: Sessions,
     }
 
-    impl Known {
+    impl TokenFixture {
         fn insert_at(&self, token: &str, user: &str, now_ms: u64) {
             self.tokens.insert_at(token, self.sessions.of(user), now_ms);
         }
@@ -138,9 +138,9 @@ mod tests {
         }
     }
 
-    fn tokens() -> Known {
+    fn tokens() -> TokenFixture {
         let tokens = SimpleTokens::new(Duration::from_secs(300));
-        Known { tokens, sessions: Sessions::default() }
+        TokenFixture { tokens, sessions: Sessions::default() }
     }
 
     #[test]
@@ -160,11 +160,11 @@ mod tests {
             tokens.insert_at(token, user, 0);
         }
         tokens.sessions.end(Some("alice"));
-        tokens.tokens.forget_void();
+        tokens.tokens.remove_revoked();
         assert_eq!((tokens.user_at("a1", 1), tokens.user_at("a2", 1)), (None, None));
         assert_eq!(tokens.user_at("b1", 1).as_deref(), Some("bob"));
         tokens.sessions.end(None);
-        tokens.tokens.forget_void();
+        tokens.tokens.remove_revoked();
         assert_eq!(tokens.count(), 0);
     }
 

@@ -204,7 +204,7 @@ impl Lessor {
     }
 
     /// Resets the TTL of leases from [`take_expired`](Self::take_expired) instead of revoking them.
-    pub fn reprieve(&self, ids: &[LeaseId], store: &SharedStore) {
+    pub fn reset_ttl(&self, ids: &[LeaseId], store: &SharedStore) {
         let now_ms = self.now_ms();
         let mut state = self.state.lock();
         for &id in ids {

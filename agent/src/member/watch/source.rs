@@ -8,7 +8,7 @@ use std::sync::Arc;
 use api::etcdserverpb::{RangeRequest, RangeResponse, ResponseHeader};
 use bytes::Bytes;
 use prost::Message;
-use store::watch::Past;
+use store::watch::WatchHistory;
 use store::{
     History, HistoryError, LeaseId, ReadError, Record, RecordView, Revision, RowKind, SharedStore,
 };
@@ -16,7 +16,7 @@ use store::{
 /// The member, as the watch service sees it.
 pub trait WatchSource: Send + Sync + 'static {
     /// The history that lagging watchers catch up from.
-    fn past(&self) -> &dyn Past;
+    fn past(&self) -> &dyn WatchHistory;
 
     /// A response header with the store's current revision and the current term.
     fn header(&self) -> ResponseHeader;
@@ -31,7 +31,7 @@ pub trait WatchSource: Send + Sync + 'static {
     fn history_failed(&self, error: &HistoryError);
 }
 
-/// The store and its rows on disk as a [`Past`].
+/// The store and its rows on disk as a [`WatchHistory`].
 pub struct StorePast {
     store: Arc<SharedStore>,
     history: Arc<dyn History>,
@@ -49,7 +49,7 @@ impl StorePast {
     }
 }
 
-impl Past for StorePast {
+impl WatchHistory for StorePast {
     fn compact_revision(&self) -> i64 {
         self.store.compact_revision()
     }

@@ -20,7 +20,7 @@ use http_body::{Body, Frame};
 use http_body_util::BodyExt;
 use parking_lot::Mutex;
 use prost::Message;
-use store::watch::{Limits, Past};
+use store::watch::{Limits, WatchHistory};
 use store::{
     Change, Command, CommandId, History, HistoryError, MemberId, Op, Options as StoreOptions,
     Record, Revision, Row, RowKind, SharedStore, Store,
@@ -64,7 +64,7 @@ struct Member {
 }
 
 impl WatchSource for Member {
-    fn past(&self) -> &dyn Past {
+    fn past(&self) -> &dyn WatchHistory {
         &self.past
     }
 
@@ -88,7 +88,7 @@ impl WatchSource for Member {
 }
 
 /// A member without consensus: commands are applied where they are made.
-struct World {
+struct WatchFixture {
     rows: Arc<Rows>,
     member: Arc<Member>,
     hub: Arc<Hub>,
@@ -105,7 +105,7 @@ fn options() -> Options {
     }
 }
 
-impl World {
+impl WatchFixture {
     /// Must be called on a runtime: the hub's task is started.
     fn start(options: Options) -> Self {
         let rows = Arc::new(Rows::default());
@@ -203,7 +203,8 @@ impl Client {
                 return Ok(response);
             }
             let frame = tokio::time::timeout(DEADLINE, self.body.frame()).await;
-            let frame = frame.expect("a response before the deadline").expect("trailers end a stream");
+            let frame =
+                frame.expect("a response before the deadline").expect("trailers end a stream");
             match frame.unwrap().into_data() {
                 Ok(data) => self.unread.extend_from_slice(&data),
                 Err(frame) => return Err(frame.into_trailers().unwrap()),
@@ -269,12 +270,14 @@ async fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(DEADLINE, waiting).await.unwrap_or_else(|_| panic!("timed out waiting for: {what}"));
+    tokio::time::timeout(DEADLINE, waiting)
+        .await
+        .unwrap_or_else(|_| panic!("timed out waiting for: {what}"));
 }
 
 #[tokio::test]
 async fn a_put_reaches_the_watcher_with_a_complete_header() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     world.put("before", b"");
     let mut client = world.open().await;
     client.create(all_keys());
@@ -289,7 +292,7 @@ async fn a_put_reaches_the_watcher_with_a_complete_header() {
 
 #[tokio::test]
 async fn a_watch_from_the_past_reads_history_and_previous_versions() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     for value in [b"1", b"2", b"3"] {
         world.put("k", value);
     }
@@ -306,7 +309,7 @@ async fn a_watch_from_the_past_reads_history_and_previous_versions() {
 
 #[tokio::test]
 async fn watch_from_a_compacted_revision_gets_the_compact_revision() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     for _ in 0..3 {
         world.put("k", b"");
     }
@@ -321,7 +324,7 @@ async fn watch_from_a_compacted_revision_gets_the_compact_revision() {
 
 #[tokio::test]
 async fn cancel_and_progress_requests_are_answered_on_the_stream() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
     client.create(all_keys());
@@ -336,7 +339,7 @@ async fn cancel_and_progress_requests_are_answered_on_the_stream() {
 
 #[tokio::test]
 async fn idle_watcher_gets_a_progress_notification_after_the_interval() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut client = world.open().await;
     client.create(WatchCreateRequest { progress_notify: true, key: "x".into(), ..all_keys() });
     client.created().await;
@@ -352,7 +355,7 @@ async fn idle_watcher_gets_a_progress_notification_after_the_interval() {
 
 #[tokio::test]
 async fn watchers_outlive_the_request_stream_and_end_with_the_response_body() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
     client.created().await;
@@ -366,7 +369,7 @@ async fn watchers_outlive_the_request_stream_and_end_with_the_response_body() {
 
 #[tokio::test]
 async fn broken_stream_ends_with_etcds_error_text() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
     client.created().await;
@@ -377,7 +380,7 @@ async fn broken_stream_ends_with_etcds_error_text() {
 
 #[tokio::test]
 async fn leader_loss_ends_only_streams_that_require_a_leader() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut other = world.open().await;
     other.create(all_keys());
     other.created().await;
@@ -395,7 +398,7 @@ async fn leader_loss_ends_only_streams_that_require_a_leader() {
 
 #[tokio::test]
 async fn a_stopping_member_ends_all_streams() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
     client.created().await;
@@ -407,7 +410,7 @@ async fn a_stopping_member_ends_all_streams() {
 /// The runtime has one thread, so the hub's task does not run between the puts.
 #[tokio::test]
 async fn rows_that_overflow_the_inbox_are_read_from_history() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
     client.created().await;
@@ -420,7 +423,7 @@ async fn rows_that_overflow_the_inbox_are_read_from_history() {
 #[tokio::test]
 async fn slow_client_has_a_bounded_buffer_and_misses_no_event() {
     let limits = Limits { stream_bytes_max: 10_000, recent_bytes_max: 10_000, ..Limits::default() };
-    let world = World::start(Options { limits, ..options() });
+    let world = WatchFixture::start(Options { limits, ..options() });
     let mut slow = world.open().await;
     slow.create(all_keys());
     slow.created().await;
@@ -443,15 +446,15 @@ async fn slow_client_has_a_bounded_buffer_and_misses_no_event() {
 
 #[tokio::test]
 async fn watcher_resumes_at_its_revision_after_the_store_is_replaced() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut client = world.open().await;
     client.create(all_keys());
     client.created().await;
     // Rows that came with a snapshot: in history, but never handed to the hub.
-    let hidden = World { hub: Arc::new(Hub::new(options())), ..world };
+    let hidden = WatchFixture { hub: Arc::new(Hub::new(options())), ..world };
     hidden.put("a", b"");
     hidden.put("b", b"");
-    let world = World { hub: hidden.service.hub().clone(), ..hidden };
+    let world = WatchFixture { hub: hidden.service.hub().clone(), ..hidden };
     world.hub.replaced(world.member.header().revision);
     world.put("c", b"");
     assert_eq!(client.events_until(4).await, [2, 3, 4]);
@@ -461,7 +464,7 @@ async fn watcher_resumes_at_its_revision_after_the_store_is_replaced() {
 async fn many_watchers_on_many_streams_see_every_revision_in_order_under_load() {
     const REVISIONS: i64 = 3000;
     let limits = Limits { stream_bytes_max: 4_000, recent_bytes_max: 50_000, ..Limits::default() };
-    let world = Arc::new(World::start(Options { limits, ..options() }));
+    let world = Arc::new(WatchFixture::start(Options { limits, ..options() }));
     let mut readers = tokio::task::JoinSet::new();
     for start_revision in 0..8 {
         let mut client = world.open().await;
@@ -484,7 +487,7 @@ async fn many_watchers_on_many_streams_see_every_revision_in_order_under_load() 
 
 #[tokio::test]
 async fn ten_thousand_watchers_share_a_stream() {
-    let world = World::start(options());
+    let world = WatchFixture::start(options());
     let mut client = world.open().await;
     for _ in 0..10_000 {
         client.create(all_keys());

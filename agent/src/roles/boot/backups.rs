@@ -12,12 +12,12 @@ const PROGRAM: &str = "quoratectl";
 pub struct BackupStore(pub String);
 
 #[derive(Deserialize)]
-struct Listed {
+struct ListedBackup {
     cluster_id: String,
     revision: i64,
 }
 
-impl Listed {
+impl ListedBackup {
     fn backup(&self) -> Result<Backup, String> {
         let cluster =
             u64::from_str_radix(&self.cluster_id, 16).map_err(|error| error.to_string())?;
@@ -28,15 +28,16 @@ impl Listed {
 impl Backups for BackupStore {
     fn newest(&self) -> Result<Option<Backup>, String> {
         let list = output(self.command("list").args(["-w", "json"]))?;
-        let list: Vec<Listed> = serde_json::from_slice(&list).map_err(|error| error.to_string())?;
-        list.last().map(Listed::backup).transpose()
+        let list: Vec<ListedBackup> =
+            serde_json::from_slice(&list).map_err(|error| error.to_string())?;
+        list.last().map(ListedBackup::backup).transpose()
     }
 
     fn restore(&self, data_dir: &Path) -> Result<Backup, String> {
         let report =
             output(self.command("restore").args(["-w", "json", "--data-dir"]).arg(data_dir))?;
         tracing::warn!(report = String::from_utf8_lossy(&report).trim(), "restored a backup");
-        serde_json::from_slice::<Listed>(&report).map_err(|error| error.to_string())?.backup()
+        serde_json::from_slice::<ListedBackup>(&report).map_err(|error| error.to_string())?.backup()
     }
 }
 

@@ -16,7 +16,7 @@ use crate::routes::http::members::{PATH, PEER_URLS};
 /// Request timeout. A member that is not serving yet accepts connections but does not respond.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const POLL_EVERY: Duration = Duration::from_secs(2);
 
 pub struct ClientSeeds {
     client: WebClient,
@@ -42,7 +42,7 @@ impl ClientSeeds {
     /// addresses.
     pub async fn follow(&self, lifecycle: &Lifecycle) {
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_EVERY).await;
             if lifecycle.member().is_some_and(|member| !member.has_leader()) {
                 self.refresh().await;
             }

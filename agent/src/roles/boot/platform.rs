@@ -15,7 +15,7 @@ use super::environment::Variables;
 use super::kubernetes::{Api, Observed, Owner, Workload};
 use super::witness::{ConfigMapWitness, DiscoveryWitness, FileWitness};
 use super::{deis, registration};
-use crate::config::{Config, Discovery, FoundingMember, Url, WitnessPlace};
+use crate::config::{Config, Discovery, InitialMember, Url, WitnessLocation};
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::roles::discovery_token::Token;
 
@@ -24,11 +24,11 @@ const POLL_EVERY: Duration = Duration::from_secs(5);
 const POLL_EVERY_MIN: Duration = Duration::from_millis(400);
 
 /// How much of the pod's grace period may be spent asking Kubernetes why the pod is being stopped.
-const STOP_QUESTION_MAX: Duration = Duration::from_secs(2);
+const STOP_QUERY_MAX: Duration = Duration::from_secs(2);
 
 /// The deployment environment of one member.
 pub struct Platform {
-    own: FoundingMember,
+    own: InitialMember,
     timers: Timers,
     witness: Option<Arc<dyn Witness>>,
     token: Option<Token>,
@@ -40,15 +40,15 @@ pub struct Platform {
     /// The peer URL of a Kubernetes Service in front of the members.
     service: Option<String>,
     /// Never held across a wait.
-    learned: Mutex<Learned>,
+    learned: Mutex<PlatformCache>,
     facts: watch::Sender<raft::Platform>,
 }
 
 /// The latest responses. Stale seeds are harmless and kept; stale pod facts are dangerous and discarded.
 #[derive(Default)]
-struct Learned {
+struct PlatformCache {
     pod_seeds: Vec<Url>,
-    registered: Vec<FoundingMember>,
+    registered: Vec<InitialMember>,
     token_size: Option<usize>,
     pods: raft::Platform,
 }
@@ -60,7 +60,7 @@ impl Platform {
     /// One line, if the settings name a source that is not available to this process.
     pub fn open(config: &Config) -> anyhow::Result<Arc<Self>> {
         let (boot, variables) = (&config.boot, Variables::of_process());
-        let own = FoundingMember {
+        let own = InitialMember {
             name: config.name.clone(),
             peer_urls: config.urls.advertise_peer.clone(),
         };
@@ -123,7 +123,7 @@ impl Platform {
     ///
     /// # Errors
     /// One line that says what is still missing. The member may still join a cluster through the seeds.
-    pub async fn founders(&self) -> Result<Option<Vec<FoundingMember>>, String> {
+    pub async fn initial_members(&self) -> Result<Option<Vec<InitialMember>>, String> {
         match (&self.token, &self.workload) {
             (Some(token), workload) => {
                 if let Some(workload) = workload {
@@ -132,20 +132,20 @@ impl Platform {
                 }
                 self.read_token(token).await?;
                 let pods = self.facts.borrow().existing_names.clone();
-                registration::founders(token, &self.own, pods.as_ref()).await.map(Some)
+                registration::initial_members(token, &self.own, pods.as_ref()).await.map(Some)
             }
-            (None, Some(workload)) if self.founds_by_workload => {
-                workload.founders(&self.observe(workload).await?, self.witness.is_some()).map(Some)
-            }
+            (None, Some(workload)) if self.founds_by_workload => workload
+                .initial_members(&self.observe(workload).await?, self.witness.is_some())
+                .map(Some),
             _ => Ok(None),
         }
     }
 
     /// Whether a scale-in has removed this pod from the StatefulSet. False if the API server does not
     /// respond.
-    pub async fn is_going_for_good(&self) -> bool {
+    pub async fn is_leaving_permanently(&self) -> bool {
         let Some(workload) = &self.workload else { return false };
-        let Ok(Ok(Some(set))) = timeout(STOP_QUESTION_MAX, workload.stateful_set()).await else {
+        let Ok(Ok(Some(set))) = timeout(STOP_QUERY_MAX, workload.stateful_set()).await else {
             return false;
         };
         set.desired_names().is_some_and(|names| !names.contains(&self.own.name))
@@ -169,7 +169,10 @@ impl Platform {
             let error = self.observe(workload).await.err();
             match &error {
                 Some(error) if !was_away => {
-                    tracing::warn!(error, "cannot query the Kubernetes API; continuing without pod information")
+                    tracing::warn!(
+                        error,
+                        "cannot query the Kubernetes API; continuing without pod information"
+                    )
                 }
                 None if was_away => tracing::info!("the Kubernetes API is reachable again"),
                 _ => {}
@@ -219,7 +222,7 @@ impl Platform {
         Ok(())
     }
 
-    fn learn(&self, change: impl FnOnce(&mut Learned)) {
+    fn learn(&self, change: impl FnOnce(&mut PlatformCache)) {
         let mut learned = self.learned.lock();
         change(&mut learned);
         let desired_size = self.size.or(learned.pods.desired_size);
@@ -233,7 +236,7 @@ impl Platform {
 }
 
 fn witness(
-    place: Option<&WitnessPlace>,
+    place: Option<&WitnessLocation>,
     token: Option<&Token>,
     api: impl Fn() -> Result<Api, String>,
 ) -> anyhow::Result<Option<Arc<dyn Witness>>> {
@@ -241,12 +244,12 @@ fn witness(
         Arc::new(DiscoveryWitness { is_volatile: deis::is_its_token(token.url()), token })
     };
     Ok(Some(match (place, token) {
-        (Some(WitnessPlace::File(path)), _) => Arc::new(FileWitness::new(path)),
-        (Some(WitnessPlace::Kubernetes(name)), _) => {
+        (Some(WitnessLocation::File(path)), _) => Arc::new(FileWitness::new(path)),
+        (Some(WitnessLocation::Kubernetes(name)), _) => {
             let api = api().map_err(|line| anyhow!("--witness: {line}"))?;
             Arc::new(ConfigMapWitness { api, name: name.clone() })
         }
-        (Some(WitnessPlace::Discovery(url)), _) => of_token(Token::new(url, None)?),
+        (Some(WitnessLocation::Discovery(url)), _) => of_token(Token::new(url, None)?),
         (None, Some(token)) => of_token(token.clone()),
         (None, None) => return Ok(None),
     }))

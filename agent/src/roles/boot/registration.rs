@@ -3,16 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::config::FoundingMember;
+use crate::config::InitialMember;
 use crate::roles::discovery_token::{Node, Token};
 use crate::routes::v2::registry::FORMED;
 
 /// The registered members, earliest first. Entries that do not parse are skipped.
-pub async fn registered(token: &Token) -> Result<Vec<FoundingMember>, String> {
+pub async fn registered(token: &Token) -> Result<Vec<InitialMember>, String> {
     let directory = token.get("").await?.unwrap_or_default();
     let mut keys: Vec<Node> = directory.into_registrations().collect();
     keys.sort_by_key(|key| key.created_index);
-    Ok(keys.iter().flat_map(|key| FoundingMember::parse_list(&key.value)).flatten().collect())
+    Ok(keys.iter().flat_map(|key| InitialMember::parse_list(&key.value)).flatten().collect())
 }
 
 /// Registers `own` if a slot is free, and returns the initial members once all have registered. `pods`
@@ -20,40 +20,42 @@ pub async fn registered(token: &Token) -> Result<Vec<FoundingMember>, String> {
 ///
 /// # Errors
 /// One line that says what is waited for.
-pub async fn founders(
+pub async fn initial_members(
     token: &Token,
-    own: &FoundingMember,
+    own: &InitialMember,
     pods: Option<&BTreeSet<String>>,
-) -> Result<Vec<FoundingMember>, String> {
+) -> Result<Vec<InitialMember>, String> {
     let (size, url) = (token.size().await?, token.url());
-    let mut founders = choose(registered(token).await?, size, pods);
-    let has_room = founders.len() < size || founders.iter().any(|it| it.name == own.name);
-    if has_room && !founders.contains(own) && token.get(FORMED).await?.is_none() {
+    let mut initial_members = choose(registered(token).await?, size, pods);
+    let has_room =
+        initial_members.len() < size || initial_members.iter().any(|it| it.name == own.name);
+    if has_room && !initial_members.contains(own) && token.get(FORMED).await?.is_none() {
         register(token, own).await?;
-        founders = choose(registered(token).await?, size, pods);
+        initial_members = choose(registered(token).await?, size, pods);
     }
-    if founders.iter().any(|it| it.name == own.name && it != own) {
+    if initial_members.iter().any(|it| it.name == own.name && it != own) {
         return Err(format!("{} is registered at {url} with different peer URLs", own.name));
     }
-    match size - founders.len() {
-        0 => Ok(founders),
+    match size - initial_members.len() {
+        0 => Ok(initial_members),
         missing => Err(format!("waiting for {missing} of {size} members at {url}")),
     }
 }
 
 /// Whether the member's pod is among `pods`, or the pods are unknown.
-pub fn may_exist(member: &FoundingMember, pods: Option<&BTreeSet<String>>) -> bool {
+pub fn may_exist(member: &InitialMember, pods: Option<&BTreeSet<String>>) -> bool {
     pods.is_none_or(|pods| pods.contains(&member.name))
 }
 
 /// Registers `own`, with the same key and value as etcd.
-async fn register(token: &Token, own: &FoundingMember) -> Result<(), String> {
+async fn register(token: &Token, own: &InitialMember) -> Result<(), String> {
     let urls: Vec<String> = own.peer_urls.iter().map(ToString::to_string).collect();
     let parts: Vec<String> = urls.iter().map(|url| format!("{}={url}", own.name)).collect();
-    let (key, value) = (format!("/{}", raft::founder_id(&urls, token.url())), parts.join(","));
+    let (key, value) =
+        (format!("/{}", raft::initial_member_id(&urls, token.url())), parts.join(","));
     if !token.create(&key, &value).await? {
         // The key is taken: a member with another name registered this address earlier.
-        let named = raft::founder_id(&parts, token.url());
+        let named = raft::initial_member_id(&parts, token.url());
         token.create(&format!("/{named}"), &value).await?;
     }
     Ok(())
@@ -62,21 +64,21 @@ async fn register(token: &Token, own: &FoundingMember) -> Result<(), String> {
 /// The first `size` registrations, sorted by name. A later one with the same name or address takes the
 /// earlier one's slot.
 fn choose(
-    registered: Vec<FoundingMember>,
+    registered: Vec<InitialMember>,
     size: usize,
     pods: Option<&BTreeSet<String>>,
-) -> Vec<FoundingMember> {
-    let mut founders: Vec<FoundingMember> = Vec::new();
+) -> Vec<InitialMember> {
+    let mut initial_members: Vec<InitialMember> = Vec::new();
     for member in registered.into_iter().filter(|it| may_exist(it, pods)) {
         let is_replaced =
-            |it: &FoundingMember| it.name == member.name || it.peer_urls == member.peer_urls;
-        let place = founders.iter().position(is_replaced).unwrap_or(founders.len());
-        founders.retain(|it| !is_replaced(it));
-        founders.insert(place, member);
+            |it: &InitialMember| it.name == member.name || it.peer_urls == member.peer_urls;
+        let place = initial_members.iter().position(is_replaced).unwrap_or(initial_members.len());
+        initial_members.retain(|it| !is_replaced(it));
+        initial_members.insert(place, member);
     }
-    founders.truncate(size);
-    founders.sort_by(|a, b| a.name.cmp(&b.name));
-    founders
+    initial_members.truncate(size);
+    initial_members.sort_by(|a, b| a.name.cmp(&b.name));
+    initial_members
 }
 
 #[cfg(test)]
@@ -84,9 +86,9 @@ mod tests {
     use super::*;
 
     /// `a1` is the member `a` at port 1.
-    fn members(words: &str) -> Vec<FoundingMember> {
+    fn members(words: &str) -> Vec<InitialMember> {
         let text = |word: &str| format!("{}=http://host:{}", &word[..1], &word[1..]);
-        words.split(' ').flat_map(|word| FoundingMember::parse_list(&text(word)).unwrap()).collect()
+        words.split(' ').flat_map(|word| InitialMember::parse_list(&text(word)).unwrap()).collect()
     }
 
     #[test]

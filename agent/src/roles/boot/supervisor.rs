@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use raft::{Backups, BootSettings, Finding, StartError};
+use raft::{Backups, BootSettings, RestartCause, StartError};
 
 use super::backups::BackupStore;
 use super::client_seeds::ClientSeeds;
@@ -19,20 +19,20 @@ use crate::roles::member::joining::{self, Joined};
 use crate::roles::member::{Supervisor, settings};
 
 /// The polling interval before time scaling, and its lower bound.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
-const LOOK_EVERY_MIN: Duration = Duration::from_millis(300);
+const POLL_EVERY: Duration = Duration::from_secs(2);
+const POLL_EVERY_MIN: Duration = Duration::from_millis(300);
 
 pub struct Boot {
     config: Config,
     platform: Arc<Platform>,
     client_seeds: Arc<Option<ClientSeeds>>,
-    founders: Arc<Mutex<Founders>>,
+    initial_members: Arc<Mutex<InitialCluster>>,
     is_outdated: Arc<AtomicBool>,
 }
 
 /// The initial cluster, as far as it is known.
 #[derive(Clone, PartialEq, Eq)]
-struct Founders {
+struct InitialCluster {
     members: Vec<(String, Vec<String>)>,
     token: String,
     /// Why this member must not bootstrap a cluster with these members.
@@ -41,9 +41,9 @@ struct Founders {
     seeds: Vec<String>,
 }
 
-impl Founders {
+impl InitialCluster {
     fn of(config: &Config) -> Self {
-        let members = config.founding_members.iter();
+        let members = config.initial_members.iter();
         let members: Vec<_> =
             members.map(|it| (it.name.clone(), settings::texts(&it.peer_urls))).collect();
         let others = members.iter().filter(|(name, _)| *name != config.name);
@@ -63,29 +63,29 @@ impl Founders {
 impl Boot {
     /// Sets up the supervisor without any network request.
     pub fn open(config: &Config) -> anyhow::Result<Self> {
-        let founders = match config.founding_members.len() > 1 {
-            true => Founders::of(config),
-            false => Founders::unknown(config, "the initial members are not known yet"),
+        let initial_members = match config.initial_members.len() > 1 {
+            true => InitialCluster::of(config),
+            false => InitialCluster::unknown(config, "the initial members are not known yet"),
         };
         Ok(Self {
             config: config.clone(),
             platform: Platform::open(config)?,
             client_seeds: Arc::new(ClientSeeds::open(config)?),
-            founders: Arc::new(Mutex::new(founders)),
+            initial_members: Arc::new(Mutex::new(initial_members)),
             is_outdated: Arc::default(),
         })
     }
 
     fn complete(&self, raft: &mut raft::Config) {
         let boot = &self.config.boot;
-        raft.upkeep.platform = self.platform.facts();
+        raft.controller_config.platform = self.platform.facts();
         let join = raft.join.as_mut().expect("boot mode always configures joining");
         let (given, platform) = (join.seeds.clone(), self.platform.clone());
-        let (clients, founders) = (self.client_seeds.clone(), self.founders.clone());
+        let (clients, initial_members) = (self.client_seeds.clone(), self.initial_members.clone());
         join.seeds = Arc::new(move || {
             let told = clients.iter().flat_map(ClientSeeds::peer_urls).collect();
             let mut seeds =
-                [given(), platform.seeds(), told, founders.lock().seeds.clone()].concat();
+                [given(), platform.seeds(), told, initial_members.lock().seeds.clone()].concat();
             seeds.sort();
             seeds.dedup();
             seeds
@@ -108,7 +108,7 @@ impl Boot {
         lifecycle: &Lifecycle,
     ) -> anyhow::Result<Joined> {
         loop {
-            let Founders { members, token, fault, .. } = self.founders.lock().clone();
+            let InitialCluster { members, token, fault, .. } = self.initial_members.lock().clone();
             (raft.initial_cluster, raft.initial_cluster_token) = (members, token);
             raft.bootstrap_fault = fault;
             match joining::join(raft, lifecycle).await {
@@ -117,52 +117,55 @@ impl Boot {
             }
             // A recovery from quorum loss runs before the first join round, so it must not be repeated.
             if let Some(join) = &mut raft.join {
-                join.finding.take_if(|finding| *finding == Finding::QuorumLost);
+                join.finding.take_if(|finding| *finding == RestartCause::QuorumLost);
             }
         }
     }
 
-    async fn keep_looking(&self, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Infallible {
-        let pause = settings::timers(&self.config).scaled(LOOK_EVERY).max(LOOK_EVERY_MIN);
+    async fn poll_initial_members(&self, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Infallible {
+        let pause = settings::timers(&self.config).scaled(POLL_EVERY).max(POLL_EVERY_MIN);
         loop {
             if let Some(seeds) = self.client_seeds.as_ref() {
                 seeds.refresh().await;
             }
-            let found = self.find_founders(has_data, lifecycle).await;
-            if std::mem::replace(&mut *self.founders.lock(), found.clone()) != found {
+            let found = self.find_initial_members(has_data, lifecycle).await;
+            if std::mem::replace(&mut *self.initial_members.lock(), found.clone()) != found {
                 self.is_outdated.store(true, Ordering::Release);
             }
             tokio::time::sleep(pause).await;
         }
     }
 
-    async fn find_founders(&self, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Founders {
+    async fn find_initial_members(
+        &self,
+        has_data: bool,
+        lifecycle: &Arc<Lifecycle>,
+    ) -> InitialCluster {
         let mut config = self.config.clone();
         match config.discovery.clone() {
             // A member with data must not register as an initial member.
             Some(Discovery::Registry { .. }) if has_data => {
-                return Founders::unknown(&config, HAD_DATA);
+                return InitialCluster::unknown(&config, HAD_DATA);
             }
             Some(Discovery::Registry { url, .. }) => config.cluster_token = url,
             Some(_) => return discovered(config, has_data, lifecycle).await,
             None => {}
         }
-        match self.platform.founders().await {
-            Ok(Some(members)) => config.founding_members = members,
-            Ok(None) if self.is_mere_joiner() => {
-                let reason =
-                    "this member is one of several, but has neither --initial-cluster nor --witness";
-                return Founders::unknown(&config, reason);
+        match self.platform.initial_members().await {
+            Ok(Some(members)) => config.initial_members = members,
+            Ok(None) if self.is_join_only() => {
+                let reason = "this member is one of several, but has neither --initial-cluster nor --witness";
+                return InitialCluster::unknown(&config, reason);
             }
             Ok(None) => {}
-            Err(reason) => return Founders::unknown(&config, reason),
+            Err(reason) => return InitialCluster::unknown(&config, reason),
         }
-        Founders::of(&config)
+        InitialCluster::of(&config)
     }
 
     /// Whether this member may only join. Members with nothing but seeds would each bootstrap their own
     /// cluster.
-    fn is_mere_joiner(&self) -> bool {
+    fn is_join_only(&self) -> bool {
         let (boot, join) = (&self.config.boot, &self.config.join);
         let has_seeds = join.iter().any(|seeds| !seeds.urls.is_empty() || seeds.file.is_some());
         let has_others = has_seeds || self.client_seeds.is_some() || boot.cluster_size > Some(1);
@@ -173,20 +176,24 @@ impl Boot {
 const HAD_DATA: &str = "this member has belonged to a cluster before";
 
 /// Finds the initial members through v3 discovery keys or SRV records, as a plain member does.
-async fn discovered(mut config: Config, has_data: bool, lifecycle: &Arc<Lifecycle>) -> Founders {
+async fn discovered(
+    mut config: Config,
+    has_data: bool,
+    lifecycle: &Arc<Lifecycle>,
+) -> InitialCluster {
     if has_data {
         let seeds = discovery::find_members(&config).await.unwrap_or_default();
-        return Founders { seeds, ..Founders::unknown(&config, HAD_DATA) };
+        return InitialCluster { seeds, ..InitialCluster::unknown(&config, HAD_DATA) };
     }
     let Err(error) = discovery::discover(&mut config, lifecycle).await else {
-        return Founders::of(&config);
+        return InitialCluster::of(&config);
     };
     let seeds = error.downcast_ref().map(|complete: &CompleteCluster| complete.seeds.clone());
-    Founders { seeds: seeds.unwrap_or_default(), ..Founders::unknown(&config, error) }
+    InitialCluster { seeds: seeds.unwrap_or_default(), ..InitialCluster::unknown(&config, error) }
 }
 
 impl Supervisor for Boot {
-    fn attend(&self, lifecycle: Arc<Lifecycle>) -> BoxFuture<'static, ()> {
+    fn run_alongside(&self, lifecycle: Arc<Lifecycle>) -> BoxFuture<'static, ()> {
         let platform = self.platform.clone().follow(lifecycle.clone());
         let seeds = self.client_seeds.clone();
         Box::pin(async move {
@@ -208,13 +215,13 @@ impl Supervisor for Boot {
         Box::pin(async move {
             tokio::select! {
                 biased;
-                never = self.keep_looking(has_data, lifecycle) => match never {},
+                never = self.poll_initial_members(has_data, lifecycle) => match never {},
                 joined = self.join_with_latest(raft, lifecycle) => joined,
             }
         })
     }
 
-    fn is_going_for_good(&self) -> BoxFuture<'_, bool> {
-        Box::pin(self.platform.is_going_for_good())
+    fn is_leaving_permanently(&self) -> BoxFuture<'_, bool> {
+        Box::pin(self.platform.is_leaving_permanently())
     }
 }

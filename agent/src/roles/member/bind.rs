@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
 use anyhow::Context;
-use tls::Door;
+use tls::AcceptPolicy;
 
 use crate::config::{Url, Urls};
 use crate::member::certificates::Certificates;
@@ -26,18 +26,22 @@ pub const PEERS: Purpose =
 
 /// A bound socket and its URLs: one URL, or the same address with and without TLS.
 #[derive(Debug)]
-pub struct Bound<'a> {
+pub struct BoundSocket<'a> {
     /// The socket.
     pub socket: Listening,
     urls: Vec<&'a Url>,
 }
 
-impl Bound<'_> {
+impl BoundSocket<'_> {
     /// The socket's accept policy, derived from its URLs; `port` is its name in metrics.
     ///
     /// # Errors
     /// When TLS is to be spoken and there is no certificate.
-    pub fn door(&self, certificates: &Certificates, port: &'static str) -> anyhow::Result<Door> {
+    pub fn door(
+        &self,
+        certificates: &Certificates,
+        port: &'static str,
+    ) -> anyhow::Result<AcceptPolicy> {
         certificates.door(port, &self.urls)
     }
 }
@@ -50,7 +54,7 @@ pub async fn open<'a>(
     purpose: Purpose,
     urls: &'a [Url],
     options: &Urls,
-) -> anyhow::Result<Vec<Bound<'a>>> {
+) -> anyhow::Result<Vec<BoundSocket<'a>>> {
     let mut opened = Vec::new();
     for (endpoint, urls) in endpoints(urls).await? {
         let socket = match endpoint {
@@ -63,7 +67,7 @@ pub async fn open<'a>(
             }
             Endpoint::Address(address) => Listening::Tcp(bind(address, options.reuse_port)?),
         };
-        opened.push(Bound { socket, urls });
+        opened.push(BoundSocket { socket, urls });
     }
     Ok(opened)
 }
@@ -114,7 +118,8 @@ async fn resolve(url: &Url) -> anyhow::Result<SocketAddr> {
         .collect();
     // Prefer IPv4: for "localhost", clients try 127.0.0.1 first.
     let best = found.iter().find(|address| address.is_ipv4()).or(found.first());
-    best.copied().with_context(|| format!("cannot listen on {url}: the host name resolves to no address"))
+    best.copied()
+        .with_context(|| format!("cannot listen on {url}: the host name resolves to no address"))
 }
 
 #[cfg(test)]

@@ -35,7 +35,7 @@ pub fn all_but_certificates(config: &Config) -> anyhow::Result<Vec<String>> {
         mlock::lock()?;
     }
     Authenticator::new(&config.auth).context("--auth-token")?;
-    let of_etcd = importing::outlook(config)?;
+    let of_etcd = importing::describe_pending_import(config)?;
     let is_running = of_etcd.is_none() && is_running(config)?;
     let mut notes = Vec::new();
     if std::env::var_os(SOCKETS).is_none_or(|answer| answer != "false") {

@@ -16,7 +16,7 @@ use crate::member::lifecycle::{Lifecycle, State};
 pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()> {
     let path = config.data_dir.clone();
     let is_resumed = tokio::task::spawn_blocking(move || EtcdDir::resume(&path)).await?;
-    if is_resumed.context(STARTING)? {
+    if is_resumed.context(START_CONTEXT)? {
         let data_dir = config.data_dir.display();
         tracing::info!(%data_dir, "finished an interrupted import of an etcd data directory");
         return Ok(());
@@ -27,7 +27,7 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
     lifecycle.enter(State::Starting, format!("importing the data of {found_text}"));
     let (wal_dir, now_s) = (config.wal_dir.clone(), now_s());
     let importing = tokio::task::spawn_blocking(move || found.import(wal_dir.as_deref(), now_s));
-    let imported = importing.await?.context(DOING)?;
+    let imported = importing.await?.context(IMPORT_CONTEXT)?;
     tracing::info!(
         revision = imported.revision,
         from_log = imported.replayed,
@@ -45,9 +45,9 @@ pub async fn import(config: &Config, lifecycle: &Lifecycle) -> anyhow::Result<()
 ///
 /// # Errors
 /// As [`import`].
-pub fn outlook(config: &Config) -> anyhow::Result<Option<String>> {
+pub fn describe_pending_import(config: &Config) -> anyhow::Result<Option<String>> {
     let data_dir = config.data_dir.display();
-    if EtcdDir::is_interrupted(&config.data_dir).context(STARTING)? {
+    if EtcdDir::is_interrupted(&config.data_dir).context(START_CONTEXT)? {
         return Ok(Some(format!(
             "{data_dir} contains an interrupted import: the next start finishes it"
         )));
@@ -62,12 +62,12 @@ pub fn outlook(config: &Config) -> anyhow::Result<Option<String>> {
 /// When it cannot be imported.
 fn find(config: &Config) -> anyhow::Result<Option<EtcdDir>> {
     let peer_urls = texts(&config.urls.advertise_peer);
-    EtcdDir::find(&config.data_dir, config.wal_dir.as_deref(), &peer_urls).context(DOING)
+    EtcdDir::find(&config.data_dir, config.wal_dir.as_deref(), &peer_urls).context(IMPORT_CONTEXT)
 }
 
-const DOING: &str = "cannot import the etcd data";
+const IMPORT_CONTEXT: &str = "cannot import the etcd data";
 /// A neutral error prefix, because most unreadable directories have nothing to do with etcd.
-const STARTING: &str = "cannot start";
+const START_CONTEXT: &str = "cannot start";
 
 /// Seconds since 1970; a clock before that counts as 1970.
 fn now_s() -> u64 {

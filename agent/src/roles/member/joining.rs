@@ -20,15 +20,15 @@ pub enum Joined {
 /// # Errors
 /// One line that describes what the operator must fix.
 pub async fn join(config: &raft::Config, lifecycle: &Lifecycle) -> anyhow::Result<Joined> {
-    let operates_itself = config.join.is_some();
+    let is_self_managing = config.join.is_some();
     let (progress, seen) = watch::channel(JoinProgress::Inspecting);
     let joining = async {
-        let doing = if operates_itself { "cannot join" } else { "cannot start" };
+        let doing = if is_self_managing { "cannot join" } else { "cannot start" };
         let outcome = raft::join(config, &progress).await.context(doing);
         drop(progress);
         outcome
     };
-    let (outcome, is_left) = tokio::join!(joining, follow(seen, lifecycle, operates_itself));
+    let (outcome, is_left) = tokio::join!(joining, follow(seen, lifecycle, is_self_managing));
     outcome?;
     Ok(if is_left { Joined::Left } else { Joined::Ready })
 }
@@ -37,16 +37,16 @@ pub async fn join(config: &raft::Config, lifecycle: &Lifecycle) -> anyhow::Resul
 async fn follow(
     mut seen: watch::Receiver<JoinProgress>,
     lifecycle: &Lifecycle,
-    operates_itself: bool,
+    is_self_managing: bool,
 ) -> bool {
     loop {
         let progress = seen.borrow_and_update().clone();
         let is_left = matches!(progress, JoinProgress::Left);
         match progress {
-            JoinProgress::Inspecting if operates_itself => lifecycle.enter(State::Joining, ""),
+            JoinProgress::Inspecting if is_self_managing => lifecycle.enter(State::Joining, ""),
             // Most directories belong to a member, which starts at once.
             JoinProgress::Inspecting => {}
-            JoinProgress::Waiting { reason } | JoinProgress::Claiming { reason } => {
+            JoinProgress::Waiting { reason } | JoinProgress::Requesting { reason } => {
                 lifecycle.enter(State::Joining, reason);
             }
             JoinProgress::Granted { cluster, member } => {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use raft::{PeerListener, PeerSocket};
 
-use super::bind::{self, Bound, CLIENTS, PEERS};
+use super::bind::{self, BoundSocket, CLIENTS, PEERS};
 use crate::config::{Config, Url};
 use crate::member::certificates::Certificates;
 use transport::listener::{Listener, Port};
@@ -20,7 +20,7 @@ const PRIVATE: u32 = 0o700;
 ///
 /// # Errors
 /// One line that names the directory.
-pub fn make_their_directory(config: &Config) -> anyhow::Result<()> {
+pub fn create_socket_directory(config: &Config) -> anyhow::Result<()> {
     let urls = &config.urls;
     let listening = urls.listen_client.iter().chain(&urls.listen_client_http);
     let listening = listening.chain(&urls.listen_peer);
@@ -63,7 +63,7 @@ impl Sockets {
         let names_of: raft::ReverseLookup = |address| Box::pin(client::dns::names_of(address));
         let origin_check = checks_origin.then_some(names_of);
 
-        let listener = |port: Port, bound: Bound<'_>| -> anyhow::Result<_> {
+        let listener = |port: Port, bound: BoundSocket<'_>| -> anyhow::Result<_> {
             let door = bound.door(&certificates, port.as_str())?;
             Ok((port, Listener { socket: bound.socket, door, names_users }))
         };

@@ -31,7 +31,7 @@ use tokio::task::JoinSet;
 use self::discovery::CompleteCluster;
 use self::probes::Probes;
 use self::restart::Restart;
-use self::serving::End;
+use self::serving::ServeOutcome;
 use self::starting::Starting;
 pub use self::supervisor::Supervisor;
 use crate::admin;
@@ -115,16 +115,16 @@ async fn live(config: Config, supervisor: Option<Arc<dyn Supervisor>>) -> anyhow
     for warning in config.warnings.iter().chain(&peer_trust::warning(&config)) {
         tracing::warn!("{warning}");
     }
-    listeners::make_their_directory(&config)?;
+    listeners::create_socket_directory(&config)?;
     let (lifecycle, leave_requests) = Lifecycle::new(&config.name);
     let admin = match &config.admin_socket {
         Some(path) => Some(admin::Server::open(path, lifecycle.clone()).await?),
         None => None,
     };
     let _attending: JoinSet<()> =
-        supervisor.iter().map(|it| it.attend(lifecycle.clone())).collect();
+        supervisor.iter().map(|it| it.run_alongside(lifecycle.clone())).collect();
     let serving = serve_and_leave(config, &lifecycle, leave_requests, supervisor);
-    let outcome = systemd::while_shown(lifecycle.stages(), serving).await;
+    let outcome = systemd::with_status_updates(lifecycle.stages(), serving).await;
     if let Some(admin) = admin {
         admin.close().await;
     }
@@ -141,7 +141,7 @@ async fn serve_and_leave(
     let cores = std::thread::available_parallelism().map_or(THREADS_MIN, usize::from);
     let threads = ConnectionThreads::start(cores.max(THREADS_MIN) - 1)
         .context("cannot start the member's threads")?;
-    let operates_itself = config.join.is_some();
+    let is_self_managing = config.join.is_some();
     let mut starting = Starting::begin(start::start(
         config.clone(),
         threads,
@@ -162,31 +162,31 @@ async fn serve_and_leave(
             idle(lifecycle, leave_requests, signals).await;
             return Ok(());
         }
-        Err(error) if !operates_itself && is_gone(&error) => {
+        Err(error) if !is_self_managing && is_gone(&error) => {
             tracing::warn!("{error:#}");
             return Ok(());
         }
         Err(error) => return refuse(error, &config, lifecycle, signals).await,
     };
     match serving::serve(&running, lifecycle, &mut leave_requests, &mut signals).await {
-        End::Fatal(reason) => end_with(&reason, &config),
-        End::Signal(signal) => {
+        ServeOutcome::Fatal(reason) => end_with(&reason, &config),
+        ServeOutcome::Signal(signal) => {
             tracing::info!(signal, "stopping");
             systemd::stopping();
-            signals.exit_on_the_next();
+            signals.exit_on_next_signal();
             if let Some(supervisor) = supervisor
-                && supervisor.is_going_for_good().await
+                && supervisor.is_leaving_permanently().await
             {
-                leave_for_good(&running).await;
+                leave_permanently(&running).await;
             }
             running.stop().await;
             tracing::info!("stopped");
             Ok(())
         }
-        End::Recover(request) => {
+        ServeOutcome::Recover(request) => {
             recovering::recover(running, request, &config, lifecycle, signals).await
         }
-        End::Left(order) => {
+        ServeOutcome::Left(order) => {
             running.stop().await;
             lifecycle.enter(State::Left, "");
             order.answer(Ok(()));
@@ -245,7 +245,7 @@ fn end_with(reason: &StopReason, config: &Config) -> anyhow::Result<()> {
     }
 }
 
-async fn leave_for_good(running: &Running) {
+async fn leave_permanently(running: &Running) {
     match tokio::time::timeout(LEAVE_MAX, running.leave()).await {
         Ok(Ok(())) => tracing::info!("left the cluster because it is being scaled in"),
         Ok(Err(error)) => tracing::warn!(%error, "could not leave the cluster"),

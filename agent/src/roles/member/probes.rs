@@ -44,7 +44,7 @@ impl Probes {
     ) -> std::io::Result<Self> {
         let (stop, stopped) = watch::channel(false);
         let (service, threads) =
-            (Unready(lifecycle.clone()), Arc::new(ConnectionThreads::start(0)?));
+            (StartupProbeService(lifecycle.clone()), Arc::new(ConnectionThreads::start(0)?));
         let acceptor = Acceptor::new(service, settings::http2(config), stopped, threads);
         let mut probes = Self { stop, acceptors: JoinSet::new() };
         for (port, listener) in listeners.iter().filter(|_| config.join.is_some()) {
@@ -79,9 +79,9 @@ impl Drop for Probes {
 }
 
 #[derive(Clone)]
-struct Unready(Arc<Lifecycle>);
+struct StartupProbeService(Arc<Lifecycle>);
 
-impl Service for Unready {
+impl Service for StartupProbeService {
     async fn answer(
         self,
         _: Port,

@@ -17,7 +17,9 @@ pub async fn publish(member: Arc<Member>, name: String, client_urls: Vec<String>
     loop {
         match member.node.propose_op(Op::MemberAttributes(attributes.clone())).await {
             Ok(_) => return,
-            Err(error) => tracing::debug!(%error, "cannot publish this member's name and client URLs yet"),
+            Err(error) => {
+                tracing::debug!(%error, "cannot publish this member's name and client URLs yet")
+            }
         }
         tokio::time::sleep(pause).await;
         pause = (pause * 2).min(PAUSE_MAX);

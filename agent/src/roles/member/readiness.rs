@@ -66,7 +66,9 @@ async fn leaderless(node: &Node) {
         if tokio::time::timeout(LEADERLESS_MAX, elected).await.is_ok() {
             node.waits().clear(NO_DATA);
         } else if has_caught_up_once(node) {
-            return tracing::warn!("no leader: serving clients from local data, which may be stale");
+            return tracing::warn!(
+                "no leader: serving clients from local data, which may be stale"
+            );
         } else {
             let message = "this member has not received the cluster's data yet and there is no leader, so it \
                            serves no clients; start a quorum of the members, or check that they can reach this one";
@@ -85,10 +87,12 @@ async fn unanswered(member: &Member) {
         let applied = node.status().applied_index;
         let Err(error) = node.read_index().await else {
             tokio::time::sleep(LEADERLESS_MAX).await;
-            return tracing::warn!("the raft log accepts no new entries: serving clients from the existing data");
+            return tracing::warn!(
+                "the raft log accepts no new entries: serving clients from the existing data"
+            );
         };
         // The applied index stands still while a snapshot is received.
-        let is_behind = error == Error::TimeoutWaitAppliedIndex && member.disk_has_room();
+        let is_behind = error == Error::TimeoutWaitAppliedIndex && member.disk_has_space();
         if is_behind || node.status().applied_index > applied {
             unanswered = 0;
             if !std::mem::replace(&mut has_logged, true) {
@@ -100,5 +104,7 @@ async fn unanswered(member: &Member) {
             tokio::time::sleep(LEADERLESS_MAX).await;
         }
     }
-    tracing::warn!("the leader is unreachable: serving clients from local data, which may be stale");
+    tracing::warn!(
+        "the leader is unreachable: serving clients from local data, which may be stale"
+    );
 }

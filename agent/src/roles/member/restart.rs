@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
-use raft::{Finding, StartError, StartFault, StopReason, Timers};
+use raft::{RestartCause, StartError, StartFault, StopReason, Timers};
 use thiserror::Error;
 
 const FINDING: &str = "QUORATE_RESTART_FINDING";
@@ -71,11 +71,11 @@ impl Restart {
 }
 
 /// The problem that this process detected before it restarted itself.
-pub fn finding() -> Option<Finding> {
+pub fn finding() -> Option<RestartCause> {
     let reason = env::var(FINDING).ok().filter(|reason| !reason.is_empty())?;
     // The variable holds text: the process that set it may have been another release.
     let is_quorum_lost = reason == StopReason::QuorumLost.to_string();
-    Some(if is_quorum_lost { Finding::QuorumLost } else { Finding::Corrupt(reason) })
+    Some(if is_quorum_lost { RestartCause::QuorumLost } else { RestartCause::Corrupt(reason) })
 }
 
 /// The backoff delay before this start.

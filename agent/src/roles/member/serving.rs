@@ -8,7 +8,7 @@ use crate::member::lifecycle::{LeaveRequest, Lifecycle, RecoveryRequest, State};
 use crate::process::signals::Signals;
 
 /// Why the member serves no longer.
-pub enum End {
+pub enum ServeOutcome {
     /// The process received a stop signal.
     Signal(&'static str),
     /// The member hit a fatal error.
@@ -25,13 +25,13 @@ pub async fn serve(
     lifecycle: &Lifecycle,
     leave_requests: &mut mpsc::Receiver<LeaveRequest>,
     signals: &mut Signals,
-) -> End {
+) -> ServeOutcome {
     let mut fatal = std::pin::pin!(running.fatal());
     loop {
         let order = tokio::select! {
-            signal = signals.next() => return End::Signal(signal),
-            reason = &mut fatal => return End::Fatal(reason),
-            request = lifecycle.recovery_request() => return End::Recover(request),
+            signal = signals.next() => return ServeOutcome::Signal(signal),
+            reason = &mut fatal => return ServeOutcome::Fatal(reason),
+            request = lifecycle.recovery_request() => return ServeOutcome::Recover(request),
             Some(order) = leave_requests.recv() => order,
         };
         lifecycle.enter(State::Leaving, "");
@@ -39,11 +39,11 @@ pub async fn serve(
             // Leaving can trigger fatal errors as a side effect, so its outcome takes precedence.
             biased;
             outcome = running.leave() => outcome,
-            signal = signals.next() => return End::Signal(signal),
-            reason = &mut fatal => return End::Fatal(reason),
+            signal = signals.next() => return ServeOutcome::Signal(signal),
+            reason = &mut fatal => return ServeOutcome::Fatal(reason),
         };
         match outcome {
-            Ok(()) => return End::Left(order),
+            Ok(()) => return ServeOutcome::Left(order),
             Err(error) => {
                 tracing::warn!(%error, "could not leave the cluster");
                 lifecycle.stays();

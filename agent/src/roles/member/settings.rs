@@ -42,10 +42,10 @@ pub fn http2(config: &Config) -> http2::Settings {
 }
 
 /// HTTP settings of the client port.
-pub fn web(config: &Config) -> http_rules::Rules {
+pub fn web(config: &Config) -> http_rules::HttpRules {
     let web = &config.web;
     let access = http_rules::Access::new(&web.origins, &web.hosts);
-    http_rules::Rules::new(access, web.gateway, web.v2, web.discovery)
+    http_rules::HttpRules::new(access, web.gateway, web.v2, web.discovery)
 }
 
 /// The watch hub's options.
@@ -69,7 +69,7 @@ pub fn raft(
     peer_tls: Option<tls::Client>,
     observers: raft::Observers,
 ) -> raft::Config {
-    let founders = config.founding_members.iter();
+    let founders = config.initial_members.iter();
     let platform = raft::Platform { desired_size: config.boot.cluster_size, ..Default::default() };
     raft::Config {
         name: config.name.clone(),
@@ -106,7 +106,7 @@ pub fn raft(
             },
         },
         max_learners: config.limits.learners_max,
-        upkeep: raft::Upkeep {
+        controller_config: raft::ControllerConfig {
             timers: timers(config),
             platform: tokio::sync::watch::channel(platform).1,
             is_paused: config.boot.is_paused,

@@ -26,7 +26,7 @@ use crate::member::lessor::{CheckpointSettings, Lessor};
 use crate::member::lifecycle::{Lifecycle, State};
 use crate::member::state::AppliedState;
 use crate::member::watch::{Hub, WatchService};
-use crate::member::{Member, Parts};
+use crate::member::{Member, SharedComponents};
 use crate::metrics::Metrics;
 use crate::process::signals;
 use crate::process::systemd;
@@ -37,7 +37,7 @@ use transport::listener::{Acceptor, DRAIN_MAX, Listener, Port};
 use transport::threads::ConnectionThreads;
 
 /// How long closed connections get to release their reference to the member.
-const LET_GO_MAX: Duration = Duration::from_millis(500);
+const RELEASE_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// etcd's exact log text, which other tools wait for.
 const READY: &str = "ready to serve client requests";
@@ -78,12 +78,12 @@ pub async fn start(
     back_off(&config, &lifecycle).await;
     importing::import(&config, &lifecycle).await?;
     if supervisor.is_none() {
-        discovery::find_founders(&mut config, &lifecycle).await?;
+        discovery::find_initial_members(&mut config, &lifecycle).await?;
     }
 
     let authenticator = Authenticator::new(&config.auth).context("--auth-token")?;
     let authenticator = Arc::new(authenticator);
-    let parts = Parts {
+    let parts = SharedComponents {
         applied: Arc::new(AppliedState::default()),
         lessor: Arc::new(Lessor::default()),
         metrics: Arc::new(Metrics::new((&config).into())),
@@ -97,7 +97,7 @@ pub async fn start(
     let hooks = Arc::new(AgentHooks::new(parts.clone(), fatal_sender));
     let mut raft =
         settings::raft(&config, peers, certificates.outgoing(), parts.metrics.disk.observers());
-    raft.upkeep.waits = lifecycle.waits().clone();
+    raft.controller_config.waits = lifecycle.waits().clone();
     let joined = match &supervisor {
         Some(supervisor) => supervisor.join(&mut raft, &lifecycle).await?,
         None => joining::join(&raft, &lifecycle).await?,
@@ -135,17 +135,17 @@ pub async fn start(
     lifecycle.set_member(Some(member.clone()));
     let mut tasks = JoinSet::new();
     tasks.spawn(member.watchers.clone().run(source));
-    spawn_duties(&mut tasks, &member, &config);
+    spawn_background_tasks(&mut tasks, &member, &config);
     let (routes, stop) = (Routes(member.clone()), member.stop.subscribe());
     let acceptor = Acceptor::new(routes, settings::http2(&config), stop, Arc::new(threads));
-    let (opens, opened) = watch::channel(Open::Nothing);
+    let (opens, opened) = watch::channel(OpenPorts::Nothing);
     let mut acceptors = JoinSet::new();
     let addresses = clients.iter().filter_map(|(_, listener)| listener.socket.address()).collect();
     for (port, listener) in clients {
         tracing::info!(at = listener.socket.place(), ?port, "listening");
         acceptors.spawn(accept(acceptor.clone(), listener, port, opened.clone()));
     }
-    tasks.spawn(look_on_hangup(certificates));
+    tasks.spawn(reload_on_sighup(certificates));
     tasks.spawn(announce(member.clone(), lifecycle.clone(), config, opens, probes));
     Ok(Started::Serving(Running { member, lifecycle, fatal, acceptors, tasks, addresses }))
 }
@@ -160,7 +160,7 @@ async fn back_off(config: &Config, lifecycle: &Lifecycle) {
     }
 }
 
-fn spawn_duties(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) {
+fn spawn_background_tasks(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) {
     let steps = compaction::Steps {
         rows_max: config.tuning.compaction_rows_max,
         pause: config.tuning.compaction_pause,
@@ -187,17 +187,17 @@ fn spawn_duties(tasks: &mut JoinSet<()>, member: &Arc<Member>, config: &Config) 
 }
 
 /// Reloads the certificates on SIGHUP, without waiting for the periodic check.
-async fn look_on_hangup(certificates: Arc<Certificates>) {
+async fn reload_on_sighup(certificates: Arc<Certificates>) {
     let Ok(mut hangups) = signals::hangups() else { return };
     while hangups.recv().await.is_some() {
         tracing::info!("received SIGHUP; reloading the certificates");
-        certificates.look_now();
+        certificates.poll_now();
     }
 }
 
 /// Which ports are being served so far.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
-enum Open {
+enum OpenPorts {
     Nothing,
     Metrics,
     All,
@@ -209,9 +209,9 @@ async fn accept(
     acceptor: Acceptor<Routes>,
     listener: Listener,
     port: Port,
-    mut opened: watch::Receiver<Open>,
+    mut opened: watch::Receiver<OpenPorts>,
 ) {
-    let needed = if port == Port::Metrics { Open::Metrics } else { Open::All };
+    let needed = if port == Port::Metrics { OpenPorts::Metrics } else { OpenPorts::All };
     // The sender is dropped if the member stops first.
     if opened.wait_for(|open| *open >= needed).await.is_ok() {
         acceptor.run(listener, port).await;
@@ -223,7 +223,7 @@ async fn announce(
     member: Arc<Member>,
     lifecycle: Arc<Lifecycle>,
     config: Config,
-    opens: watch::Sender<Open>,
+    opens: watch::Sender<OpenPorts>,
     probes: Probes,
 ) {
     let mut stop = member.stop.subscribe();
@@ -231,12 +231,12 @@ async fn announce(
     let mut publishing = pin!(publish::publish(member.clone(), config.name, client_urls));
     let open = || {
         tracing::info!("{READY}");
-        opens.send_replace(Open::All);
+        opens.send_replace(OpenPorts::All);
     };
     let readiness = async {
         member.node.leave_quarantine().await;
         drop(probes);
-        opens.send_replace(Open::Metrics);
+        opens.send_replace(OpenPorts::Metrics);
         readiness::wait(&member, publishing.as_mut()).await
     };
     let is_ready = systemd::while_starting(async {
@@ -297,7 +297,7 @@ impl Running {
             // Every connection holds a receiver until it ends.
             self.member.stop.closed().await;
         };
-        if tokio::time::timeout(DRAIN_MAX + LET_GO_MAX, drained).await.is_err() {
+        if tokio::time::timeout(DRAIN_MAX + RELEASE_WAIT_MAX, drained).await.is_err() {
             tracing::info!("aborting requests that are still in progress");
         }
         self.tasks.shutdown().await;

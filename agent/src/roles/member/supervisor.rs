@@ -10,7 +10,7 @@ use crate::member::lifecycle::Lifecycle;
 /// Connects a member to its deployment platform.
 pub trait Supervisor: Send + Sync {
     /// Runs beside the member for as long as the process lives.
-    fn attend(&self, lifecycle: Arc<Lifecycle>) -> BoxFuture<'static, ()>;
+    fn run_alongside(&self, lifecycle: Arc<Lifecycle>) -> BoxFuture<'static, ()>;
 
     /// Completes the raft configuration, and prepares the data directory so that the node can start.
     fn join<'a>(
@@ -20,5 +20,5 @@ pub trait Supervisor: Send + Sync {
     ) -> BoxFuture<'a, anyhow::Result<Joined>>;
 
     /// Whether the process, which is being stopped, will not be started again.
-    fn is_going_for_good(&self) -> BoxFuture<'_, bool>;
+    fn is_leaving_permanently(&self) -> BoxFuture<'_, bool>;
 }

@@ -55,7 +55,7 @@ pub(super) fn invalid(flag: &str, expected: String) -> ConfigError {
 
 /// The flags for both ends of a proxy.
 #[derive(Args)]
-pub struct Ends {
+pub struct AddressFlags {
     /// Client addresses of the members, separated by commas
     #[arg(long, value_name = "list", value_delimiter = ',', default_value = "127.0.0.1:2379")]
     pub(super) endpoints: Vec<String>,

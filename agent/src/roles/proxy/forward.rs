@@ -35,7 +35,7 @@ const ATTEMPTS_MAX: usize = 16;
 const BODY_BYTES_MAX: usize = 16 << 20;
 
 /// Hop-by-hop headers (RFC 9110, section 7.6.1).
-const OF_CONNECTION: [HeaderName; 8] = [
+const HOP_BY_HOP: [HeaderName; 8] = [
     CONNECTION,
     HeaderName::from_static("keep-alive"),
     PROXY_AUTHENTICATE,
@@ -103,7 +103,7 @@ pub async fn open(
         match member.call(request).await {
             Ok(response) => return Ok(response),
             Err(Failed::Unreached(reason, unsent)) => {
-                members.leave_out(member, &reason);
+                members.deactivate(member, &reason);
                 request = unsent;
             }
             Err(Failed::Lost(reason)) => return Err(format!("{}: {reason}", member.address())),
@@ -209,7 +209,7 @@ pub async fn fetch(
                 return refusal(StatusCode::BAD_GATEWAY, &line);
             }
             Err(Failed::Unreached(reason, _) | Failed::Lost(reason)) => {
-                members.leave_out(member, &reason);
+                members.deactivate(member, &reason);
             }
         }
     }
@@ -252,7 +252,7 @@ where
 }
 
 fn strip(headers: &mut HeaderMap) {
-    for name in &OF_CONNECTION {
+    for name in &HOP_BY_HOP {
         headers.remove(name);
     }
 }

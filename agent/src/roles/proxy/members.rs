@@ -64,10 +64,10 @@ impl<E: Endpoint> Members<E> {
     }
 
     /// Deactivates a failed member until a probe succeeds.
-    pub fn leave_out(self: &Arc<Self>, member: Arc<E>, error: &dyn Display) {
+    pub fn deactivate(self: &Arc<Self>, member: Arc<E>, error: &dyn Display) {
         let left = {
             let mut rotation = self.rotation.lock();
-            if !rotation.leave_out(&member) {
+            if !rotation.deactivate(&member) {
                 return;
             }
             rotation.count()
@@ -93,7 +93,7 @@ impl<E: Endpoint> Members<E> {
             }
         }
         if let Some(this) = this.upgrade() {
-            this.rotation.lock().take_back(&member);
+            this.rotation.lock().reactivate(&member);
             tracing::info!(address, "activated");
         }
     }

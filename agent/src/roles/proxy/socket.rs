@@ -17,7 +17,7 @@ const CONNECT_MAX: Duration = Duration::from_secs(5);
 const KEEPALIVE: Duration = Duration::from_secs(15);
 
 /// Unanswered keepalive probes after which a connection is closed.
-const KEEPALIVE_QUESTIONS: u32 = 9;
+const KEEPALIVE_PROBES: u32 = 9;
 
 /// Listens at `host:port`; without a host on all addresses of the machine.
 ///
@@ -57,7 +57,7 @@ pub fn prepare(stream: &TcpStream) -> io::Result<()> {
     sockopt::set_socket_keepalive(stream, true)?;
     sockopt::set_tcp_keepidle(stream, KEEPALIVE)?;
     sockopt::set_tcp_keepintvl(stream, KEEPALIVE)?;
-    sockopt::set_tcp_keepcnt(stream, KEEPALIVE_QUESTIONS)?;
+    sockopt::set_tcp_keepcnt(stream, KEEPALIVE_PROBES)?;
     Ok(())
 }
 

@@ -12,9 +12,9 @@ const PROGRAM: &str = "quorate recover";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
     /// `--yes`: do not ask for confirmation.
-    pub is_agreed: bool,
+    pub is_confirmed: bool,
     /// `--dry-run`: only print the plan.
-    pub is_trial: bool,
+    pub is_dry_run: bool,
     /// Client URLs to check for a surviving quorum.
     pub endpoints: Vec<String>,
     /// How far to raise the revision; 0 keeps the revision and the history.
@@ -83,8 +83,8 @@ pub fn parse(args: &[String]) -> Result<Parsed, ConfigError> {
     match Flags::try_parse_from(words) {
         Ok(own) => {
             let options = Options {
-                is_agreed: own.yes,
-                is_trial: own.dry_run,
+                is_confirmed: own.yes,
+                is_dry_run: own.dry_run,
                 endpoints: own.endpoints,
                 revisions_skipped: own.bump_revision,
             };
@@ -137,19 +137,19 @@ mod tests {
     fn recover_flags_can_be_mixed_with_member_flags() {
         Flags::command().debug_assert();
         let plain = Options {
-            is_agreed: false,
-            is_trial: false,
+            is_confirmed: false,
+            is_dry_run: false,
             endpoints: Vec::new(),
             revisions_skipped: REVISIONS_SKIPPED,
         };
         let flags = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         for (line, options, rest) in [
             ("--data-dir d", plain.clone(), "--data-dir d"),
-            ("-y --data-dir d", Options { is_agreed: true, ..plain.clone() }, "--data-dir d"),
+            ("-y --data-dir d", Options { is_confirmed: true, ..plain.clone() }, "--data-dir d"),
             (
                 "--data-dir=d --endpoints a:1,b:2 -dry-run --name=e --bump-revision=0",
                 Options {
-                    is_trial: true,
+                    is_dry_run: true,
                     endpoints: flags("a:1 b:2"),
                     revisions_skipped: 0,
                     ..plain.clone()

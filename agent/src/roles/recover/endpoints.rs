@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use http::Method;
 use tls::ClientFiles;
 
-use crate::config::{Config, Shown};
+use crate::config::{CertificateSource, Config};
 use crate::roles::web_client::WebClient;
 
 /// The header that has a cluster's id.
@@ -20,7 +20,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(10);
 
 /// Returns the first endpoint that belongs to `cluster` and has a quorum, if any. The reason for rejecting
 /// each other endpoint is passed to `note`.
-pub async fn living(
+pub async fn find_quorum(
     config: &Config,
     endpoints: &[String],
     cluster: u64,
@@ -76,7 +76,7 @@ async fn look(
 pub fn files(config: &Config) -> ClientFiles {
     let Some(side) = &config.certificates.client else { return ClientFiles::default() };
     let pair = match &side.shown {
-        Some(Shown::Files(pair)) => Some((pair.cert.clone(), pair.key.clone())),
+        Some(CertificateSource::Files(pair)) => Some((pair.cert.clone(), pair.key.clone())),
         _ => None,
     };
     ClientFiles { ca: side.trusted_ca.clone(), cert_and_key: pair, ..ClientFiles::default() }

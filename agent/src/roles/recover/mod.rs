@@ -12,7 +12,7 @@ use std::process::ExitCode;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail};
-use raft::{Findings, Observers, Situation, Survivor, Testimony};
+use raft::{Observers, PeerStatus, QuorumAssessment, Survivor, SurvivorSummary};
 
 #[cfg(test)]
 pub(crate) use self::command::definition;
@@ -34,7 +34,9 @@ pub fn run(config: &Config, options: &Options) -> ExitCode {
 }
 
 fn recover(config: &Config, options: &Options) -> anyhow::Result<()> {
-    if !options.is_trial && raft::finish_interrupted(&config.data_dir).context("cannot recover")? {
+    if !options.is_dry_run
+        && raft::finish_interrupted(&config.data_dir).context("cannot recover")?
+    {
         tell(&format!("Finished an interrupted recovery.\n{}", report::NEXT));
         return Ok(());
     }
@@ -47,47 +49,52 @@ fn recover(config: &Config, options: &Options) -> anyhow::Result<()> {
     tell(&report::findings(&found, &others, &config.data_dir));
 
     let situation = survivor.situation(&others);
-    if situation == Situation::Alone {
-        tell("There is nothing to recover: this is the cluster's only member. Start it as before.\n");
+    if situation == QuorumAssessment::Alone {
+        tell(
+            "There is nothing to recover: this is the cluster's only member. Start it as before.\n",
+        );
         return Ok(());
     }
-    check(&situation, others.iter().any(|other| other.says == Testimony::Runs))?;
+    check(&situation, others.iter().any(|other| other.says == PeerStatus::Runs))?;
     runtime.block_on(check_endpoints(config, options, &found))?;
-    survivor.check_room()?;
+    survivor.check_disk_space()?;
     tell(&report::plan(&found, options, &config.data_dir));
-    if options.is_trial {
+    if options.is_dry_run {
         return Ok(());
     }
-    if !options.is_agreed {
+    if !options.is_confirmed {
         ask()?;
     }
     let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
     let recovered = survivor.recover(raft.store.clone(), options.revisions_skipped, now_s);
-    let recovered = runtime.block_on(recovered).context("recovery failed; the data is unchanged")?;
+    let recovered =
+        runtime.block_on(recovered).context("recovery failed; the data is unchanged")?;
     tell(&report::done(&recovered));
     Ok(())
 }
 
 /// Rejects the recovery if the quorum is not lost, or if another remedy is better.
-fn check(situation: &Situation, is_answered: bool) -> anyhow::Result<()> {
+fn check(situation: &QuorumAssessment, is_answered: bool) -> anyhow::Result<()> {
     match situation {
-        Situation::Alone | Situation::Lost => Ok(()),
-        Situation::HasMajority { with_this: false } => {
-            bail!("the other members have a quorum, so nothing is lost: start this member as before")
+        QuorumAssessment::Alone | QuorumAssessment::Lost => Ok(()),
+        QuorumAssessment::HasQuorum { with_this: false } => {
+            bail!(
+                "the other members have a quorum, so nothing is lost: start this member as before"
+            )
         }
-        Situation::HasMajority { .. } if is_answered => bail!(
+        QuorumAssessment::HasQuorum { .. } if is_answered => bail!(
             "this member and the running members form a quorum, so nothing is lost: start this member as \
              before"
         ),
-        Situation::HasMajority { .. } => bail!(
+        QuorumAssessment::HasQuorum { .. } => bail!(
             "this member is a quorum by itself, so nothing is lost: start it as before, and remove the \
              members that will not return (quorate admin remove)"
         ),
-        Situation::Removed => bail!(
+        QuorumAssessment::Removed => bail!(
             "this member was removed from the cluster: start it with --join-seeds, or recover one of the \
              remaining members"
         ),
-        Situation::WentOn(cluster) => bail!(
+        QuorumAssessment::RecoveredAs(cluster) => bail!(
             "another member has already recovered this cluster, as cluster {cluster:x}: start this member as \
              before, and it joins the recovered cluster"
         ),
@@ -97,10 +104,10 @@ fn check(situation: &Situation, is_answered: bool) -> anyhow::Result<()> {
 async fn check_endpoints(
     config: &Config,
     options: &Options,
-    found: &Findings,
+    found: &SurvivorSummary,
 ) -> anyhow::Result<()> {
     let note = |line| tell(&format!("  {line}\n"));
-    match endpoints::living(config, &options.endpoints, found.cluster, note).await? {
+    match endpoints::find_quorum(config, &options.endpoints, found.cluster, note).await? {
         None => Ok(()),
         Some(url) => {
             bail!("{url} has a quorum, so nothing is lost: start this member as before")

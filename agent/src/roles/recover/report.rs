@@ -3,14 +3,14 @@
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use raft::{Findings, MemberInfo, Other, Recovered, Testimony};
+use raft::{MemberInfo, PeerStatus, Recovered, SurveyedMember, SurvivorSummary};
 use time::OffsetDateTime;
 
 use super::Options;
 
 /// What the survivor has, and the state of the other members.
-pub fn findings(found: &Findings, others: &[Other], data_dir: &Path) -> String {
-    let Findings { member, last, .. } = found;
+pub fn findings(found: &SurvivorSummary, others: &[SurveyedMember], data_dir: &Path) -> String {
+    let SurvivorSummary { member, last, .. } = found;
     let written =
         found.written_at.map(|at| format!(", written {}", moment(at))).unwrap_or_default();
     let more = match found.entries_after_database {
@@ -31,12 +31,14 @@ pub fn findings(found: &Findings, others: &[Other], data_dir: &Path) -> String {
     if !others.is_empty() {
         text += "Other members:\n";
     }
-    for Other { member, says } in others {
+    for SurveyedMember { member, says } in others {
         let says = match says {
-            Testimony::Runs => "running".to_owned(),
-            Testimony::HasRemovedThis => "running; reports that this member was removed".to_owned(),
-            Testimony::WentOn(cluster) => format!("running in cluster {cluster:016x}"),
-            Testimony::Silent(reason) => reason.clone(),
+            PeerStatus::Runs => "running".to_owned(),
+            PeerStatus::RemovedThisMember => {
+                "running; reports that this member was removed".to_owned()
+            }
+            PeerStatus::RecoveredAs(cluster) => format!("running in cluster {cluster:016x}"),
+            PeerStatus::Silent(reason) => reason.clone(),
         };
         text += &format!("  {}  {}  {says}\n", name(member), member.peer_urls.join(","));
     }
@@ -44,15 +46,15 @@ pub fn findings(found: &Findings, others: &[Other], data_dir: &Path) -> String {
 }
 
 /// What may be lost, and what will be done.
-pub fn plan(found: &Findings, options: &Options, data_dir: &Path) -> String {
+pub fn plan(found: &SurvivorSummary, options: &Options, data_dir: &Path) -> String {
     let kept = match found.last.index - found.committed_index {
         0 => String::new(),
-        unsure => format!(
-            " That includes log entries that may not have been committed: {unsure}."
-        ),
+        unsure => format!(" That includes log entries that may not have been committed: {unsure}."),
     };
     let revisions = match options.revisions_skipped {
-        0 => "the revision is not raised: clients may already have seen higher revisions".to_owned(),
+        0 => {
+            "the revision is not raised: clients may already have seen higher revisions".to_owned()
+        }
         skipped => format!(
             "the revision is raised by {skipped} and earlier history is compacted, so that clients that \
              watch or cache reload their data"

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use api::etcdserverpb::{AlarmMember, AlarmType};
 use http::{Response, StatusCode};
-use raft::Suffrage;
+use raft::VotingStatus;
 use serde::Serialize;
 
 use super::query::Query;
@@ -40,7 +40,7 @@ pub async fn answer(member: &Member, query: &Query<'_>) -> Response<Answer> {
 /// shortly after it has caught up. etcd has no such interval, so clients start as soon as `/health` says true.
 async fn await_promotion(member: &Member) {
     let promoted = async {
-        while member.suffrage() == Suffrage::Joiner {
+        while member.voting_status() == VotingStatus::Joining {
             tokio::time::sleep(PROMOTION_CHECK_EVERY).await;
         }
     };

@@ -24,7 +24,7 @@ pub const PEER_URLS: HeaderName = HeaderName::from_static("x-quorate-peer-urls")
 
 /// A member with etcd's names.
 #[derive(Serialize)]
-struct Listed<'a> {
+struct ListedMember<'a> {
     id: u64,
     #[serde(rename = "peerURLs")]
     asked_next: &'a [String],
@@ -52,13 +52,13 @@ pub fn answer(member: &Member) -> Response<Answer> {
 /// Omits members that have not started yet and so have no client URLs.
 fn list(members: &[MemberInfo]) -> String {
     let reached = members.iter().filter(|member| !member.client_urls.is_empty());
-    let listed = reached.map(|member| Listed {
+    let listed = reached.map(|member| ListedMember {
         id: member.id.0,
         asked_next: &member.client_urls,
         name: &member.name,
         client_urls: &member.client_urls,
     });
-    let listed: Vec<Listed<'_>> = listed.collect();
+    let listed: Vec<ListedMember<'_>> = listed.collect();
     serde_json::to_string(&listed).expect("numbers and text are JSON") + "\n"
 }
 

@@ -69,7 +69,7 @@ fn refusal(
     if let Some(host) = foreign {
         return Some(misdirected(&host));
     }
-    lends_its_certificate(member, connection, request.uri().path())
+    has_named_certificate(member, connection, request.uri().path())
         .then(|| reply::error(StatusCode::BAD_REQUEST, CERTIFICATE_UNUSED))
 }
 
@@ -79,7 +79,7 @@ const CERTIFICATE_UNUSED: &str = "the JSON gateway does not authenticate clients
 /// Whether a gateway request comes with a certificate that names a user. The client would expect to act as
 /// that user, but the gateway ignores the name: otherwise a proxy would lend its identity to all its
 /// clients.
-fn lends_its_certificate(member: &Member, connection: &Connection, path: &str) -> bool {
+fn has_named_certificate(member: &Member, connection: &Connection, path: &str) -> bool {
     connection.common_name.as_deref().is_some_and(|name| !name.is_empty())
         && member.web.gateway
         && json::asked(path).is_some()

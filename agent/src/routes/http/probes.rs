@@ -3,7 +3,7 @@
 use api::Error;
 use api::etcdserverpb::RangeRequest;
 use http::{Response, StatusCode};
-use raft::Suffrage;
+use raft::VotingStatus;
 
 use super::query::Query;
 use super::reply;
@@ -49,16 +49,16 @@ impl Check {
 
     /// A member that is not self-healing has only etcd's checks.
     fn applies_to(self, member: &Member) -> bool {
-        self != Self::DiskSpace || member.node.operates_itself()
+        self != Self::DiskSpace || member.node.is_self_managing()
     }
 
     async fn run(self, member: &Member) -> Result<(), String> {
         let outcome = match self {
             Self::DataCorruption if member.applied.is_corrupt() => Err("alarm activated: CORRUPT"),
-            Self::NonLearner if member.suffrage() != Suffrage::Voter => {
+            Self::NonLearner if member.voting_status() != VotingStatus::Voter => {
                 Err("not supported for learner")
             }
-            Self::DiskSpace if !member.disk_has_room() && !member.node.status().is_leader => {
+            Self::DiskSpace if !member.disk_has_space() && !member.node.status().is_leader => {
                 Err("the disk is full")
             }
             Self::DataCorruption | Self::NonLearner | Self::DiskSpace => Ok(()),
@@ -122,7 +122,7 @@ pub async fn answer(member: &Member, probe: Probe, query: &Query<'_>) -> Respons
 }
 
 /// Read limits for a single key.
-const ONE_KEY: store::Quick = store::Quick { rows_max: 1, bytes_max: 0 };
+const ONE_KEY: store::QuickReadLimits = store::QuickReadLimits { rows_max: 1, bytes_max: 0 };
 
 /// Reads at most one key, which shows that reads work.
 pub async fn read(member: &Member, serializable: bool) -> Result<(), Error> {

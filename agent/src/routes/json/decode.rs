@@ -97,7 +97,9 @@ impl Seen {
 
 /// Sets a bit and says whether it was set.
 fn set(bits: &mut u64, index: usize) -> bool {
-    let bit = 1u64.checked_shl(index as u32).expect("messages have fewer than 64 fields, as a test checks");
+    let bit = 1u64
+        .checked_shl(index as u32)
+        .expect("messages have fewer than 64 fields, as a test checks");
     let was = *bits & bit != 0;
     *bits |= bit;
     was

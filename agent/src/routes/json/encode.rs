@@ -122,7 +122,8 @@ impl Encoder {
     fn wire_field(&mut self) -> Result<(u32, Wire), EncodeError> {
         let end = self.open.last().expect("a field belongs to an open message").end;
         let mut rest = &self.message[self.at..end];
-        let (number, kind) = decode_key(&mut rest).map_err(|_| EncodeError("malformed field key"))?;
+        let (number, kind) =
+            decode_key(&mut rest).map_err(|_| EncodeError("malformed field key"))?;
         let wire = match kind {
             WireType::Varint => Wire::Number(varint(&mut rest)?),
             WireType::LengthDelimited => {
@@ -214,7 +215,9 @@ fn text(kind: Kind, bytes: &[u8], out: &mut Vec<u8>) {
     let start = out.len();
     let length = base64::encoded_len(bytes.len(), true).expect("response sizes are far below 2^64");
     out.resize(start + length, 0);
-    BASE64_STANDARD.encode_slice(bytes, &mut out[start..]).expect("the buffer was sized for the output");
+    BASE64_STANDARD
+        .encode_slice(bytes, &mut out[start..])
+        .expect("the buffer was sized for the output");
     out.push(b'"');
 }
 

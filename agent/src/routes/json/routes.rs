@@ -103,7 +103,8 @@ mod tests {
     #[test]
     fn every_path_maps_to_a_method() {
         for (path, service, name) in PATHS {
-            let (method, call) = find(&format!("/v3/{path}")).expect("the path is in the route table");
+            let (method, call) =
+                find(&format!("/v3/{path}")).expect("the path is in the route table");
             assert_eq!((method.service(), method.name()), (*service, *name));
             assert_eq!((call.service, call.method), (*service, *name));
         }

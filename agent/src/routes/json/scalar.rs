@@ -8,10 +8,10 @@ use serde_json::Number;
 
 /// A JSON value that does not fit the field's type.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Unsuitable;
+pub struct InvalidValue;
 
 /// The number as it stands on the wire.
-pub type Result = std::result::Result<u64, Unsuitable>;
+pub type Result = std::result::Result<u64, InvalidValue>;
 
 /// Integers up to this are exact in a double; larger ones may have been rounded.
 const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
@@ -40,7 +40,7 @@ pub fn number(kind: Kind, number: &Number) -> Result {
         (Some(number), _, _) => unsigned(kind, number),
         (_, Some(number), _) => signed(kind, number),
         (_, _, Some(number)) => whole(kind, number),
-        _ => Err(Unsuitable),
+        _ => Err(InvalidValue),
     }
 }
 
@@ -50,7 +50,7 @@ pub fn number(kind: Kind, number: &Number) -> Result {
 /// As [`number`], and when it is too large to be exact.
 pub fn whole(kind: Kind, number: f64) -> Result {
     if number.fract() != 0.0 || number.abs() > EXACT_MAX {
-        return Err(Unsuitable);
+        return Err(InvalidValue);
     }
     signed(kind, number as i64)
 }
@@ -63,7 +63,7 @@ fn unsigned(kind: Kind, number: u64) -> Result {
         Kind::Uint32 => u32::try_from(number).is_ok(),
         _ => false,
     };
-    fits.then_some(number).ok_or(Unsuitable)
+    fits.then_some(number).ok_or(InvalidValue)
 }
 
 fn signed(kind: Kind, number: i64) -> Result {
@@ -74,7 +74,7 @@ fn signed(kind: Kind, number: i64) -> Result {
         _ => false,
     };
     // Negative numbers of any width are extended to 64 bits on the wire.
-    fits.then_some(number as u64).ok_or(Unsuitable)
+    fits.then_some(number as u64).ok_or(InvalidValue)
 }
 
 /// Text where a number belongs: the number as JSON writes it.
@@ -84,9 +84,9 @@ fn signed(kind: Kind, number: i64) -> Result {
 pub fn number_in_text(kind: Kind, text: &str) -> Result {
     // The parser would skip blanks around it.
     if text.trim_ascii().len() != text.len() {
-        return Err(Unsuitable);
+        return Err(InvalidValue);
     }
-    let parsed: Number = serde_json::from_str(text).map_err(|_| Unsuitable)?;
+    let parsed: Number = serde_json::from_str(text).map_err(|_| InvalidValue)?;
     number(kind, &parsed)
 }
 
@@ -101,12 +101,12 @@ pub fn named(names: &Enum, name: &str) -> Option<u64> {
 ///
 /// # Errors
 /// When it is neither.
-pub fn bytes(text: &str) -> std::result::Result<Vec<u8>, Unsuitable> {
+pub fn bytes(text: &str) -> std::result::Result<Vec<u8>, InvalidValue> {
     let engine = if text.contains(['-', '_']) { &LENIENT_URL_SAFE } else { &LENIENT_STANDARD };
     if text.contains(['\r', '\n']) {
-        return engine.decode(text.replace(['\r', '\n'], "")).map_err(|_| Unsuitable);
+        return engine.decode(text.replace(['\r', '\n'], "")).map_err(|_| InvalidValue);
     }
-    engine.decode(text).map_err(|_| Unsuitable)
+    engine.decode(text).map_err(|_| InvalidValue)
 }
 
 static LENIENT_STANDARD: GeneralPurpose = lenient(&STANDARD);
@@ -152,7 +152,7 @@ mod tests {
     #[test]
     fn quoted_numbers_follow_json_number_syntax() {
         for garbage in ["", " 1", "1 ", "+1", "01", "0x1", "1_0", "one", "NaN", "Infinity", "1,"] {
-            assert_eq!(number_in_text(Kind::Int64, garbage), Err(Unsuitable), "{garbage:?}");
+            assert_eq!(number_in_text(Kind::Int64, garbage), Err(InvalidValue), "{garbage:?}");
         }
     }
 
@@ -180,7 +180,7 @@ mod tests {
             assert_eq!(bytes(text).as_deref(), Ok(expected), "{text:?}");
         }
         for garbage in ["Z", "Zm9v!", "Zm9 v", "+-+-", "=", "Zg==Zg=="] {
-            assert_eq!(bytes(garbage), Err(Unsuitable), "{garbage:?}");
+            assert_eq!(bytes(garbage), Err(InvalidValue), "{garbage:?}");
         }
     }
 }

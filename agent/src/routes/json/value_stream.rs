@@ -317,7 +317,10 @@ mod tests {
         assert_eq!(silent.expect("timed out").unwrap_err().code, Code::DeadlineExceeded);
         let mut speaking = of(&[r#"{"key":"YQ=="}"#]).urgent();
         assert!(speaking.first().await.expect("readable").is_some());
-        assert!(tokio::time::timeout(HOUR, speaking.next()).await.is_err(), "later messages have no timeout");
+        assert!(
+            tokio::time::timeout(HOUR, speaking.next()).await.is_err(),
+            "later messages have no timeout"
+        );
     }
 
     proptest! {

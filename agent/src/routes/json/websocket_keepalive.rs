@@ -23,7 +23,7 @@ const PING_INTERVAL: Duration = Duration::from_secs(30);
 const PONG_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// How long it may take to read one message.
-const TAKING_TIMEOUT: Duration = Duration::from_secs(120);
+const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The two directions of a socket.
 pub fn split<S>(socket: WebSocketStream<S>) -> (Writer<S>, Reader<S>)
@@ -47,7 +47,7 @@ where
 {
     /// Sends a message; `None` when the client has gone or does not take it.
     pub async fn send(&mut self, message: Message) -> Option<()> {
-        timeout(TAKING_TIMEOUT, self.sink.send(message)).await.ok()?.ok()
+        timeout(SEND_TIMEOUT, self.sink.send(message)).await.ok()?.ok()
     }
 
     /// Waits for what is to be sent next, and pings meanwhile; `None` when the client has gone.
@@ -65,7 +65,7 @@ where
     /// Sends the close frame.
     pub async fn close(&mut self) {
         // If the close frame times out too, the connection is dropped.
-        let _ = timeout(TAKING_TIMEOUT, self.sink.close()).await;
+        let _ = timeout(SEND_TIMEOUT, self.sink.close()).await;
     }
 }
 
@@ -156,7 +156,7 @@ mod tests {
         let begun = Instant::now();
         let sent = timeout(HOUR, writer.send(Message::text("x".repeat(1000)))).await;
         assert_eq!(sent, Ok(None));
-        assert_eq!(begun.elapsed(), TAKING_TIMEOUT);
+        assert_eq!(begun.elapsed(), SEND_TIMEOUT);
     }
 
     #[tokio::test(start_paused = true)]

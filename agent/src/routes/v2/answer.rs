@@ -35,7 +35,8 @@ pub fn of_keys(
 
 /// An error response of the keys API.
 pub fn of_error(member: &Member, error: &Error) -> Response<Answer> {
-    let status = StatusCode::from_u16(error.code.http_status()).expect("the error table has valid HTTP statuses");
+    let status = StatusCode::from_u16(error.code.http_status())
+        .expect("the error table has valid HTTP statuses");
     let body = Answer::Full(json::error(error).into());
     let mut response = with_json(member, status, body);
     response.headers_mut().insert(INDEX, error.index.0.into());
@@ -73,8 +74,10 @@ pub fn message(text: &str) -> Answer {
 
 fn name_cluster(member: &Member, headers: &mut HeaderMap) {
     let cluster = format!("{:x}", member.node.cluster_id());
-    headers
-        .insert(CLUSTER_ID, HeaderValue::try_from(cluster).expect("digits are a valid header value"));
+    headers.insert(
+        CLUSTER_ID,
+        HeaderValue::try_from(cluster).expect("digits are a valid header value"),
+    );
 }
 
 /// The path is there, but not for this method.

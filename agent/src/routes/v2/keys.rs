@@ -23,7 +23,7 @@ const ALLOWED: &str = "HEAD,GET,PUT,POST,DELETE";
 
 /// What a PUT may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Puts {
+pub enum PutMode {
     /// What it asks for.
     AsAsked,
     /// Only create a new node, regardless of the request's parameters.
@@ -35,7 +35,7 @@ pub async fn serve(
     member: &Arc<Member>,
     connection: &Connection,
     mut request: Request<Incoming>,
-    puts: Puts,
+    puts: PutMode,
 ) -> Response<Answer> {
     if !METHODS.contains(request.method()) {
         drain_body::arrive(&mut request).await;
@@ -51,13 +51,13 @@ async fn respond(
     member: &Arc<Member>,
     connection: &Connection,
     mut request: Request<Incoming>,
-    puts: Puts,
+    puts: PutMode,
 ) -> Result<Response<Answer>, Error> {
     let invalid = |cause: String| wrong(ErrorCode::InvalidForm, &cause);
     let form = Form::of(&mut request, member.limits.request_bytes_max).await.map_err(invalid)?;
     let method = request.method();
     let mut parameters = Parameters::read(&form, method)?;
-    if puts == Puts::Create {
+    if puts == PutMode::Create {
         parameters.demand_creation();
     }
     drop(form);

@@ -30,7 +30,7 @@ const BODY_BYTES_MAX: usize = 64 * 1024;
 
 /// A member with etcd's names.
 #[derive(Serialize)]
-struct Listed {
+struct ListedMember {
     id: String,
     name: String,
     #[serde(rename = "peerURLs")]
@@ -39,7 +39,7 @@ struct Listed {
     client_urls: Vec<String>,
 }
 
-impl From<MemberInfo> for Listed {
+impl From<MemberInfo> for ListedMember {
     fn from(info: MemberInfo) -> Self {
         let MemberInfo { id, name, peer_urls, client_urls, .. } = info;
         Self { id: format!("{:x}", id.0), name, peer_urls, client_urls }
@@ -48,12 +48,12 @@ impl From<MemberInfo> for Listed {
 
 #[derive(Serialize)]
 struct List {
-    members: Vec<Listed>,
+    members: Vec<ListedMember>,
 }
 
 /// What POST and PUT send; other fields are passed over.
 #[derive(Deserialize)]
-struct Asked {
+struct MemberRequest {
     #[serde(rename = "peerURLs")]
     peer_urls: Option<Vec<String>>,
 }
@@ -106,7 +106,7 @@ fn show(member: &Member, name: &str) -> Result<(StatusCode, Answer), Refusal> {
         "" => {
             // etcd's order.
             members.sort_by(|one, other| one.peer_urls.cmp(&other.peer_urls));
-            let members = members.into_iter().map(Listed::from).collect();
+            let members = members.into_iter().map(ListedMember::from).collect();
             Ok((StatusCode::OK, json(&List { members })))
         }
         "leader" => {
@@ -115,7 +115,7 @@ fn show(member: &Member, name: &str) -> Result<(StatusCode, Answer), Refusal> {
             let during_election =
                 || (StatusCode::SERVICE_UNAVAILABLE, "During election".to_owned());
             let leader = leader.ok_or_else(during_election)?;
-            Ok((StatusCode::OK, json(&Listed::from(leader))))
+            Ok((StatusCode::OK, json(&ListedMember::from(leader))))
         }
         _ => Err((StatusCode::NOT_FOUND, "Not found".to_owned())),
     }
@@ -149,7 +149,7 @@ async fn change(
     match (id.map(MemberId), request.method() == Method::DELETE) {
         (None, _) => {
             let added = cluster::add_member(member, &access, &urls, false).await.map_err(told)?;
-            return Ok((StatusCode::CREATED, json(&Listed::from(added))));
+            return Ok((StatusCode::CREATED, json(&ListedMember::from(added))));
         }
         (Some(id), true) => cluster::remove_member(member, &access, id).await.map_err(told)?,
         (Some(id), false) => {
@@ -170,7 +170,8 @@ async fn peer_urls(request: &mut Request<Incoming>) -> Result<Vec<String>, Refus
     let bad = |text: String| (StatusCode::BAD_REQUEST, text);
     let body = Limited::new(request.body_mut(), BODY_BYTES_MAX).collect().await;
     let body: Bytes = body.map_err(|error| bad(error.to_string()))?.to_bytes();
-    let asked: Asked = serde_json::from_slice(&body).map_err(|error| bad(error.to_string()))?;
+    let asked: MemberRequest =
+        serde_json::from_slice(&body).map_err(|error| bad(error.to_string()))?;
     let urls = asked.peer_urls.unwrap_or_default();
     if urls.is_empty() {
         return Err(bad("no valid URLs given".to_owned()));

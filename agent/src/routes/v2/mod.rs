@@ -20,7 +20,7 @@ use std::sync::Arc;
 use http::{Request, Response};
 use hyper::body::Incoming;
 
-use self::keys::Puts;
+use self::keys::PutMode;
 use self::stats::Page;
 use crate::member::Member;
 use crate::routes::http::{drain_body, reply};
@@ -32,7 +32,7 @@ const KEYS: &str = "/v2/keys";
 
 /// What a path leads to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place<'a> {
+enum V2Route<'a> {
     Keys,
     /// Holds the rest of the path.
     Members(&'a str),
@@ -42,7 +42,7 @@ enum Place<'a> {
     Auth(&'a str),
 }
 
-impl<'a> Place<'a> {
+impl<'a> V2Route<'a> {
     fn of(path: &'a str) -> Option<Self> {
         if below(KEYS, path).is_some() {
             return Some(Self::Keys);
@@ -62,7 +62,7 @@ impl<'a> Place<'a> {
 
 /// Whether a path belongs to the v2 API.
 pub fn is_asked(path: &str) -> bool {
-    Place::of(path).is_some()
+    V2Route::of(path).is_some()
 }
 
 /// What follows `place` in a path; empty when it is the same.
@@ -77,19 +77,21 @@ pub async fn serve(
     mut request: Request<Incoming>,
 ) -> Response<Answer> {
     let path = request.uri().path().to_owned();
-    let place = Place::of(&path);
-    if !matches!(place, Some(Place::Keys | Place::Members(_) | Place::Auth(_))) {
+    let place = V2Route::of(&path);
+    if !matches!(place, Some(V2Route::Keys | V2Route::Members(_) | V2Route::Auth(_))) {
         drain_body::arrive(&mut request).await;
     }
     match place {
-        Some(Place::Members(place)) => members::serve(member, connection, place, request).await,
-        Some(Place::Machines) => machines::serve(member, request.method()),
-        Some(Place::Stats(page)) => stats::serve(member, page, request.method()),
-        Some(Place::Auth(rest)) => match auth::Page::of(rest) {
+        Some(V2Route::Members(place)) => members::serve(member, connection, place, request).await,
+        Some(V2Route::Machines) => machines::serve(member, request.method()),
+        Some(V2Route::Stats(page)) => stats::serve(member, page, request.method()),
+        Some(V2Route::Auth(rest)) => match auth::Page::of(rest) {
             Some(page) => auth::serve(member, connection, page, request).await,
             None => reply::not_found(),
         },
-        Some(Place::Keys) | None => keys::serve(member, connection, request, Puts::AsAsked).await,
+        Some(V2Route::Keys) | None => {
+            keys::serve(member, connection, request, PutMode::AsAsked).await
+        }
     }
 }
 
@@ -100,18 +102,18 @@ mod tests {
     #[test]
     fn only_v2_paths_are_routed() {
         for (path, expected) in [
-            ("/v2/keys", Place::Keys),
-            ("/v2/keys/", Place::Keys),
-            ("/v2/keys/a/b", Place::Keys),
-            ("/v2/members", Place::Members("")),
-            ("/v2/members/12", Place::Members("/12")),
-            ("/v2/machines", Place::Machines),
-            ("/v2/stats/self", Place::Stats(Page::Itself)),
-            ("/v2/auth/enable", Place::Auth("/enable")),
-            ("/v2/auth/users", Place::Auth("/users")),
-            ("/v2/auth/roles/root", Place::Auth("/roles/root")),
+            ("/v2/keys", V2Route::Keys),
+            ("/v2/keys/", V2Route::Keys),
+            ("/v2/keys/a/b", V2Route::Keys),
+            ("/v2/members", V2Route::Members("")),
+            ("/v2/members/12", V2Route::Members("/12")),
+            ("/v2/machines", V2Route::Machines),
+            ("/v2/stats/self", V2Route::Stats(Page::SelfStats)),
+            ("/v2/auth/enable", V2Route::Auth("/enable")),
+            ("/v2/auth/users", V2Route::Auth("/users")),
+            ("/v2/auth/roles/root", V2Route::Auth("/roles/root")),
         ] {
-            assert_eq!(Place::of(path), Some(expected), "{path}");
+            assert_eq!(V2Route::of(path), Some(expected), "{path}");
         }
         for path in [
             "/",

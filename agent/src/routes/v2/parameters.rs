@@ -1,7 +1,7 @@
 //! Parses and validates the parameters of a v2 keys request.
 
 use http::Method;
-use store::v2::{Error, ErrorCode, Expected, Index, Moment, New, Path, Write};
+use store::v2::{Error, ErrorCode, Expected, Index, New, Path, UnixNanos, Write};
 
 use super::form::Form;
 use crate::services::v2::Read;
@@ -104,7 +104,7 @@ impl Parameters {
     }
 
     /// The write for a PUT, POST or DELETE request.
-    pub fn into_write(self, method: &Method, path: Path, now: Moment) -> Write {
+    pub fn into_write(self, method: &Method, path: Path, now: UnixNanos) -> Write {
         if method == Method::DELETE {
             return Write::delete(path, self.expected, self.dir, self.recursive);
         }
@@ -135,17 +135,17 @@ fn number(form: &Form, name: &str, code: ErrorCode) -> Result<Option<u64>, Error
 
 fn flag(form: &Form, name: &str) -> Result<bool, Error> {
     let cause = || wrong(ErrorCode::InvalidField, &format!("invalid value for \"{name}\""));
-    form.get(name).map_or(Ok(false), |text| truth(text).ok_or_else(cause))
+    form.get(name).map_or(Ok(false), |text| parse_bool(text).ok_or_else(cause))
 }
 
 /// As [`flag`], for a flag whose absence differs from `false`. etcd's error text has no quotes for these.
 fn bare_flag(form: &Form, name: &str) -> Result<Option<bool>, Error> {
     let cause = || wrong(ErrorCode::InvalidField, &format!("invalid value for {name}"));
-    form.get(name).map(|text| truth(text).ok_or_else(cause)).transpose()
+    form.get(name).map(|text| parse_bool(text).ok_or_else(cause)).transpose()
 }
 
 /// Parses a boolean as Go's `strconv.ParseBool` does.
-fn truth(text: &str) -> Option<bool> {
+fn parse_bool(text: &str) -> Option<bool> {
     match text {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Some(true),
         "0" | "f" | "F" | "false" | "FALSE" | "False" => Some(false),

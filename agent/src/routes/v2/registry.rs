@@ -13,7 +13,7 @@ use rand::RngExt;
 use store::v2::{Error, ErrorCode, New, Path, Write};
 
 use super::form::Form;
-use super::keys::{self, Puts};
+use super::keys::{self, PutMode};
 use super::{KEYS, answer, login};
 use crate::member::Member;
 use crate::member::auth::Credentials;
@@ -84,7 +84,7 @@ pub async fn serve(
         *request.uri_mut() = uri;
     }
     // Registrations are create-only, so that no client can overwrite another's.
-    let puts = if is_record { Puts::AsAsked } else { Puts::Create };
+    let puts = if is_record { PutMode::AsAsked } else { PutMode::Create };
     keys::serve(member, connection, request, puts).await
 }
 

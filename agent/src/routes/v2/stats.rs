@@ -20,7 +20,7 @@ const ALLOWED: &str = "GET";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Page {
     /// This member.
-    Itself,
+    SelfStats,
     /// Requests for keys.
     Store,
     /// The followers of the leader.
@@ -31,7 +31,7 @@ impl Page {
     /// What follows `/v2/stats`.
     pub fn of(place: &str) -> Option<Self> {
         match place {
-            "/self" => Some(Self::Itself),
+            "/self" => Some(Self::SelfStats),
             "/store" => Some(Self::Store),
             "/leader" => Some(Self::Leader),
             _ => None,
@@ -45,7 +45,7 @@ pub fn serve(member: &Member, page: Page, method: &Method) -> Response<Answer> {
         return answer::method_not_allowed(ALLOWED);
     }
     match page {
-        Page::Itself => answer::of_json(StatusCode::OK, json_of(&itself(member))),
+        Page::SelfStats => answer::of_json(StatusCode::OK, json_of(&itself(member))),
         Page::Store => {
             let counts = member.metrics.v2.counts(member.v2.waiters.waiting());
             answer::of_json(StatusCode::OK, json_of(&counts))
@@ -61,7 +61,7 @@ pub fn serve(member: &Member, page: Page, method: &Method) -> Response<Answer> {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Itself {
+struct SelfStats {
     name: String,
     id: String,
     state: &'static str,
@@ -79,11 +79,11 @@ struct LeaderInfo {
     start_time: String,
 }
 
-fn itself(member: &Member) -> Itself {
+fn itself(member: &Member) -> SelfStats {
     let own = member.node.member_id();
     let known = member.node.members().into_iter().find(|info| info.id == own);
     let (status, since) = (member.node.status(), member.metrics.leader_since());
-    Itself {
+    SelfStats {
         name: known.map(|info| info.name).unwrap_or_default(),
         id: hexadecimal(own),
         state: if status.is_leader { "StateLeader" } else { "StateFollower" },

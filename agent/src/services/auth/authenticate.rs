@@ -44,16 +44,16 @@ pub async fn authenticate(member: &Member, raw: Bytes) -> Result<Frame, Failure>
 }
 
 /// A user's password as stored here, and the auth revision it was looked up at.
-struct Stored {
+struct StoredPassword {
     /// `None` when there is no such user.
     hash: Option<String>,
     revision: u64,
 }
 
 async fn compare(member: &Member, user: &str, password: &Password) -> Result<u64, Error> {
-    let Stored { hash, revision } = look_up(member, user)?;
+    let StoredPassword { hash, revision } = look_up(member, user)?;
     let passwords = &member.authenticator.passwords;
-    if passwords.is_right(user, hash.as_deref(), password.clone()).await? {
+    if passwords.verify_password(user, hash.as_deref(), password.clone()).await? {
         return Ok(revision);
     }
     // Debug level, because any client can trigger this at will.
@@ -61,7 +61,7 @@ async fn compare(member: &Member, user: &str, password: &Password) -> Result<u64
     Err(Error::AuthFailed)
 }
 
-fn look_up(member: &Member, name: &str) -> Result<Stored, Error> {
+fn look_up(member: &Member, name: &str) -> Result<StoredPassword, Error> {
     member.store.read(|store| {
         let auth = store.auth();
         if !auth.is_enabled() {
@@ -72,7 +72,7 @@ fn look_up(member: &Member, name: &str) -> Result<Stored, Error> {
             return Err(Error::Unknown(NO_PASSWORD.to_owned()));
         }
         let hash = user.map(|user| String::from_utf8_lossy(&user.password.0).into_owned());
-        Ok(Stored { hash, revision: auth.revision() })
+        Ok(StoredPassword { hash, revision: auth.revision() })
     })
 }
 

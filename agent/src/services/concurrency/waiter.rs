@@ -158,7 +158,7 @@ async fn create(
     let operation = Op::Txn(request);
     for _ in 0..RENEWALS_MAX {
         // The session may have been revoked during the lease grant or the previous attempt.
-        access.still(member)?;
+        access.check_not_revoked(member)?;
         let command = member.command_of(access, operation.clone())?;
         match cancel_guard.create(command).await {
             Ok(Reply::Txn(mut response)) => {

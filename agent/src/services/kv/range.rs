@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use api::etcdserverpb::RangeRequest;
 use bytes::Bytes;
-use store::Quick;
+use store::QuickReadLimits;
 
 use super::long_range::LongRange;
 use crate::member::auth::Access;
@@ -42,7 +42,7 @@ pub async fn range(member: &Member, access: &Access, raw: Bytes) -> Result<Reply
 }
 
 async fn read(member: &Member, request: &RangeRequest) -> Result<Reply, Failure> {
-    let quick = Quick { rows_max: QUICK_ROWS_MAX, bytes_max: backlog::whole_bytes() };
+    let quick = QuickReadLimits { rows_max: QUICK_ROWS_MAX, bytes_max: backlog::whole_bytes() };
     if let Some(encoded) =
         member.store.range_quick(request, &member.header(), quick).map_err(fault::read)?
     {

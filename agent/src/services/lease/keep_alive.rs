@@ -191,7 +191,9 @@ async fn ask_leader(member: Arc<Member>, access: Access, ids: Vec<i64>) -> Resul
     let answer = answer.map_err(|error| for_client(&member, error))?;
     let ttls: Vec<i64> = read_numbers(&answer)?.collect();
     if ttls.len() != ids.len() {
-        return Err(Error::Internal("the leader's response does not match the requested leases".to_owned()));
+        return Err(Error::Internal(
+            "the leader's response does not match the requested leases".to_owned(),
+        ));
     }
     Ok(Renewed { access, answers: answers(&member, &ids, ttls) })
 }

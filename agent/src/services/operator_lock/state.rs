@@ -32,8 +32,9 @@ impl LockState {
         // The value may have to be read from disk.
         let encoded = tokio::task::spawn_blocking(move || store.range(&request, &header));
         let encoded = encoded.await.map_err(|_| Error::Stopped)?.map_err(fault::read)?;
-        let found = RangeResponse::decode(encoded)
-            .map_err(|error| Error::Internal(format!("etcdserver: cannot decode the lock's range response: {error}")))?;
+        let found = RangeResponse::decode(encoded).map_err(|error| {
+            Error::Internal(format!("etcdserver: cannot decode the lock's range response: {error}"))
+        })?;
         Ok(found.kvs.into_iter().next().map_or_else(Self::default, |row| Self {
             holder: Some(String::from_utf8_lossy(&row.value).into_owned()),
             lease: row.lease,

@@ -37,7 +37,7 @@ pub async fn get(member: &Arc<Member>, read: Read) -> Result<Answer, Error> {
         admission::admit_read(member, false)?;
         member.read_index().await?;
     }
-    check_sound(member)?;
+    check_not_corrupt(member)?;
     let outcome = list(member, read).await;
     member.metrics.v2.read(outcome.is_ok());
     outcome
@@ -101,6 +101,6 @@ fn answer(listing: &Listing, json: Bytes) -> Answer {
 }
 
 /// Rejects requests while this member is marked corrupt.
-pub(super) fn check_sound(member: &Member) -> Result<(), Error> {
+pub(super) fn check_not_corrupt(member: &Member) -> Result<(), Error> {
     if member.applied.is_corrupt() { Err(api::Error::Corrupt.into()) } else { Ok(()) }
 }

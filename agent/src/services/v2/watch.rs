@@ -5,7 +5,7 @@ use std::sync::Arc;
 use store::v2::{Error, Event, Index, Path, Wait};
 
 use super::access::{Permission, Principal};
-use super::read::check_sound;
+use super::read::check_not_corrupt;
 use crate::member::Member;
 
 /// Maximum concurrent v2 watches per member. Each takes a few hundred bytes here, plus the memory of an
@@ -34,7 +34,7 @@ impl Watching {
         recursive: bool,
         since: Option<Index>,
     ) -> Result<Self, Error> {
-        check_sound(member)?;
+        check_not_corrupt(member)?;
         let waiters = &member.v2.waiters;
         if waiters.waiting() >= WATCHES_MAX {
             return Err(api::Error::TooManyRequests.into());

@@ -7,7 +7,7 @@ use transport::backlog::MemoryPermit;
 
 use super::Answer;
 use super::access::{Principal, refused};
-use super::read::check_sound;
+use super::read::check_not_corrupt;
 use crate::member::auth::Access;
 use crate::member::v2::now;
 use crate::member::{Member, admission, fault, quota};
@@ -30,7 +30,7 @@ pub async fn write(
     tells_values: bool,
 ) -> Result<Answer, Error> {
     admission::admit_voter(member).map_err(|error| member.unprocessed(error))?;
-    check_sound(member)?;
+    check_not_corrupt(member)?;
     let cost = write.cost() + directory_cost(member, &write)?;
     let op = Op::V2(Request { at: now(), write });
     let (access, command) = match principal {

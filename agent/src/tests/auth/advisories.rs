@@ -12,12 +12,12 @@ use api::etcdserverpb::{
 };
 use tracing_subscriber::fmt::MakeWriter;
 
-use super::world::{DENIED, USER_EMPTY, World, put, range, txn};
+use super::world::{AuthFixture, DENIED, USER_EMPTY, put, range, txn};
 use transport::rpc::method::Method;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cve_2026_33343_a_nested_transaction_is_checked_however_deep() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let alice = world.user("alice").await;
     for forbidden in [Request::RequestPut(put("z")), Request::RequestRange(range("z", ""))] {
         let once = txn(vec![forbidden]);
@@ -37,7 +37,7 @@ async fn cve_2026_33343_a_nested_transaction_is_checked_however_deep() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ghsa_xg4h_6gfc_h4m8_a_grant_on_one_key_does_not_watch_everything_after_it() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let alice = world.user("alice").await;
     let mut stream = alice.watch().await;
     for (key, end) in
@@ -60,7 +60,7 @@ async fn ghsa_xg4h_6gfc_h4m8_a_grant_on_one_key_does_not_watch_everything_after_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lease_keys_are_hidden_from_users_without_read_permission() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     root.lease(1).await.expect("granted");
     let ask = |keys| LeaseTimeToLiveRequest { id: 1, keys };
@@ -119,7 +119,7 @@ async fn cve_2021_28235_password_is_not_logged_stored_or_written_to_the_wal() {
         .with_writer(written.clone())
         .finish();
     let _logging = tracing::subscriber::set_default(subscriber);
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     let add = AuthUserAddRequest {
         name: "bob".to_owned(),

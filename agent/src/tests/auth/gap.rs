@@ -5,13 +5,13 @@ use api::Error;
 use store::{AuthInfo, AuthOp, Change, Command, Op, PasswordHash, Store};
 
 use super::signed::{ES256, flag};
-use super::world::{INVALID_TOKEN, OLD_REVISION, World, put, range, text};
+use super::world::{AuthFixture, INVALID_TOKEN, OLD_REVISION, put, range, text};
 use crate::member::auth::{self, Access, Credentials};
 
 const INVALID: Error = Error::InvalidAuthToken;
 
 /// Applies an auth operation to the store and returns its unreported changes.
-fn apply(world: &World, op: AuthOp) -> Vec<Change> {
+fn apply(world: &AuthFixture, op: AuthOp) -> Vec<Change> {
     let command = Command::new(world.member.node.next_command_id(), Op::Auth(op));
     let (mut outcomes, mut changes) = (Vec::new(), Vec::new());
     world.member.store.apply(&[command], &mut outcomes, &mut changes).expect("applied");
@@ -20,7 +20,7 @@ fn apply(world: &World, op: AuthOp) -> Vec<Change> {
 }
 
 /// Sets the password to its current value, which revokes tokens but lets the user log in again.
-fn change_password(world: &World, user: &str) -> Vec<Change> {
+fn change_password(world: &AuthFixture, user: &str) -> Vec<Change> {
     let hashed_password = world.member.store.read(|store| {
         let user = store.auth().user(user).expect("the user exists");
         PasswordHash(user.password.0.clone())
@@ -28,7 +28,7 @@ fn change_password(world: &World, user: &str) -> Vec<Change> {
     apply(world, AuthOp::UserChangePassword { name: user.to_owned(), hashed_password })
 }
 
-fn tell(world: &World, changes: &[Change]) {
+fn tell(world: &AuthFixture, changes: &[Change]) {
     for change in changes {
         if let Change::Auth(change) = change {
             world.member.authenticator.applied(change);
@@ -40,7 +40,7 @@ fn shown(token: &str) -> Credentials {
     Credentials::Token(token.parse().expect("a header value"))
 }
 
-async fn admitted(world: &World, user: &str) -> Access {
+async fn admitted(world: &AuthFixture, user: &str) -> Access {
     let token = world.login(user, user).await.expect("the right password");
     auth::identify_now(&world.member, &shown(&token)).expect("valid")
 }
@@ -51,7 +51,7 @@ fn anything(_: &Store, _: Option<&AuthInfo>) -> Result<(), Error> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn revoked_token_cannot_write_before_sessions_are_updated() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let access = admitted(&world, "alice").await;
     alice.put("w/1").await.expect("alice has permission");
@@ -72,14 +72,15 @@ async fn revoked_token_cannot_write_before_sessions_are_updated() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn read_admitted_before_sessions_are_updated_is_rejected_afterwards() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (alice, root) = (admitted(&world, "alice").await, admitted(&world, "root").await);
     let member = &*world.member;
     let changes = change_password(&world, "alice");
     let wanted = range("a", "");
     let question = |store: &Store, who: Option<&AuthInfo>| store.auth().check_range(who, &wanted);
-    let rights =
-        [&alice, &root].map(|user| user.permit(member, question).expect("admitted before the revocation is known"));
+    let rights = [&alice, &root].map(|user| {
+        user.permit(member, question).expect("admitted before the revocation is known")
+    });
     rights[0].confirm(member).expect("the revocation is not known yet");
     tell(&world, &changes);
     assert_eq!(rights[0].confirm(member), Err(INVALID));
@@ -89,7 +90,7 @@ async fn read_admitted_before_sessions_are_updated_is_rejected_afterwards() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn session_of_a_new_jwt_survives_an_earlier_password_change() {
-    let world = World::with_users(&[&flag(ES256)]).await;
+    let world = AuthFixture::with_users(&[&flag(ES256)]).await;
     let member = &*world.member;
     let before = admitted(&world, "alice").await.lasting(member, anything).expect("logged in");
     let changes = change_password(&world, "alice");
@@ -107,7 +108,7 @@ async fn session_of_a_new_jwt_survives_an_earlier_password_change() {
 /// A holder of the signing key can put any revision in a token, as with etcd.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn jwt_with_a_future_revision_is_waited_for_only_once() {
-    let world = World::with_users(&[&flag(ES256)]).await;
+    let world = AuthFixture::with_users(&[&flag(ES256)]).await;
     let member = &*world.member;
     let _never_told = change_password(&world, "alice");
     let token = shown(&world.login("alice", "alice").await.expect("the new password"));
@@ -119,7 +120,7 @@ async fn jwt_with_a_future_revision_is_waited_for_only_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn snapshot_ends_sessions_only_if_users_changed() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let alice = world.user("alice").await;
     let lasting = admitted(&world, "alice").await;
     let member = &*world.member;
@@ -130,7 +131,11 @@ async fn snapshot_ends_sessions_only_if_users_changed() {
     alice.put("w/1").await.expect("as before");
     let _in_the_snapshot = change_password(&world, "idle");
     member.authenticator.replaced(Some(now + 1));
-    assert_eq!(lasting.ask(member, anything), Err(INVALID), "a snapshot does not identify the changed user");
+    assert_eq!(
+        lasting.ask(member, anything),
+        Err(INVALID),
+        "a snapshot does not identify the changed user"
+    );
     assert_eq!(text(alice.put("w/1").await), INVALID_TOKEN);
     world.user("alice").await.put("w/1").await.expect("with a new token");
     let lasting = admitted(&world, "alice").await;

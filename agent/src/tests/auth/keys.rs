@@ -12,7 +12,7 @@ use api::etcdserverpb::{
 use bytes::Bytes;
 use prost::Message;
 
-use super::world::{Client, DENIED, USER_EMPTY, World, put, range, text, txn};
+use super::world::{AuthFixture, Client, DENIED, USER_EMPTY, put, range, text, txn};
 use transport::rpc::frame::Frame;
 use transport::rpc::method::Method;
 use transport::rpc::request_body::RequestBody;
@@ -35,7 +35,7 @@ async fn on_lease(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_user_reads_and_writes_what_its_roles_allow_and_nothing_else() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     for key in ["a", "ab", "r/1", "w/1", "z"] {
         root.put(key).await.expect("root has all permissions");
@@ -70,7 +70,7 @@ async fn a_user_reads_and_writes_what_its_roles_allow_and_nothing_else() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn both_branches_and_the_comparisons_of_a_transaction_must_be_allowed() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let alice = world.user("alice").await;
     let compare = |key: &str| Compare {
         key: Bytes::copy_from_slice(key.as_bytes()),
@@ -96,7 +96,7 @@ async fn both_branches_and_the_comparisons_of_a_transaction_must_be_allowed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn range_stream_requires_read_permission_for_the_whole_range() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     root.put("r/1").await.expect("put");
     let alice = world.user("alice").await;
@@ -120,7 +120,7 @@ async fn range_stream_requires_read_permission_for_the_whole_range() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn permission_changes_apply_to_the_next_request_with_the_same_token() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     assert_eq!(text(alice.put("z").await), DENIED);
     root.grant("keys", Type::Readwrite, "z", "").await;
@@ -141,7 +141,7 @@ async fn permission_changes_apply_to_the_next_request_with_the_same_token() {
 /// here the command is retried.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn write_concurrent_with_a_role_change_is_not_rejected() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let changing = async {
         for number in 0..50 {
@@ -162,7 +162,7 @@ async fn write_concurrent_with_a_role_change_is_not_rejected() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leases_are_as_protected_as_the_keys_on_them() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice, idle) =
         (world.user("root").await, world.user("alice").await, world.user("idle").await);
     root.lease(1).await.expect("granted");
@@ -188,7 +188,7 @@ async fn leases_are_as_protected_as_the_keys_on_them() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn keep_alive_requires_write_permission_for_the_leases_keys() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     root.lease(1).await.expect("granted");
     on_lease(&root, "w/1", 1).await.expect("put");

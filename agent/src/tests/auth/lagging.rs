@@ -12,14 +12,14 @@ use api::v3lockpb::{LockRequest, LockResponse};
 use bytes::Bytes;
 use prost::Message;
 
-use super::world::{Client, INVALID_TOKEN, World, change_password, range, txn};
+use super::world::{AuthFixture, Client, INVALID_TOKEN, change_password, range, txn};
 use crate::member::auth::{self, Access, Credentials};
 use crate::services::{auth as auth_service, cluster, kv, lease, lock, maintenance};
 use crate::tests::client::eventually;
 use transport::rpc::method::Method;
 
 /// An identity that was admitted just before its token was revoked.
-async fn overtaken(world: &World, root: &Client<'_>, user: &str) -> Access {
+async fn overtaken(world: &AuthFixture, root: &Client<'_>, user: &str) -> Access {
     let token = world.login(user, user).await.expect("the right password");
     let shown = Credentials::Token(token.parse().expect("a header value"));
     let admitted = auth::identify_now(&world.member, &shown).expect("still valid");
@@ -37,7 +37,7 @@ fn lock_request() -> LockRequest {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn token_revoked_while_the_member_lags_is_rejected_after_catching_up() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     root.grant("keys", Type::Readwrite, "l/", "l0").await;
     root.add_user("second", "second").await;
@@ -82,7 +82,7 @@ async fn token_revoked_while_the_member_lags_is_rejected_after_catching_up() {
 /// A waiting client cannot log in again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lock_waiter_gets_the_lock_although_its_token_was_revoked() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     root.grant("keys", Type::Readwrite, "l/", "l0").await;
     let alice = world.user("alice").await;

@@ -8,7 +8,7 @@ use api::etcdserverpb::{
 };
 use http::HeaderMap;
 
-use super::world::{DENIED, INVALID_TOKEN, USER_EMPTY, World, text};
+use super::world::{AuthFixture, DENIED, INVALID_TOKEN, USER_EMPTY, text};
 use crate::tests::client::Refusal;
 use transport::rpc::caller::Entry;
 use transport::rpc::method::Method;
@@ -17,7 +17,7 @@ const WRONG: &str = "etcdserver: authentication failed, invalid user ID or passw
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn correct_password_returns_a_token_and_all_failures_return_the_same_error() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let token = world.login("alice", "alice").await.expect("the right password");
     let (letters, number) = token.split_once('.').expect("two parts");
     assert_eq!(letters.len(), 16);
@@ -36,7 +36,7 @@ async fn correct_password_returns_a_token_and_all_failures_return_the_same_error
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn login_fails_while_auth_is_disabled_and_enabling_requires_root() {
-    let world = World::start(&[]).await;
+    let world = AuthFixture::start(&[]).await;
     let anybody = world.nobody();
     let not_enabled = (9, "etcdserver: authentication is not enabled".to_owned());
     assert_eq!(world.login("root", "root").await.unwrap_err(), not_enabled);
@@ -57,7 +57,7 @@ async fn login_fails_while_auth_is_disabled_and_enabling_requires_root() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn auth_status_needs_no_credentials() {
-    let world = World::start(&[]).await;
+    let world = AuthFixture::start(&[]).await;
     let status = async || -> AuthStatusResponse {
         let asked = world.nobody().call(Method::AuthStatus, &AuthStatusRequest {}).await;
         asked.expect("open to everybody")
@@ -76,7 +76,7 @@ async fn auth_status_needs_no_credentials() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_token_is_taken_from_either_header_with_and_without_its_prefix() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let token = world.login("alice", "alice").await.expect("the right password");
     let get = async |headers: &[(&'static str, String)]| {
         let mut client = world.nobody();
@@ -104,7 +104,7 @@ async fn a_token_is_taken_from_either_header_with_and_without_its_prefix() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn token_is_revoked_by_password_change_or_user_deletion() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice, idle) =
         (world.user("root").await, world.user("alice").await, world.user("idle").await);
     let change = AuthUserChangePasswordRequest {
@@ -133,7 +133,7 @@ async fn token_is_revoked_by_password_change_or_user_deletion() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn user_without_password_authenticates_only_by_certificate() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     root.add_user("cert", "").await;
     root.grant_role("cert", "keys").await;
@@ -161,7 +161,7 @@ async fn user_without_password_authenticates_only_by_certificate() {
 /// Regression: the error was "user name is empty", where etcd returns "permission denied".
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn certificate_without_common_name_has_no_permissions() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let nameless = world.with_certificate("", Entry::Grpc);
     assert_eq!(text(nameless.get("a").await), DENIED);
     assert_eq!(text(nameless.put("w/a").await), DENIED);
@@ -175,7 +175,7 @@ async fn certificate_without_common_name_has_no_permissions() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn passwords_that_bcrypt_would_truncate_are_rejected() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     let change = |password: String| AuthUserChangePasswordRequest {
         name: "alice".to_owned(),
@@ -198,7 +198,7 @@ async fn passwords_that_bcrypt_would_truncate_are_rejected() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn user_and_role_lists_are_sorted_and_require_root() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     let users: AuthUserListResponse =
         root.call(Method::UserList, &AuthUserListRequest {}).await.expect("root has permission");

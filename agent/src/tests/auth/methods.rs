@@ -9,7 +9,7 @@ use api::etcdserverpb::{
     CompactionRequest, MemberListRequest, MemberListResponse, StatusRequest, StatusResponse,
 };
 
-use super::world::{Client, DENIED, Nothing, USER_EMPTY, World};
+use super::world::{AuthFixture, Client, DENIED, Nothing, USER_EMPTY};
 use transport::rpc::method::{ALL, Kind, Method};
 
 /// Methods that need no credentials.
@@ -53,7 +53,7 @@ fn unary() -> impl Iterator<Item = Method> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cve_2026_33413_anonymous_requests_are_rejected() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let nobody = world.nobody();
     let mut answered = BTreeSet::new();
     for method in unary() {
@@ -72,7 +72,7 @@ async fn cve_2026_33413_anonymous_requests_are_rejected() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cve_2026_33413_root_only_methods_are_denied_to_other_users() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let idle = world.user("idle").await;
     for method in unary().filter(|method| !OPEN.contains(method) && !FOR_USERS.contains(method)) {
         assert_eq!(answer(&idle, method).await, Err(DENIED.to_owned()), "{method:?}");
@@ -86,7 +86,7 @@ async fn cve_2026_33413_root_only_methods_are_denied_to_other_users() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_user_can_read_status_but_only_root_clears_alarms() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let idle = world.user("idle").await;
     let _: StatusResponse = idle.call(Method::Status, &StatusRequest {}).await.expect("any user");
     for linearizable in [false, true] {
@@ -114,7 +114,7 @@ async fn any_user_can_read_status_but_only_root_clears_alarms() {
 /// Internal operations and the admin socket bypass authentication.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn internal_requests_bypass_authentication() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     root.put("z").await.expect("put");
     let request = CompactionRequest { revision: 2, physical: false };
@@ -139,7 +139,7 @@ async fn internal_requests_bypass_authentication() {
 /// Regression: a 40,000-byte role name was accepted and then broke all backups, where names are keys.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn name_too_long_for_a_backup_is_rejected() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let root = world.user("root").await;
     let role = |bytes: usize| AuthRoleAddRequest { name: "r".repeat(bytes) };
     let user = |bytes: usize| AuthUserAddRequest {

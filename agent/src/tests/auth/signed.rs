@@ -4,7 +4,7 @@ use std::path::Path;
 
 use api::etcdserverpb::{AuthUserListRequest, AuthUserListResponse};
 
-use super::world::{INVALID_TOKEN, OLD_REVISION, World, text};
+use super::world::{AuthFixture, INVALID_TOKEN, OLD_REVISION, text};
 use transport::rpc::method::Method;
 
 /// `--auth-token` options for signing and verifying with ES256.
@@ -19,7 +19,7 @@ pub(super) fn flag(options: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn jwt_is_valid_until_users_or_roles_change() {
     let flag = flag(ES256);
-    let world = World::with_users(&[&flag]).await;
+    let world = AuthFixture::with_users(&[&flag]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     alice.put("w/1").await.expect("alice has permission");
     alice.get("a").await.expect("alice has permission");
@@ -48,7 +48,7 @@ async fn jwt_is_valid_until_users_or_roles_change() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn verify_only_member_rejects_logins() {
-    let world = World::with_users(&[&flag("sign-method=RS256,pub-key=@rsa.pub.pem")]).await;
+    let world = AuthFixture::with_users(&[&flag("sign-method=RS256,pub-key=@rsa.pub.pem")]).await;
     let refused = world.login("alice", "alice").await.unwrap_err();
     assert_eq!(refused, (2, "token signing attempted with verify-only key".to_owned()));
     let wrong = world.login("alice", "wrong").await.unwrap_err();

@@ -6,7 +6,7 @@ use base64::prelude::BASE64_STANDARD;
 use http::Method;
 use store::v2::{New, Path, Write};
 
-use super::world::World;
+use super::world::AuthFixture;
 use crate::services::v2::{self, Principal};
 use crate::tests::v2::{line, watch};
 
@@ -19,7 +19,7 @@ fn basic(login: &str) -> String {
 }
 
 /// Sends `METHOD PATH` below `/v2` with this `Authorization` header and returns the status.
-async fn status(world: &World, authorization: &str, request: &str, body: &str) -> u16 {
+async fn status(world: &AuthFixture, authorization: &str, request: &str, body: &str) -> u16 {
     let (method, path) = request.split_once(' ').expect("a method and a path");
     let method: Method = method.parse().expect("a method");
     let mut headers = vec![("content-type", "application/json")];
@@ -27,13 +27,13 @@ async fn status(world: &World, authorization: &str, request: &str, body: &str) -
     world.test.http_with(method, &format!("/v2{path}"), &headers, body).await.0
 }
 
-async fn enable_v2(world: &World, authorization: &str) {
+async fn enable_v2(world: &AuthFixture, authorization: &str) {
     assert_eq!(status(world, authorization, "PUT /auth/users/root", ROOT_USER).await, 201);
     assert_eq!(status(world, authorization, "PUT /auth/enable", "").await, 200);
 }
 
 /// Returns the token of v3's root.
-async fn enable_v3(world: &World) -> String {
+async fn enable_v3(world: &AuthFixture) -> String {
     let anyone = world.nobody();
     anyone.add_user("root", "v3").await;
     anyone.grant_role("root", "root").await;
@@ -44,7 +44,7 @@ async fn enable_v3(world: &World) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn enabling_v3_authentication_leaves_v2_keys_and_users_to_v2_users() {
-    let world = World::start(&[]).await;
+    let world = AuthFixture::start(&[]).await;
     let owner = basic("root:v2");
     enable_v2(&world, ANONYMOUS).await;
     assert_eq!(status(&world, &owner, "PUT /auth/roles/guest", NO_GUESTS).await, 200);
@@ -69,7 +69,7 @@ async fn enabling_v3_authentication_leaves_v2_keys_and_users_to_v2_users() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn enabling_v2_authentication_does_not_open_keys_that_v3_authentication_protected() {
     for was_enabled_before in [false, true] {
-        let world = World::start(&[]).await;
+        let world = AuthFixture::start(&[]).await;
         let owner = basic("root:v2");
         if was_enabled_before {
             enable_v2(&world, ANONYMOUS).await;
@@ -91,7 +91,7 @@ async fn enabling_v2_authentication_does_not_open_keys_that_v3_authentication_pr
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_v2_watch_ends_when_its_permission_is_revoked() {
-    let world = World::start(&[]).await;
+    let world = AuthFixture::start(&[]).await;
     let owner = basic("root:v2");
     let (_, mut events) = watch(&world.test, "/a?wait=true&stream=true").await;
     enable_v2(&world, ANONYMOUS).await;
@@ -106,7 +106,7 @@ async fn a_v2_watch_ends_when_its_permission_is_revoked() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upgrade_does_not_open_keys_to_guests() {
-    let world = World::start(&[]).await;
+    let world = AuthFixture::start(&[]).await;
     enable_v2(&world, ANONYMOUS).await;
     // The format that earlier releases stored.
     let switch = Path::root().child("_\u{1}auth").child("enabled");

@@ -6,14 +6,14 @@ use api::etcdserverpb::{
     AuthUserDeleteResponse,
 };
 
-use super::world::{DENIED, INVALID_TOKEN, USER_EMPTY, World};
+use super::world::{AuthFixture, DENIED, INVALID_TOKEN, USER_EMPTY};
 use transport::rpc::method::Method;
 
 fn rendered(code: &str, text: &str) -> String {
     format!("rpc error: code = {code} desc = {text}")
 }
 
-async fn revoke_reads(world: &World, key: &str, range_end: &str) {
+async fn revoke_reads(world: &AuthFixture, key: &str, range_end: &str) {
     let revoke = AuthRoleRevokePermissionRequest {
         role: "keys".to_owned(),
         key: bytes::Bytes::copy_from_slice(key.as_bytes()),
@@ -26,7 +26,7 @@ async fn revoke_reads(world: &World, key: &str, range_end: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn missing_or_invalid_token_is_reported_for_every_watcher() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     for (client, reason) in [
         (world.nobody(), rendered("InvalidArgument", USER_EMPTY)),
         (world.with_token("aaaaaaaaaaaaaaaa.1"), rendered("Unauthenticated", INVALID_TOKEN)),
@@ -45,7 +45,7 @@ async fn missing_or_invalid_token_is_reported_for_every_watcher() {
 /// etcd checks permissions only when a watcher is created; here a revocation also cancels it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn watcher_gets_no_events_after_its_permission_is_revoked() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let mut stream = alice.watch().await;
     stream.create("a", "").await;
@@ -87,7 +87,7 @@ async fn watcher_gets_no_events_after_its_permission_is_revoked() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn auth_change_that_revokes_nothing_does_not_affect_a_watcher() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let mut stream = alice.watch().await;
     stream.create("r/", "r0").await;
@@ -102,7 +102,7 @@ async fn auth_change_that_revokes_nothing_does_not_affect_a_watcher() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn watchers_of_a_deleted_user_are_cancelled() {
-    let world = World::with_users(&[]).await;
+    let world = AuthFixture::with_users(&[]).await;
     let (root, alice) = (world.user("root").await, world.user("alice").await);
     let mut stream = alice.watch().await;
     stream.create("r/", "r0").await;

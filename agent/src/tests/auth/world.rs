@@ -37,12 +37,12 @@ pub const INVALID_TOKEN: &str = "etcdserver: invalid auth token";
 pub const OLD_REVISION: &str = "etcdserver: revision of auth store is old";
 
 /// A member with users.
-pub struct World {
+pub struct AuthFixture {
     pub test: TestMember,
     pub member: Arc<Member>,
 }
 
-impl World {
+impl AuthFixture {
     /// A member without users yet.
     pub async fn start(flags: &[&str]) -> Self {
         let flags: Vec<&str> = ["--bcrypt-cost=4"].iter().chain(flags).copied().collect();

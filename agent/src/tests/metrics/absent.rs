@@ -4,10 +4,10 @@ const PHASES: &str = "the storage engine's commits have no such phases";
 const FILES: &str = "snapshots for followers are streamed and not saved to a file";
 const NO_V2: &str = "requests for v2 keys are counted in /v2/stats/store";
 const NO_PROXY: &str = "this process is never a proxy";
-const SEND_LOOP: &str =
-    "each connection sends its own events; there is no shared send loop";
+const SEND_LOOP: &str = "each connection sends its own events; there is no shared send loop";
 
-const LOG_WRITES: &str = "`etcd_disk_wal_fsync_duration_seconds` measures the WAL write and its fsync together";
+const LOG_WRITES: &str =
+    "`etcd_disk_wal_fsync_duration_seconds` measures the WAL write and its fsync together";
 
 /// Name and reason.
 pub(super) const ABSENT: [(&str, &str); 37] = [
@@ -57,6 +57,12 @@ pub(super) const ABSENT: [(&str, &str); 37] = [
     ("etcd_snap_db_fsync_duration_seconds", FILES),
     ("etcd_snap_db_save_total_duration_seconds", FILES),
     ("etcd_snap_fsync_duration_seconds", FILES),
-    ("promhttp_metric_handler_requests_in_flight", "it describes a Go library that Quorate does not use"),
-    ("promhttp_metric_handler_requests_total", "it describes a Go library that Quorate does not use"),
+    (
+        "promhttp_metric_handler_requests_in_flight",
+        "it describes a Go library that Quorate does not use",
+    ),
+    (
+        "promhttp_metric_handler_requests_total",
+        "it describes a Go library that Quorate does not use",
+    ),
 ];

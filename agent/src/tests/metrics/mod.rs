@@ -206,7 +206,8 @@ fn samples_of_a_peer() -> String {
     let collector = PeerCollector { own: MemberId(0xcd), known, peers: vec![stats] };
     registry.register_collector(Box::new(collector));
     let mut page = String::new();
-    prometheus_client::encoding::text::encode(&mut page, &registry).expect("writing to a String cannot fail");
+    prometheus_client::encoding::text::encode(&mut page, &registry)
+        .expect("writing to a String cannot fail");
     for sample in [
         "etcd_network_peer_sent_bytes_total{To=\"ab\"} 1",
         "etcd_network_peer_received_bytes_total{From=\"ab\"} 2",

@@ -33,7 +33,7 @@ pub enum ImportError {
          {path}/member/snap/db --skip-hash-check --data-dir NEW --name {name} --initial-cluster {name}={url} \
          --initial-advertise-peer-urls {url}", path = path.display()
     )]
-    Several {
+    MultiMember {
         /// The data directory.
         path: PathBuf,
         /// The member's name.

@@ -12,7 +12,7 @@ use super::messages::{
     CONF_CHANGE, ConfChange, ConfState, ENTRY, Entry, METADATA, Metadata, REMOVE, SNAPSHOT,
     Snapshot, SnapshotFile, SnapshotMark,
 };
-use super::segment::{Flaw, Place, Segment, read_again};
+use super::segment::{RecordLocation, Segment, SegmentError, read_again};
 use super::v2;
 use crate::records::StoredMember;
 
@@ -28,7 +28,7 @@ pub(super) struct EtcdLog {
     pub has_v2_writes: bool,
     segments: Vec<PathBuf>,
     /// Positions of the entries after the applied index, in order.
-    pending: Vec<Place>,
+    pending: Vec<RecordLocation>,
 }
 
 /// The WAL segments in `directory`, in order; empty if the directory does not exist.
@@ -60,7 +60,7 @@ impl EtcdLog {
         applied: Option<u64>,
         snapshots: &Path,
     ) -> Result<Self, ImportError> {
-        let mut reading = Reading { applied, ..Reading::default() };
+        let mut reading = WalScan { applied, ..WalScan::default() };
         let mut checksum = 0;
         for (number, path) in segments.iter().enumerate() {
             check_sequence(&segments, number)?;
@@ -71,17 +71,20 @@ impl EtcdLog {
                 match segment.next() {
                     Ok(None) => break,
                     Ok(Some((record, at, bytes))) => {
-                        let place = Place { segment: number, at, bytes };
+                        let place = RecordLocation { segment: number, at, bytes };
                         let taken = reading.take(record.kind, record.data, place);
                         taken.map_err(|what| ImportError::log(&segment.path, what))?;
                     }
                     // A torn final write was never acknowledged, so it is safe to drop.
-                    Err(Flaw::Torn) if is_last => break,
-                    Err(Flaw::Torn) => {
-                        return Err(ImportError::log(path, "the file ends in the middle of a record"));
+                    Err(SegmentError::Torn) if is_last => break,
+                    Err(SegmentError::Torn) => {
+                        return Err(ImportError::log(
+                            path,
+                            "the file ends in the middle of a record",
+                        ));
                     }
-                    Err(Flaw::Damaged(what)) => return Err(ImportError::log(path, what)),
-                    Err(Flaw::Io(error)) => return Err(at(error)),
+                    Err(SegmentError::Damaged(what)) => return Err(ImportError::log(path, what)),
+                    Err(SegmentError::Io(error)) => return Err(at(error)),
                 }
             }
             checksum = segment.checksum();
@@ -123,7 +126,7 @@ impl EtcdLog {
 
 /// What has been read so far.
 #[derive(Default)]
-struct Reading {
+struct WalScan {
     applied: Option<u64>,
     metadata: Option<Metadata>,
     /// The newest snapshot record.
@@ -132,11 +135,11 @@ struct Reading {
     has_v2_writes: bool,
     /// Index of the first of `pending`.
     first: Option<u64>,
-    pending: Vec<Place>,
+    pending: Vec<RecordLocation>,
 }
 
-impl Reading {
-    fn take(&mut self, kind: i64, data: bytes::Bytes, place: Place) -> Result<(), String> {
+impl WalScan {
+    fn take(&mut self, kind: i64, data: bytes::Bytes, place: RecordLocation) -> Result<(), String> {
         let wrong = |error: prost::DecodeError| format!("cannot decode a record: {error}");
         match kind {
             METADATA => self.metadata = Some(Metadata::decode(data).map_err(wrong)?),
@@ -153,7 +156,7 @@ impl Reading {
     }
 
     /// An entry that repeats an earlier index replaces that entry and discards all later ones.
-    fn take_entry(&mut self, entry: Entry, place: Place) -> Result<(), String> {
+    fn take_entry(&mut self, entry: Entry, place: RecordLocation) -> Result<(), String> {
         self.changes.retain(|(index, _)| *index < entry.index);
         if entry.kind == CONF_CHANGE {
             let change = ConfChange::decode(entry.data)
@@ -180,12 +183,17 @@ impl Reading {
     fn finish(self, segments: Vec<PathBuf>, snapshots: &Path) -> Result<EtcdLog, ImportError> {
         let newest = segments.last().map_or(snapshots, PathBuf::as_path);
         let Some(metadata) = self.metadata else {
-            return Err(ImportError::log(newest, "the WAL has no metadata record with the member and cluster IDs"));
+            return Err(ImportError::log(
+                newest,
+                "the WAL has no metadata record with the member and cluster IDs",
+            ));
         };
         if let (Some(applied), Some(first)) = (self.applied, self.first)
             && first > applied + 1
         {
-            let what = format!("the WAL begins at entry {first}, but the database ends at entry {applied}");
+            let what = format!(
+                "the WAL begins at entry {first}, but the database ends at entry {applied}"
+            );
             return Err(ImportError::log(newest, what));
         }
         let mut members: BTreeMap<u64, StoredMember> = BTreeMap::new();
@@ -222,7 +230,9 @@ fn members_in(snapshots: &Path, mark: &SnapshotMark) -> Result<ConfState, Import
         let file = SnapshotFile::decode(&bytes[..]).ok()?;
         Snapshot::decode(file.snapshot).ok()?.metadata?.members
     };
-    read().ok_or_else(|| ImportError::log(&path, "cannot read the member list from the raft snapshot"))
+    read().ok_or_else(|| {
+        ImportError::log(&path, "cannot read the member list from the raft snapshot")
+    })
 }
 
 /// Segments are numbered without a gap.

@@ -30,11 +30,11 @@ pub use error::ImportError;
 use log::EtcdLog;
 use replay::replay;
 
+use crate::disk_space;
 use crate::error::RestoreError;
-use crate::fill::{Beginning, fill};
+use crate::fill::{InitialState, fill};
 use crate::read::BackupFile;
 use crate::records::StoredMember;
-use crate::room;
 use crate::source::Source;
 
 /// An etcd data directory, holding the same lock that a running etcd takes.
@@ -91,7 +91,7 @@ impl EtcdDir {
         let log = EtcdLog::read(segments, database.applied_index()?, &snapshots)?;
         let own = own(&database, &log, peer_urls)?;
         if log.members.len() > 1 {
-            return Err(ImportError::Several {
+            return Err(ImportError::MultiMember {
                 path: path.to_owned(),
                 name: own.name,
                 url: own.peer_urls.join(","),
@@ -100,7 +100,7 @@ impl EtcdDir {
         }
         let version = database.storage_version()?.or(database.cluster_version()?);
         let has_v2_keys = log.has_v2_writes
-            || v2::are_in(&snapshots)
+            || v2::snapshot_has_keys(&snapshots)
                 .map_err(|error| ImportError::io("reading", &snapshots, error))?;
         let path = path.to_owned();
         Ok(Some(Self { path, database, log, own, version, has_v2_keys, _lock: lock }))
@@ -113,10 +113,10 @@ impl EtcdDir {
     /// # Errors
     /// When the import fails, which leaves the directory unchanged.
     pub fn import(self, wal_dir: Option<&Path>, now_s: u64) -> Result<Imported, ImportError> {
-        let free_bytes = room::bytes_free(&self.path)?;
+        let free_bytes = disk_space::bytes_free(&self.path)?;
         let free_bytes = free_bytes.saturating_sub(self.log.pending_bytes());
         let source = Source::open(&self.database, None)?;
-        room::check(&source, &self.path, free_bytes)?.map_err(RestoreError::from)?;
+        disk_space::check(&source, &self.path, free_bytes)?.map_err(RestoreError::from)?;
         let staged = StagedDir::begin(&self.path)?;
         let id = MemberId(self.log.member);
         let member = RestoredMember {
@@ -130,7 +130,7 @@ impl EtcdDir {
             client_urls: self.own.client_urls.clone(),
         };
         let replayed = self.log.pending();
-        let beginning = Beginning {
+        let initial_state = InitialState {
             membership: restored_membership(&[member]),
             members: &[attributes],
             bump: None,
@@ -139,12 +139,12 @@ impl EtcdDir {
         };
         let directory = staged.database_directory();
         let mut revision =
-            fill(&Source::open(&self.database, None)?, &directory, &beginning)?.revision;
+            fill(&Source::open(&self.database, None)?, &directory, &initial_state)?.revision;
         if replayed > 0 {
             revision = replay(&self.log, &directory)?;
         }
         staged.identify(self.log.cluster, id, wal_dir)?;
-        let kept = staged.put_in_place_of_etcd(now_s)?;
+        let kept = staged.replace_etcd_member(now_s)?;
         Ok(Imported { kept, revision, replayed, lacks_v2_keys: self.has_v2_keys })
     }
 

@@ -23,7 +23,7 @@ const SECTOR_BYTES: u64 = 512;
 
 /// The position of a record in the WAL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct RecordLocation {
     pub segment: usize,
     pub at: u64,
     pub bytes: u32,
@@ -31,7 +31,7 @@ pub(super) struct Place {
 
 /// Why the next record cannot be read.
 #[derive(Debug)]
-pub(super) enum Flaw {
+pub(super) enum SegmentError {
     /// The last write was incomplete.
     Torn,
     /// The record was written completely but is corrupt.
@@ -39,7 +39,7 @@ pub(super) enum Flaw {
     Io(io::Error),
 }
 
-impl From<io::Error> for Flaw {
+impl From<io::Error> for SegmentError {
     fn from(error: io::Error) -> Self {
         Self::Io(error)
     }
@@ -70,9 +70,9 @@ impl Segment {
     }
 
     /// The next record with its file offset and length; `None` at the end.
-    pub fn next(&mut self) -> Result<Option<(Record, u64, u32)>, Flaw> {
+    pub fn next(&mut self) -> Result<Option<(Record, u64, u32)>, SegmentError> {
         if self.bytes - self.at < LENGTH_BYTES {
-            return if self.at == self.bytes { Ok(None) } else { Err(Flaw::Torn) };
+            return if self.at == self.bytes { Ok(None) } else { Err(SegmentError::Torn) };
         }
         let mut length = [0; LENGTH_BYTES as usize];
         self.reader.read_exact(&mut length)?;
@@ -84,26 +84,32 @@ impl Segment {
         let padding = if length >> 63 == 1 { (length >> 56) & 7 } else { 0 };
         let start = self.at + LENGTH_BYTES;
         if record_bytes > self.bytes - start || padding > self.bytes - start - record_bytes {
-            return Err(Flaw::Torn);
+            return Err(SegmentError::Torn);
         }
         let mut data = vec![0; (record_bytes + padding) as usize];
         self.reader.read_exact(&mut data)?;
         let record = self.checked(Bytes::from(data), record_bytes as usize, start)?;
         self.at = start + record_bytes + padding;
         let bytes = u32::try_from(record_bytes);
-        Ok(Some((record, start, bytes.map_err(|_| self.damaged("exceeds the maximum record size"))?)))
+        Ok(Some((
+            record,
+            start,
+            bytes.map_err(|_| self.damaged("exceeds the maximum record size"))?,
+        )))
     }
 
-    fn checked(&mut self, data: Bytes, length: usize, start: u64) -> Result<Record, Flaw> {
+    fn checked(&mut self, data: Bytes, length: usize, start: u64) -> Result<Record, SegmentError> {
         let is_torn = has_empty_sector(&data, start);
-        let flaw = |flaw: Flaw| if is_torn { Flaw::Torn } else { flaw };
+        let flaw = |flaw: SegmentError| if is_torn { SegmentError::Torn } else { flaw };
         let Ok(record) = Record::decode(data.slice(..length)) else {
             return Err(flaw(self.damaged("cannot be decoded")));
         };
         if record.kind == CHECKSUM {
             // The oldest retained segment has no predecessor to compare with, so its checksum record seeds the chain.
             if self.checksum != 0 && record.checksum != self.checksum {
-                return Err(self.damaged("does not continue the checksum of the preceding WAL segment"));
+                return Err(
+                    self.damaged("does not continue the checksum of the preceding WAL segment")
+                );
             }
             self.checksum = record.checksum;
             return Ok(record);
@@ -116,8 +122,8 @@ impl Segment {
         Ok(record)
     }
 
-    fn damaged(&self, what: &str) -> Flaw {
-        Flaw::Damaged(format!("the record at byte {} {what}", self.at))
+    fn damaged(&self, what: &str) -> SegmentError {
+        SegmentError::Damaged(format!("the record at byte {} {what}", self.at))
     }
 }
 
@@ -130,7 +136,7 @@ fn has_empty_sector(data: &[u8], start: u64) -> bool {
 }
 
 /// Rereads a record that has already been verified.
-pub(super) fn read_again(file: &File, place: Place) -> io::Result<Record> {
+pub(super) fn read_again(file: &File, place: RecordLocation) -> io::Result<Record> {
     let mut data = vec![0; place.bytes as usize];
     file.read_exact_at(&mut data, place.at)?;
     Record::decode(Bytes::from(data)).map_err(io::Error::other)

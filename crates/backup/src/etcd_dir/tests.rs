@@ -15,12 +15,12 @@ use super::*;
 
 /// Segments in memory, with the checksum that runs through them.
 #[derive(Default)]
-struct Written {
+struct WalBuilder {
     segments: Vec<Vec<u8>>,
     checksum: u32,
 }
 
-impl Written {
+impl WalBuilder {
     fn new() -> Self {
         let mut written = Self::default();
         written.cut();
@@ -76,7 +76,7 @@ impl Written {
 
 #[test]
 fn entries_after_applied_index_are_pending_in_order_and_later_entries_overwrite() {
-    let mut written = Written::new();
+    let mut written = WalBuilder::new();
     (2..=5).for_each(|index| written.entry(index, b"old"));
     written.cut();
     written.entry(4, b"four");
@@ -103,7 +103,7 @@ fn entries_after_applied_index_are_pending_in_order_and_later_entries_overwrite(
 
 #[test]
 fn conf_changes_add_and_remove_members() {
-    let mut written = Written::new();
+    let mut written = WalBuilder::new();
     written.change(2, 0, 8);
     written.change(3, 3, 6);
     assert_eq!(written.read(None).expect("whole").members.len(), 3);
@@ -115,10 +115,10 @@ fn conf_changes_add_and_remove_members() {
 
 #[test]
 fn only_a_torn_final_write_is_tolerated() {
-    let mut written = Written::new();
+    let mut written = WalBuilder::new();
     written.entry(2, &[7; 3000]);
     let whole = written.segments[0].clone();
-    let written = |bytes: Vec<u8>| Written { segments: vec![bytes], checksum: 0 };
+    let written = |bytes: Vec<u8>| WalBuilder { segments: vec![bytes], checksum: 0 };
 
     let cut = written(whole[..whole.len() - 700].to_vec()).read(None);
     assert_eq!(cut.expect("cut").pending(), 1, "the membership change is pending");
@@ -132,14 +132,14 @@ fn only_a_torn_final_write_is_tolerated() {
     assert!(error.contains("has a wrong checksum"), "{error}");
 
     // A torn record is corruption if another segment follows.
-    let before = Written { segments: vec![torn, whole], checksum: 0 };
+    let before = WalBuilder { segments: vec![torn, whole], checksum: 0 };
     let error = before.read(None).err().expect("damaged");
     assert!(error.contains("in the middle of a record"), "{error}");
 }
 
 #[test]
 fn wal_with_a_gap_to_the_database_is_rejected() {
-    let mut written = Written::new();
+    let mut written = WalBuilder::new();
     written.entry(5, b"x");
     let error = written.read(None).err().expect("a gap");
     assert!(error.contains("entries are missing before 5"), "{error}");

@@ -31,7 +31,7 @@ pub(super) fn is_write(data: &[u8]) -> bool {
 }
 
 /// Whether the newest snapshot contains v2 user keys.
-pub(super) fn are_in(snapshots: &Path) -> io::Result<bool> {
+pub(super) fn snapshot_has_keys(snapshots: &Path) -> io::Result<bool> {
     let mut names = Vec::new();
     for entry in fs::read_dir(snapshots)? {
         let path = entry?.path();
@@ -71,11 +71,11 @@ mod tests {
     #[test]
     fn v2_keys_are_detected_in_the_newest_snapshot() {
         let place = tempfile::tempdir().expect("a directory");
-        assert!(!are_in(place.path()).expect("readable"));
+        assert!(!snapshot_has_keys(place.path()).expect("readable"));
         fs::write(place.path().join("1-1.snap"), r#"{"Path":"/1/a"}"#).expect("written");
-        assert!(are_in(place.path()).expect("readable"));
+        assert!(snapshot_has_keys(place.path()).expect("readable"));
         fs::write(place.path().join("1-2.snap"), r#"{"Path":"/1","Children":{}}"#)
             .expect("written");
-        assert!(!are_in(place.path()).expect("readable"));
+        assert!(!snapshot_has_keys(place.path()).expect("readable"));
     }
 }

@@ -23,6 +23,7 @@ impl EtcdDir {
         if EtcdLog::read(segments, applied, &snapshots)?.has_v2_writes {
             return Ok(true);
         }
-        v2::are_in(&snapshots).map_err(|error| ImportError::io("reading", &snapshots, error))
+        v2::snapshot_has_keys(&snapshots)
+            .map_err(|error| ImportError::io("reading", &snapshots, error))
     }
 }

@@ -34,7 +34,7 @@ impl Database {
     }
 
     /// Opens the database in a data directory with an exclusive lock.
-    pub(super) fn open_alone(data_dir: &Path) -> Result<Self, OfflineError> {
+    pub(super) fn open_exclusive(data_dir: &Path) -> Result<Self, OfflineError> {
         Self::locked(&file_in(data_dir)?, FlockOperation::NonBlockingLockExclusive)
     }
 
@@ -104,8 +104,8 @@ impl Database {
 }
 
 fn file_in(data_dir: &Path) -> Result<PathBuf, OfflineError> {
-    if own::is_at(data_dir) {
-        return Err(OfflineError::NotOfEtcd(data_dir.to_owned()));
+    if own::is_quorate_dir(data_dir) {
+        return Err(OfflineError::NotEtcdFormat(data_dir.to_owned()));
     }
     let path = data_dir.join("member/snap/db");
     match path.try_exists() {

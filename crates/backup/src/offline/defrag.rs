@@ -9,8 +9,8 @@ use std::path::Path;
 use bolt::{Reader, WriteError, Writer};
 
 use super::{Database, OfflineError};
+use crate::disk_space;
 use crate::read::ReadError;
-use crate::room;
 
 /// etcd removes files that begin with `db.tmp` at its start, so a crash leaves nothing for long.
 const COPY: &str = "db.tmp.quorate";
@@ -19,7 +19,7 @@ const COPY: &str = "db.tmp.quorate";
 const ELEMENT_BYTES: usize = 16;
 
 pub(super) fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
-    let database = &Database::open_alone(data_dir)?;
+    let database = &Database::open_exclusive(data_dir)?;
     let at = |doing| move |error| ReadError::io(doing, database.path(), error);
     database.file.reader().check()?;
     // Resolve symlinks, so that a link to another disk is preserved.
@@ -27,14 +27,14 @@ pub(super) fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
     let copy = path.with_file_name(COPY);
     // Remove a copy left by a killed run. If this fails, creating the new copy reports the error.
     let _ = fs::remove_file(&copy);
-    check_room(database, room::bytes_free(&path)?)?;
+    check_disk_space(database, disk_space::bytes_free(&path)?)?;
     write(database, &copy).inspect_err(|_| drop(fs::remove_file(&copy)))?;
     fs::rename(&copy, &path).map_err(at("replacing"))?;
     let directory = File::open(path.with_file_name("."));
     Ok(directory.and_then(|directory| directory.sync_all()).map_err(at("syncing"))?)
 }
 
-fn check_room(database: &Database, free_bytes: u64) -> Result<(), OfflineError> {
+fn check_disk_space(database: &Database, free_bytes: u64) -> Result<(), OfflineError> {
     const MB: u64 = 1_000_000;
     if free_bytes >= database.file.database_bytes() {
         return Ok(());
@@ -45,7 +45,7 @@ fn check_room(database: &Database, free_bytes: u64) -> Result<(), OfflineError> 
         bytes += (ELEMENT_BYTES + key.len() + value.len()) as u64;
     }
     if bytes > free_bytes {
-        return Err(OfflineError::NoRoom {
+        return Err(OfflineError::NoDiskSpace {
             needed_mb: bytes.div_ceil(MB),
             free_mb: free_bytes / MB,
         });

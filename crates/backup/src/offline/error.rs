@@ -21,7 +21,7 @@ pub enum OfflineError {
     Write(#[from] bolt::WriteError),
     /// Our data directory is in use, or cannot be used.
     #[error(transparent)]
-    Place(#[from] DataDirError),
+    DataDir(#[from] DataDirError),
     /// Our database cannot be used.
     #[error(transparent)]
     Database(#[from] BackendError),
@@ -39,7 +39,7 @@ pub enum OfflineError {
     NoDatabase(PathBuf),
     /// The operation requires etcd's database format, but this is a Quorate data directory.
     #[error("{} is a Quorate data directory, not an etcd one; use snapshot save to get a file in etcd's format", .0.display())]
-    NotOfEtcd(PathBuf),
+    NotEtcdFormat(PathBuf),
     /// There is no bucket of that name.
     #[error("bucket {0:?} does not exist; see list-bucket")]
     NoBucket(String),
@@ -48,7 +48,7 @@ pub enum OfflineError {
         "not enough disk space: the new database needs about {needed_mb} MB in addition to the old one, but \
          only {free_mb} MB are free; free some space"
     )]
-    NoRoom {
+    NoDiskSpace {
         /// Estimated space required, in MB.
         needed_mb: u64,
         /// Free space, in MB.

@@ -77,7 +77,8 @@ impl Database {
     }
 
     fn damaged(&self, row: &[u8]) -> ReadError {
-        let what = format!("row {} in bucket \"key\" is not a valid key version", row.escape_ascii());
+        let what =
+            format!("row {} in bucket \"key\" is not a valid key version", row.escape_ascii());
         ReadError::content(self.path(), what)
     }
 }

@@ -21,7 +21,7 @@ pub use store::HashKv;
 /// # Errors
 /// When the member is running, the database is corrupt, or a write fails. The data is unchanged.
 pub fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
-    match own::is_at(data_dir) {
+    match own::is_quorate_dir(data_dir) {
         true => own::defragment(data_dir),
         false => defrag::defragment(data_dir),
     }
@@ -32,7 +32,7 @@ pub fn defragment(data_dir: &Path) -> Result<(), OfflineError> {
 /// # Errors
 /// When its member runs, it is damaged, or it does not have the revision.
 pub fn hash_kv(path: &Path, revision: i64) -> Result<HashKv, OfflineError> {
-    match own::is_at(path) {
+    match own::is_quorate_dir(path) {
         true => own::hash_kv(path, revision),
         false => Database::open(path)?.hash_kv(revision),
     }

@@ -12,7 +12,7 @@ use super::OfflineError;
 const VALUE_BYTES_MAX: u64 = 1 << 20;
 
 /// Whether the path is a data directory of ours.
-pub(super) fn is_at(path: &Path) -> bool {
+pub(super) fn is_quorate_dir(path: &Path) -> bool {
     path.join("member/identity").exists()
 }
 

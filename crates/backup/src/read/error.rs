@@ -19,19 +19,19 @@ pub enum ReadError {
         source: io::Error,
     },
     /// The file is not an etcd database.
-    #[error("{} is not an etcd snapshot: it looks like {looks}", path.display())]
+    #[error("{} is not an etcd snapshot: it looks like {file_type}", path.display())]
     Other {
         /// The file.
         path: PathBuf,
         /// The detected file type, and the remedy if there is one.
-        looks: &'static str,
+        file_type: &'static str,
     },
     /// No checksum follows the database.
     #[error(
         "{} has no SHA-256 checksum at its end, so it is truncated or is a copy of a database; for a copy of \
          member/snap/db, pass --skip-hash-check", path.display()
     )]
-    NoSum {
+    MissingChecksum {
         /// The file.
         path: PathBuf,
     },
@@ -40,7 +40,7 @@ pub enum ReadError {
         "{} is damaged: its SHA-256 is {found}, but the stored checksum is {expected}; use another copy",
         path.display()
     )]
-    WrongSum {
+    ChecksumMismatch {
         /// The file.
         path: PathBuf,
         /// The SHA-256 stored at the end of the file, in hex.

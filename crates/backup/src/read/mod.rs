@@ -5,7 +5,7 @@
 //! - [`Rows`]: every version of every key, in order of revision
 
 mod error;
-mod looks;
+mod file_type;
 mod rows;
 #[cfg(test)]
 mod tests;
@@ -28,7 +28,7 @@ pub use rows::{Row, Rows};
 use crate::records::{self, Lease, StoredMember};
 
 /// A backup is this much longer than a multiple of [`SECTOR_BYTES`]; etcd's rule.
-const SUM_BYTES: u64 = SHA256_OUTPUT_LEN as u64;
+const CHECKSUM_BYTES: u64 = SHA256_OUTPUT_LEN as u64;
 const SECTOR_BYTES: u64 = 512;
 
 /// Read buffer size for computing the checksum.
@@ -49,7 +49,7 @@ pub struct BackupFile {
 
 /// Whether authentication is enabled, and the auth revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AuthStanding {
+pub struct AuthSummary {
     /// Authentication is enabled.
     pub is_enabled: bool,
     /// Goes up with every change of users and roles.
@@ -64,28 +64,32 @@ impl BackupFile {
     pub fn open(path: &Path) -> Result<Self, ReadError> {
         let at = |doing| move |error| ReadError::io(doing, path, error);
         if path.is_dir() {
-            let looks = "a directory; pass the file inside it (member/snap/db in a data directory)";
-            return Err(ReadError::Other { path: path.to_owned(), looks });
+            let file_type =
+                "a directory; pass the file inside it (member/snap/db in a data directory)";
+            return Err(ReadError::Other { path: path.to_owned(), file_type });
         }
         // Before opening it: a pipe without a writer would block.
         bounded::check_regular_file(path, u64::MAX).map_err(at("opening"))?;
         let file = File::open(path).map_err(at("opening"))?;
         let found = file.metadata().map_err(at("reading the metadata of"))?;
         let mut start = Vec::new();
-        (&file).take(looks::START_BYTES as u64).read_to_end(&mut start).map_err(at("reading"))?;
-        if let Some(looks) = looks::like(&start) {
-            return Err(ReadError::Other { path: path.to_owned(), looks });
+        (&file)
+            .take(file_type::START_BYTES as u64)
+            .read_to_end(&mut start)
+            .map_err(at("reading"))?;
+        if let Some(file_type) = file_type::detect(&start) {
+            return Err(ReadError::Other { path: path.to_owned(), file_type });
         }
-        let has_sum = found.len() % SECTOR_BYTES == SUM_BYTES;
-        let database_bytes = found.len() - if has_sum { SUM_BYTES } else { 0 };
+        let has_sum = found.len() % SECTOR_BYTES == CHECKSUM_BYTES;
+        let database_bytes = found.len() - if has_sum { CHECKSUM_BYTES } else { 0 };
         let mut sum = Sum::default();
         if has_sum {
             file.read_exact_at(&mut sum, database_bytes).map_err(at("reading"))?;
         }
         let reader = Reader::open(path)?;
         if reader.bucket(b"key")?.is_none() {
-            let looks = "a bolt database of another program: it has no bucket \"key\"";
-            return Err(ReadError::Other { path: path.to_owned(), looks });
+            let file_type = "a bolt database of another program: it has no bucket \"key\"";
+            return Err(ReadError::Other { path: path.to_owned(), file_type });
         }
         Ok(Self { path: path.to_owned(), reader, database_bytes, sum: has_sum.then_some(sum) })
     }
@@ -107,15 +111,17 @@ impl BackupFile {
     /// When the checksum is missing or wrong, or the file cannot be read.
     pub fn sum(&self, may_be_wrong: bool) -> Result<Sum, ReadError> {
         if self.sum.is_none() && !may_be_wrong {
-            return Err(ReadError::NoSum { path: self.path.clone() });
+            return Err(ReadError::MissingChecksum { path: self.path.clone() });
         }
         let found = self.digest().map_err(|error| ReadError::io("reading", &self.path, error))?;
         match self.sum {
-            Some(expected) if expected != found && !may_be_wrong => Err(ReadError::WrongSum {
-                path: self.path.clone(),
-                expected: hexadecimal(&expected),
-                found: hexadecimal(&found),
-            }),
+            Some(expected) if expected != found && !may_be_wrong => {
+                Err(ReadError::ChecksumMismatch {
+                    path: self.path.clone(),
+                    expected: hexadecimal(&expected),
+                    found: hexadecimal(&found),
+                })
+            }
             _ => Ok(found),
         }
     }
@@ -150,7 +156,8 @@ impl BackupFile {
         let mut compacted = None;
         for name in ["finishedCompactRev", "scheduledCompactRev"] {
             let Some(value) = self.value("meta", name.as_bytes())? else { continue };
-            let damaged = || ReadError::content(&self.path, format!("{name} is not a valid revision"));
+            let damaged =
+                || ReadError::content(&self.path, format!("{name} is not a valid revision"));
             let (revision, _) = records::parse_revision(&value).ok_or_else(damaged)?;
             compacted = compacted.max(Some(revision.main));
         }
@@ -177,10 +184,10 @@ impl BackupFile {
     ///
     /// # Errors
     /// When it is damaged.
-    pub fn auth(&self) -> Result<AuthStanding, ReadError> {
+    pub fn auth(&self) -> Result<AuthSummary, ReadError> {
         let is_enabled = self.value("auth", b"authEnabled")?.is_some_and(|value| value == [1]);
         let revision = self.number("auth", "authRevision")?.unwrap_or(1);
-        Ok(AuthStanding { is_enabled, revision })
+        Ok(AuthSummary { is_enabled, revision })
     }
 
     /// Every user with its password's hash.
@@ -207,7 +214,8 @@ impl BackupFile {
         let mut alarms = Vec::new();
         for pair in self.reader.bucket(b"alarm")?.into_iter().flatten() {
             let alarm = AlarmMember::decode(&pair?.0[..]);
-            alarms.push(alarm.map_err(|_| ReadError::content(&self.path, "cannot decode an alarm"))?);
+            alarms
+                .push(alarm.map_err(|_| ReadError::content(&self.path, "cannot decode an alarm"))?);
         }
         Ok(alarms)
     }
@@ -217,7 +225,9 @@ impl BackupFile {
         let mut members = Vec::new();
         for pair in self.reader.bucket(b"members")?.into_iter().flatten() {
             let member = serde_json::from_slice(&pair?.1);
-            members.push(member.map_err(|_| ReadError::content(&self.path, "cannot decode a member"))?);
+            members.push(
+                member.map_err(|_| ReadError::content(&self.path, "cannot decode a member"))?,
+            );
         }
         Ok(members)
     }

@@ -61,7 +61,9 @@ impl<'a> Rows<'a> {
         if value.is_empty() && !is_deletion {
             return Ok(Row::Mark(revision.main));
         }
-        let Ok(view) = RecordView::parse(&value) else { return damaged("cannot be decoded as a key-value pair") };
+        let Ok(view) = RecordView::parse(&value) else {
+            return damaged("cannot be decoded as a key-value pair");
+        };
         if view.key.is_empty() {
             return damaged("has no key");
         }

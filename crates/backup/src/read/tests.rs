@@ -96,7 +96,10 @@ fn error_names_the_invalid_row() {
     let key = records::revision(Revision::new(2, 0));
     let twice = [&key[..], b"t"].concat();
     for (rows, expected) in [
-        (&[(&b"short"[..], &b""[..])][..], "row short in bucket \"key\" is not named by a valid revision"),
+        (
+            &[(&b"short"[..], &b""[..])][..],
+            "row short in bucket \"key\" is not named by a valid revision",
+        ),
         (&[(&key[..], b"\xff")], "cannot be decoded as a key-value pair"),
         (&[(&key, b"\x10\x01")], "has no key"),
         (&[(&key, &put(b"a", 7))], "another revision"),
@@ -127,7 +130,7 @@ fn metadata_buckets_are_read() {
     ];
     let file = BackupFile::open(&file(&place, buckets, false)).expect("a database");
     assert_eq!(file.leases().expect("right"), [(LeaseId(7), 60)]);
-    assert_eq!(file.auth().expect("right"), AuthStanding { is_enabled: true, revision: 5 });
+    assert_eq!(file.auth().expect("right"), AuthSummary { is_enabled: true, revision: 5 });
     assert_eq!(file.applied_index().expect("right"), Some(9));
     assert_eq!(file.compacted_revision().expect("right"), Some(6), "the compaction in progress");
     assert!(file.users().expect("right").is_empty() && file.roles().expect("right").is_empty());
@@ -143,5 +146,8 @@ fn error_says_what_a_foreign_file_looks_like() {
     assert!(error.contains("looks like a directory"), "{error}");
     fs::write(&path, "hello").expect("written");
     let error = BackupFile::open(&path).expect_err("a text").to_string();
-    assert!(error.ends_with("backup.db is not an etcd snapshot: it looks like a text file"), "{error}");
+    assert!(
+        error.ends_with("backup.db is not an etcd snapshot: it looks like a text file"),
+        "{error}"
+    );
 }

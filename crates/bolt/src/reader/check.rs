@@ -2,7 +2,7 @@
 
 use super::Reader;
 use super::error::ReadError;
-use super::run::Run;
+use super::run::PageSpan;
 use super::walk::{Root, Step, Walk};
 use crate::format::{COUNT_FOLLOWS, HEADER_BYTES, Kind, META_PAGES, PageId, u64_at};
 
@@ -29,20 +29,21 @@ pub struct PageCensus {
 /// A check under way: one bit per page, and the count so far.
 struct Check<'a> {
     reader: &'a Reader,
-    met: Vec<u64>,
+    visited: Vec<u64>,
     census: PageCensus,
 }
 
 pub(super) fn check(reader: &Reader) -> Result<PageCensus, ReadError> {
     let pages = reader.meta.pages;
-    let words = usize::try_from(pages.div_ceil(64)).expect("the page count is bounded by the file size");
+    let words =
+        usize::try_from(pages.div_ceil(64)).expect("the page count is bounded by the file size");
     let census = PageCensus { pages, ..PageCensus::default() };
-    let mut check = Check { reader, met: vec![0; words], census };
-    check.meet(PageId(0), META_PAGES)?;
+    let mut check = Check { reader, visited: vec![0; words], census };
+    check.mark_visited(PageId(0), META_PAGES)?;
     check.bucket(Root::Page(reader.meta.root), 0)?;
     let free = check.freelist()?;
-    check.census.used = check.count_met() - free.unwrap_or(0);
-    match (free, check.first_unmet()) {
+    check.census.used = check.count_visited() - free.unwrap_or(0);
+    match (free, check.first_unvisited()) {
         (Some(free), None) => check.census.free = free,
         // Without a free list, all unreachable pages are free.
         (None, _) => check.census.free = pages - check.census.used,
@@ -54,13 +55,13 @@ pub(super) fn check(reader: &Reader) -> Result<PageCensus, ReadError> {
 }
 
 impl Check<'_> {
-    fn meet(&mut self, first: PageId, count: u64) -> Result<(), ReadError> {
+    fn mark_visited(&mut self, first: PageId, count: u64) -> Result<(), ReadError> {
         for page in first.0..first.0 + count {
             let (word, bit) = ((page / 64) as usize, 1 << (page % 64));
-            if self.met[word] & bit != 0 {
+            if self.visited[word] & bit != 0 {
                 return Err(self.reader.damaged(PageId(page), "page is in use twice"));
             }
-            self.met[word] |= bit;
+            self.visited[word] |= bit;
         }
         Ok(())
     }
@@ -70,7 +71,7 @@ impl Check<'_> {
         while let Some(step) = walk.step()? {
             let (page, entry) = match step {
                 Step::Pages { first, count } => {
-                    self.meet(first, count)?;
+                    self.mark_visited(first, count)?;
                     continue;
                 }
                 Step::Entry { page, entry } => (page, entry),
@@ -94,11 +95,11 @@ impl Check<'_> {
     /// if there is no free list.
     fn freelist(&mut self) -> Result<Option<u64>, ReadError> {
         let Some(id) = self.reader.meta.freelist else { return Ok(None) };
-        let run = Run::open(self.reader, id)?;
+        let run = PageSpan::open(self.reader, id)?;
         if run.kind != Kind::Freelist {
             return Err(self.reader.damaged(id, "expected a freelist page"));
         }
-        self.meet(id, run.pages)?;
+        self.mark_visited(id, run.pages)?;
         let mut at = HEADER_BYTES as u64;
         let mut count = u64::from(run.count);
         if run.count == COUNT_FOLLOWS {
@@ -112,19 +113,19 @@ impl Check<'_> {
                     .reader
                     .damaged(id, format!("freelist contains invalid page {page}")));
             }
-            self.meet(page, 1)?;
+            self.mark_visited(page, 1)?;
             at += FREE_BYTES;
         }
         Ok(Some(count))
     }
 
-    fn count_met(&self) -> u64 {
-        self.met.iter().map(|word| u64::from(word.count_ones())).sum()
+    fn count_visited(&self) -> u64 {
+        self.visited.iter().map(|word| u64::from(word.count_ones())).sum()
     }
 
-    fn first_unmet(&self) -> Option<PageId> {
-        let word = self.met.iter().position(|word| *word != u64::MAX)?;
-        let page = word as u64 * 64 + u64::from(self.met[word].trailing_ones());
+    fn first_unvisited(&self) -> Option<PageId> {
+        let word = self.visited.iter().position(|word| *word != u64::MAX)?;
+        let page = word as u64 * 64 + u64::from(self.visited[word].trailing_ones());
         (page < self.census.pages).then_some(PageId(page))
     }
 }

@@ -10,7 +10,10 @@ use crate::format::{HEADER_BYTES, META_BYTES, META_PAGES, Meta, PAGE_BYTES_READ}
 /// Returns the newer valid meta page. If the first is corrupt the page size is unknown, so the second is searched for
 /// at every supported page size.
 pub(super) fn newest_meta(file: &File, path: &Path) -> Result<Meta, ReadError> {
-    let bytes = file.metadata().map_err(|error| ReadError::io("reading the metadata of", path, error))?.len();
+    let bytes = file
+        .metadata()
+        .map_err(|error| ReadError::io("reading the metadata of", path, error))?
+        .len();
     let read = |page_bytes: u32, page: u64| -> Result<Result<Meta, String>, ReadError> {
         let mut meta = [0; META_BYTES];
         let at = page * u64::from(page_bytes) + HEADER_BYTES as u64;
@@ -36,7 +39,7 @@ pub(super) fn newest_meta(file: &File, path: &Path) -> Result<Meta, ReadError> {
             found.ok_or_else(none)?
         }
     };
-    check_outline(&meta, bytes, path)?;
+    check_layout(&meta, bytes, path)?;
     Ok(meta)
 }
 
@@ -54,11 +57,12 @@ fn check_page_size(meta: &Meta, path: &Path) -> Result<(), ReadError> {
         return Ok(());
     }
     let (least, most) = (PAGE_BYTES_READ.start(), PAGE_BYTES_READ.end());
-    let reason = format!("unsupported page size of {} bytes (expected {least} to {most})", meta.page_bytes);
+    let reason =
+        format!("unsupported page size of {} bytes (expected {least} to {most})", meta.page_bytes);
     Err(ReadError::not_bolt(path, reason))
 }
 
-fn check_outline(meta: &Meta, file_bytes: u64, path: &Path) -> Result<(), ReadError> {
+fn check_layout(meta: &Meta, file_bytes: u64, path: &Path) -> Result<(), ReadError> {
     let needed = meta.pages.checked_mul(u64::from(meta.page_bytes));
     if needed.is_none_or(|needed| needed > file_bytes) {
         let reason = format!(

@@ -9,7 +9,7 @@ use crate::format::{
 };
 
 /// A page and its overflow pages. Only the first page is held in memory; the rest is read on demand.
-pub(super) struct Run {
+pub(super) struct PageSpan {
     /// The page ID. For an inline bucket, the ID of the containing page, for error messages.
     pub id: PageId,
     pub kind: Kind,
@@ -22,7 +22,7 @@ pub(super) struct Run {
     bytes: u64,
 }
 
-impl Run {
+impl PageSpan {
     /// Reads the first page, and checks that its header has the expected ID and that the run lies within the file.
     pub fn open(reader: &Reader, id: PageId) -> Result<Self, ReadError> {
         if !(META_PAGES..reader.meta.pages).contains(&id.0) {
@@ -56,8 +56,8 @@ impl Run {
         if at.checked_add(bytes).is_none_or(|end| end > self.bytes) {
             return Err(reader.damaged(self.id, "an element extends past the end of the page"));
         }
-        let bytes =
-            usize::try_from(bytes).map_err(|_| reader.damaged(self.id, "an element is too long"))?;
+        let bytes = usize::try_from(bytes)
+            .map_err(|_| reader.damaged(self.id, "an element is too long"))?;
         let inside = usize::try_from(at).ok().and_then(|at| self.head.get(at..)?.get(..bytes));
         match inside {
             Some(inside) => Ok(inside.to_vec()),

@@ -12,13 +12,13 @@ use crate::format::{
 };
 
 /// A file of pages; the free list is in the third, the root in the fourth.
-struct Handmade {
+struct FileBuilder {
     page_bytes: usize,
     pages: Vec<Vec<u8>>,
     freelist: Option<PageId>,
 }
 
-impl Handmade {
+impl FileBuilder {
     fn new(page_bytes: usize) -> Self {
         let pages = vec![vec![0; page_bytes]; 2];
         Self { page_bytes, pages, freelist: Some(PageId(2)) }
@@ -105,7 +105,7 @@ fn pairs(reader: &Reader, name: &[u8]) -> Vec<(Vec<u8>, Vec<u8>)> {
 #[test]
 fn inline_buckets_are_read() {
     for page_bytes in [4096, 8192, 16_384, 32_768, 65_536] {
-        let mut made = Handmade::new(page_bytes);
+        let mut made = FileBuilder::new(page_bytes);
         made.free(&[]);
         let (full, empty) = (inline(&[(b"a", b"1", 0), (b"b", b"", 0)]), inline(&[]));
         let root = made.push_leaf(&[
@@ -127,7 +127,7 @@ fn truncated_or_branch_inline_bucket_is_rejected() {
     let mut branch = whole.clone();
     branch[16 + 8] = Kind::Branch as u8;
     for value in [&whole[..15], &whole[..31], &whole[..40], &whole[..49], &branch] {
-        let mut made = Handmade::new(4096);
+        let mut made = FileBuilder::new(4096);
         made.free(&[]);
         let root = made.push_leaf(&[(b"lease", value, ELEMENT_IS_BUCKET)]);
         let error = made.reader(root).check().unwrap_err().to_string();
@@ -137,7 +137,7 @@ fn truncated_or_branch_inline_bucket_is_rejected() {
 
 #[test]
 fn newer_meta_page_wins_in_either_position() {
-    let mut made = Handmade::new(8192);
+    let mut made = FileBuilder::new(8192);
     made.free(&[]);
     let names: [&[u8]; 2] = [b"first", b"second"];
     let roots = names.map(|name| made.push_leaf(&[(name, &inline(&[]), ELEMENT_IS_BUCKET)]));
@@ -156,7 +156,7 @@ fn newer_meta_page_wins_in_either_position() {
 
 #[test]
 fn free_pages_are_counted_with_or_without_a_freelist() {
-    let mut made = Handmade::new(4096);
+    let mut made = FileBuilder::new(4096);
     made.free(&[4, 5]);
     let root = made.push_leaf(&[]);
     made.push_leaf(&[(b"old", b"", 0)]);
@@ -176,7 +176,7 @@ fn free_pages_are_counted_with_or_without_a_freelist() {
 
 #[test]
 fn freelist_length_may_be_stored_in_its_first_element() {
-    let mut made = Handmade::new(4096);
+    let mut made = FileBuilder::new(4096);
     let body: Vec<u8> = [2_u64, 4, 5].iter().flat_map(|number| number.to_le_bytes()).collect();
     made.push(Kind::Freelist, u16::MAX, &body);
     let root = made.push_leaf(&[]);
@@ -194,7 +194,7 @@ fn invalid_freelist_is_rejected() {
         (u16::MAX, &[u64::MAX], "freelist contains invalid page 0"),
     ];
     for (count, numbers, reason) in cases {
-        let mut made = Handmade::new(4096);
+        let mut made = FileBuilder::new(4096);
         let body: Vec<u8> = numbers.iter().flat_map(|number| number.to_le_bytes()).collect();
         made.push(Kind::Freelist, count, &body);
         let root = made.push_leaf(&[]);
@@ -206,14 +206,14 @@ fn invalid_freelist_is_rejected() {
 
 #[test]
 fn nested_buckets_are_checked_up_to_a_limit_and_not_read_as_values() {
-    let nest = |made: &mut Handmade, depth: usize| {
+    let nest = |made: &mut FileBuilder, depth: usize| {
         let mut inner = made.push_leaf(&[(b"key", b"value", 0)]);
         for _ in 0..depth {
             inner = made.push_leaf(&[(b"in", &bucket_at(inner), ELEMENT_IS_BUCKET)]);
         }
         inner
     };
-    let mut made = Handmade::new(4096);
+    let mut made = FileBuilder::new(4096);
     made.free(&[]);
     let root = nest(&mut made, 3);
     let reader = made.reader(root);
@@ -223,7 +223,7 @@ fn nested_buckets_are_checked_up_to_a_limit_and_not_read_as_values() {
     assert!(error.contains("bucket \"in\" contains nested buckets"), "{error}");
     assert!(bucket.next().is_none());
 
-    let mut deep = Handmade::new(4096);
+    let mut deep = FileBuilder::new(4096);
     deep.free(&[]);
     let root = nest(&mut deep, 17);
     let error = deep.reader(root).check().unwrap_err().to_string();
@@ -232,7 +232,7 @@ fn nested_buckets_are_checked_up_to_a_limit_and_not_read_as_values() {
 
 #[test]
 fn bucket_that_contains_itself_is_rejected() {
-    let mut made = Handmade::new(4096);
+    let mut made = FileBuilder::new(4096);
     made.free(&[]);
     let root = made.push_leaf(&[(b"self", &bucket_at(PageId(3)), ELEMENT_IS_BUCKET)]);
     let error = made.reader(root).check().unwrap_err().to_string();

@@ -4,7 +4,7 @@
 
 use super::Reader;
 use super::error::ReadError;
-use super::run::Run;
+use super::run::PageSpan;
 use crate::format::{
     BUCKET_BYTES, BucketHeader, DEPTH_MAX, ELEMENT_IS_BUCKET, KEY_BYTES_MAX, Kind, PageId,
     VALUE_BYTES_MAX,
@@ -63,7 +63,7 @@ pub(super) struct Walk<'a> {
 
 /// A page on the way from the root, and how far it has been read.
 struct Level {
-    run: Run,
+    run: PageSpan,
     next: u16,
     /// Where the data of the elements before `next` ends.
     end: u64,
@@ -99,8 +99,8 @@ impl<'a> Walk<'a> {
 
     fn enter(&mut self, root: Root) -> Result<Step, ReadError> {
         let run = match root {
-            Root::Page(id) => Run::open(self.reader, id)?,
-            Root::Inline(id, page) => Run::inline(self.reader, id, page)?,
+            Root::Page(id) => PageSpan::open(self.reader, id)?,
+            Root::Inline(id, page) => PageSpan::inline(self.reader, id, page)?,
         };
         let may_be_empty = self.levels.is_empty() && run.kind == Kind::Leaf;
         let wrong = match run.kind {
@@ -116,13 +116,14 @@ impl<'a> Walk<'a> {
             return Err(self.reader.damaged(run.id, reason));
         }
         let step = Step::Pages { first: run.id, count: run.pages };
-        let end = Run::element_at(run.count);
+        let end = PageSpan::element_at(run.count);
         self.levels.push(Level { run, next: 0, end });
         Ok(step)
     }
 
     fn descend(&mut self) -> Result<(), ReadError> {
-        let (reader, level) = (self.reader, self.levels.last_mut().expect("the caller checked that a level exists"));
+        let (reader, level) =
+            (self.reader, self.levels.last_mut().expect("the caller checked that a level exists"));
         let element = level.run.branch_element(reader, level.next)?;
         let (key, _) = level.data(reader, element.position, element.key_bytes, 0)?;
         self.accept(&key, true)?;
@@ -131,7 +132,8 @@ impl<'a> Walk<'a> {
     }
 
     fn entry(&mut self) -> Result<Step, ReadError> {
-        let (reader, level) = (self.reader, self.levels.last_mut().expect("the caller checked that a level exists"));
+        let (reader, level) =
+            (self.reader, self.levels.last_mut().expect("the caller checked that a level exists"));
         let page = level.run.id;
         let element = level.run.leaf_element(reader, level.next)?;
         if element.flags & !ELEMENT_IS_BUCKET != 0 {
@@ -171,7 +173,7 @@ impl Level {
         if key_bytes as usize > KEY_BYTES_MAX || value_bytes as usize > VALUE_BYTES_MAX {
             return Err(reader.damaged(self.run.id, "an element exceeds the maximum size"));
         }
-        let at = Run::element_at(self.next) + u64::from(position);
+        let at = PageSpan::element_at(self.next) + u64::from(position);
         if at < self.end {
             return Err(reader.damaged(self.run.id, "elements overlap"));
         }

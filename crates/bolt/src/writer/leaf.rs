@@ -21,7 +21,7 @@ impl Leaf {
     }
 
     /// Whether the pair fits into this page.
-    pub fn has_room(&self, key: &[u8], value: &[u8]) -> bool {
+    pub fn fits(&self, key: &[u8], value: &[u8]) -> bool {
         let elements = (self.lengths.len() + 1) * ELEMENT_BYTES;
         HEADER_BYTES + elements + self.data.len() + key.len() + value.len() <= FILL_BYTES
     }

@@ -29,10 +29,10 @@ impl Tree {
         value: &[u8],
         pages: &mut Pages<W>,
     ) -> io::Result<()> {
-        if !self.leaf.is_empty() && !self.leaf.has_room(key, value) {
+        if !self.leaf.is_empty() && !self.leaf.fits(key, value) {
             self.write_leaf(pages)?;
         }
-        if self.leaf.has_room(key, value) {
+        if self.leaf.fits(key, value) {
             self.leaf.push(key, value);
             return Ok(());
         }

@@ -135,21 +135,21 @@ async fn ask(server: SocketAddr, name: &str, kind: TYPE) -> Result<Answer, Strin
             break;
         }
         match read(id, &packet[..length])? {
-            Some(Reading::Whole(answer)) => return Ok(answer),
-            Some(Reading::Cut) => break,
+            Some(ParsedResponse::Whole(answer)) => return Ok(answer),
+            Some(ParsedResponse::Cut) => break,
             // A stray packet, such as the response to an abandoned query.
             None => {}
         }
     }
-    let packet = ask_at_length(server, &question).await.map_err(text)?;
+    let packet = query_tcp(server, &question).await.map_err(text)?;
     match read(id, &packet)? {
-        Some(Reading::Whole(answer)) => Ok(answer),
+        Some(ParsedResponse::Whole(answer)) => Ok(answer),
         _ => Err("the response does not match the query".to_owned()),
     }
 }
 
 /// Sends the query over TCP, where each packet is prefixed with its length.
-async fn ask_at_length(server: SocketAddr, question: &[u8]) -> std::io::Result<Vec<u8>> {
+async fn query_tcp(server: SocketAddr, question: &[u8]) -> std::io::Result<Vec<u8>> {
     let mut stream = TcpStream::connect(server).await?;
     let length = u16::try_from(question.len()).map_err(std::io::Error::other)?;
     stream.write_all(&[&length.to_be_bytes(), question].concat()).await?;
@@ -167,25 +167,25 @@ fn question(id: u16, name: &str, kind: TYPE) -> simple_dns::Result<Vec<u8>> {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Reading {
+enum ParsedResponse {
     Whole(Answer),
     /// The response is truncated.
     Cut,
 }
 
-fn read(id: u16, packet: &[u8]) -> Result<Option<Reading>, String> {
+fn read(id: u16, packet: &[u8]) -> Result<Option<ParsedResponse>, String> {
     // The header comes first: a server may truncate a response in the middle of a record.
     let [high, low, flags, ..] = *packet else { return Ok(None) };
     if u16::from_be_bytes([high, low]) != id || flags & RESPONSE_BIT == 0 {
         return Ok(None);
     }
     if flags & TRUNCATED_BIT != 0 {
-        return Ok(Some(Reading::Cut));
+        return Ok(Some(ParsedResponse::Cut));
     }
     let packet = Packet::parse(packet).map_err(|error| format!("malformed response: {error}"))?;
     match packet.rcode() {
         RCODE::NoError => {}
-        RCODE::NameError => return Ok(Some(Reading::Whole(Answer::None("no such name")))),
+        RCODE::NameError => return Ok(Some(ParsedResponse::Whole(Answer::None("no such name")))),
         other => return Err(format!("response code {other:?}")),
     }
     let records = packet.answers.iter().filter_map(|record| match &record.rdata {
@@ -199,14 +199,14 @@ fn read(id: u16, packet: &[u8]) -> Result<Option<Reading>, String> {
     let mut records: Vec<Service> = records.collect();
     if records.is_empty() {
         let names = reverse::targets(&packet);
-        return Ok(Some(Reading::Whole(match names.is_empty() {
+        return Ok(Some(ParsedResponse::Whole(match names.is_empty() {
             true => Answer::None("no SRV records"),
             false => Answer::Names(names),
         })));
     }
     records.retain(|record| !record.host.is_empty());
     records.sort_by_key(|record| record.priority);
-    Ok(Some(Reading::Whole(match records.is_empty() {
+    Ok(Some(ParsedResponse::Whole(match records.is_empty() {
         true => Answer::Unavailable,
         false => Answer::Records(records),
     })))
@@ -272,10 +272,10 @@ mod tests {
     fn srv_target_dot_is_not_an_endpoint() {
         let query = question(7, NAME, TYPE::SRV).expect("a packet");
         let unavailable = read(7, &answer(&query, &[(".", 0)]));
-        assert_eq!(unavailable, Ok(Some(Reading::Whole(Answer::Unavailable))));
+        assert_eq!(unavailable, Ok(Some(ParsedResponse::Whole(Answer::Unavailable))));
         let one = Service { host: "a".to_owned(), port: 2380, priority: 0 };
         let mixed = read(7, &answer(&query, &[(".", 0), ("a", 0)]));
-        assert_eq!(mixed, Ok(Some(Reading::Whole(Answer::Records(vec![one])))));
+        assert_eq!(mixed, Ok(Some(ParsedResponse::Whole(Answer::Records(vec![one])))));
     }
 
     #[tokio::test]
@@ -337,6 +337,6 @@ mod tests {
     fn empty_response_is_final() {
         let question = question(7, NAME, TYPE::SRV).expect("a packet");
         let none = read(7, &answer(&question, &[]));
-        assert_eq!(none, Ok(Some(Reading::Whole(Answer::None("no SRV records")))));
+        assert_eq!(none, Ok(Some(ParsedResponse::Whole(Answer::None("no SRV records")))));
     }
 }

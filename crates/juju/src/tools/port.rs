@@ -101,7 +101,7 @@ impl Tools {
         let tool = "opened-ports";
         let ports: Option<Vec<String>> = self.call(tool).arg("--format=json").json()?;
         let not_understood =
-            |error: ParseError| Error::NotUnderstood { tool, why: error.to_string() };
+            |error: ParseError| Error::UnexpectedOutput { tool, why: error.to_string() };
         ports.unwrap_or_default().iter().map(|port| port.parse().map_err(not_understood)).collect()
     }
 }

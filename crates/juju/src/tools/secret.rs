@@ -101,7 +101,9 @@ impl SecretContent {
     pub fn new(content: BTreeMap<String, String>) -> Result<Self> {
         let why = match content.keys().find(|key| !is_key(key)) {
             Some(key) => {
-                format!("`{key}` is not a valid secret key: use at least three characters from a-z and 0-9")
+                format!(
+                    "`{key}` is not a valid secret key: use at least three characters from a-z and 0-9"
+                )
             }
             None if content.is_empty() => "a secret needs at least one key".to_owned(),
             None => return Ok(Self(content)),
@@ -154,7 +156,7 @@ impl Tools {
         let tool = "secret-add";
         let files = self.secret_files(tool, content)?;
         let output = with_files(described(self.call(tool), options), content, &files).bytes()?;
-        let not_understood = |why: String| Error::NotUnderstood { tool, why };
+        let not_understood = |why: String| Error::UnexpectedOutput { tool, why };
         let id =
             str::from_utf8(&output).map_err(|_| not_understood("it is not UTF-8".to_owned()))?;
         id.trim().parse().map_err(|error: crate::ParseError| not_understood(error.to_string()))
@@ -186,7 +188,7 @@ impl Tools {
         // Discard serde's error, which may quote a secret value.
         let content = serde_json::from_slice(&call.bytes()?).ok().map(SecretContent);
         let why = || "expected a map of strings".to_owned();
-        content.ok_or_else(|| Error::NotUnderstood { tool, why: why() })
+        content.ok_or_else(|| Error::UnexpectedOutput { tool, why: why() })
     }
 
     /// Reads the metadata of an owned secret: `secret-info-get --format=json ID|--label L`.
@@ -206,7 +208,7 @@ impl Tools {
         let why = || "expected one secret, got none".to_owned();
         let (id, answer) = answers
             .and_then(|answers| answers.into_iter().next())
-            .ok_or_else(|| Error::NotUnderstood { tool, why: why() })?;
+            .ok_or_else(|| Error::UnexpectedOutput { tool, why: why() })?;
         let filled = |text: Option<String>| text.filter(|text| !text.is_empty());
         Ok(SecretInfo {
             id,

@@ -107,7 +107,13 @@ impl Tools {
     pub fn application_version_set(&self, version: &str) -> Result<()> {
         let tool = "application-version-set";
         if version.is_empty() || one_line(version) != version {
-            return Err(invalid(tool, format!("`{}` is not a valid version: it must be one non-empty line", one_line(version))));
+            return Err(invalid(
+                tool,
+                format!(
+                    "`{}` is not a valid version: it must be one non-empty line",
+                    one_line(version)
+                ),
+            ));
         }
         self.call(tool).args(["--", version]).done()
     }

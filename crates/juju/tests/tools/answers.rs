@@ -59,7 +59,7 @@ fn empty_output_from_is_leader_is_an_error() {
     assert!(!reads("is-leader", "false\n", Tools::is_leader));
     for answer in ["null", "", "True", "\"true\""] {
         let error = tried("is-leader", answer, Tools::is_leader).unwrap_err();
-        assert!(matches!(error, Error::NotUnderstood { tool: "is-leader", .. }), "{error:?}");
+        assert!(matches!(error, Error::UnexpectedOutput { tool: "is-leader", .. }), "{error:?}");
     }
 }
 
@@ -137,7 +137,7 @@ fn ports_storages_and_addresses_are_read() {
     assert_eq!(ports[0], Port::tcp(2379));
     assert_eq!((ports[1].from(), ports[1].to()), (8000, 8010));
     let error = tried("opened-ports", r#"["x/tcp"]"#, Tools::opened_ports).unwrap_err();
-    assert!(matches!(error, Error::NotUnderstood { .. }), "{error:?}");
+    assert!(matches!(error, Error::UnexpectedOutput { .. }), "{error:?}");
 
     let ids = reads("storage-list", r#"["data/7"]"#, |t| t.storage_list(Some("data")));
     let json = r#"{"kind":"filesystem","location":"/srv/data/7"}"#;
@@ -180,7 +180,7 @@ fn secrets_are_read_and_parse_errors_hide_their_values() {
     for wrong in [r#""s3cret""#, r#"{"password":["s3cret"]}"#, "s3cret", ""] {
         let result = tried("secret-get", wrong, |t| t.secret_get(&by_label, SecretView::Peek));
         let error = result.unwrap_err();
-        assert!(matches!(error, Error::NotUnderstood { .. }), "{error:?}");
+        assert!(matches!(error, Error::UnexpectedOutput { .. }), "{error:?}");
         assert!(!format!("{error} {error:?}").contains("s3cret"), "{error:?}");
     }
 

@@ -78,7 +78,7 @@ fn a_tool_killed_by_a_signal_has_no_exit_code() {
 fn invalid_utf8_is_an_error_in_stdout_and_replaced_in_stderr() {
     let fake = Fake::new().answering("config-get", b"{\"a\":\"\xff\"}");
     let error = fake.tools().config_get().unwrap_err();
-    assert!(matches!(error, Error::NotUnderstood { tool: "config-get", .. }), "{error:?}");
+    assert!(matches!(error, Error::UnexpectedOutput { tool: "config-get", .. }), "{error:?}");
 
     let fake = Fake::new().failing("config-get", 1, b"ERROR \xff\n");
     let error = fake.tools().config_get().unwrap_err();

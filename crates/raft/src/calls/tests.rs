@@ -51,7 +51,7 @@ async fn self_removal_succeeds_even_if_the_response_is_lost() {
     let removing = async {
         // This follows the removal request on the same connection.
         round_trip().await;
-        shared.take_out(asked.member_id().0).await.expect("a quorum");
+        shared.remove_from_membership(asked.member_id().0).await.expect("a quorum");
         until("the removal notice", || asked.shared().local.is_removed()).await;
         leading.kill().await;
     };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use storage::Incarnation;
 use tokio::net::TcpListener;
 
-use super::admission::Life;
+use super::admission::Liveness;
 use super::drive::new_operation;
 use super::operation::{OpenOperation, OperationKind};
 use super::step::Step;
@@ -18,21 +18,21 @@ use crate::types::Peer;
 
 /// The step after which the leader crashes.
 #[derive(Clone, Copy, Debug)]
-enum After {
+enum CrashAfter {
     Recording,
     Removing,
     Adding,
 }
 
 /// Three members, of which one follower is permanently lost, and an address for a joining member.
-struct Scene {
+struct Fixture {
     leading: Member,
     other: Member,
     lost: u64,
-    newcomer: Option<(TcpListener, String)>,
+    joining_member: Option<(TcpListener, String)>,
 }
 
-impl Scene {
+impl Fixture {
     async fn new() -> Self {
         let (_, mut members) = cluster(3, 100_000, 100_000).await;
         introduce(&members).await;
@@ -43,11 +43,11 @@ impl Scene {
         let lost = gone.node.member_id().0;
         gone.node.shutdown().await;
         let other = members.pop().expect("the other follower");
-        Self { leading, other, lost, newcomer: listeners(1).await.pop() }
+        Self { leading, other, lost, joining_member: listeners(1).await.pop() }
     }
 
     fn operation(&self, incarnation: Incarnation) -> OpenOperation {
-        let (_, url) = self.newcomer.as_ref().expect("an address");
+        let (_, url) = self.joining_member.as_ref().expect("an address");
         let shared = shared(&self.leading.node);
         OpenOperation {
             replaces: Some(self.lost),
@@ -63,22 +63,22 @@ impl Scene {
 
     /// The leader starts the operation and crashes. It is restarted, and it and the remaining member elect a new
     /// leader.
-    async fn crash(self, operation: OpenOperation, after: After) -> (Vec<Member>, Member) {
+    async fn crash(self, operation: OpenOperation, after: CrashAfter) -> (Vec<Member>, Member) {
         let shared = shared(&self.leading.node).clone();
         let (id, lost) = (operation.member, self.lost);
         // Hold the lock so that no background task drives the operation.
         let alone = shared.changing.lock().await;
         shared.begin(operation.clone()).await.expect("a quorum");
-        if !matches!(after, After::Recording) {
-            shared.take_out(lost).await.expect("a quorum");
+        if !matches!(after, CrashAfter::Recording) {
+            shared.remove_from_membership(lost).await.expect("a quorum");
         }
-        if matches!(after, After::Adding) {
+        if matches!(after, CrashAfter::Adding) {
             let peer = Peer {
                 peer_urls: operation.peer_urls.clone(),
                 becomes_voter: true,
                 incarnation: operation.incarnation,
             };
-            shared.take_in(id, peer).await.expect("a quorum");
+            shared.add_to_membership(id, peer).await.expect("a quorum");
         }
         end(&self.leading.node).await;
         drop(alone);
@@ -99,9 +99,9 @@ impl Scene {
         let hooks = Arc::<common::Recorder>::default();
         let node = Node::start(config, hooks.clone()).await.expect("its own directory");
         let back = Member { node, hooks, directory, url };
-        let (listener, url) = self.newcomer.expect("an address");
-        let newcomer = claimed(listener, url, shared_cluster(&back), id).await;
-        (vec![back, self.other], newcomer)
+        let (listener, url) = self.joining_member.expect("an address");
+        let joining_member = claimed(listener, url, shared_cluster(&back), id).await;
+        (vec![back, self.other], joining_member)
     }
 }
 
@@ -128,7 +128,7 @@ async fn claimed(listener: TcpListener, url: String, cluster: u64, id: u64) -> M
     let directory = tempfile::tempdir().expect("a temporary directory");
     std::fs::create_dir(directory.path().join("member")).expect("an empty directory");
     let identity = format!(
-        "quorate identity 1\ncluster {cluster:016x}\nmember {id:016x}\nincarnation {CLAIMANT}\nlog none\nstate member\n"
+        "quorate identity 1\ncluster {cluster:016x}\nmember {id:016x}\nincarnation {JOINING_INCARNATION}\nlog none\nstate member\n"
     );
     let sealed = format!("{identity}checksum {:08x}\n", crc32c::crc32c(identity.as_bytes()));
     std::fs::write(directory.path().join("member/identity"), sealed).expect("writable");
@@ -144,7 +144,7 @@ async fn claimed(listener: TcpListener, url: String, cluster: u64, id: u64) -> M
     Member { node, hooks, directory, url }
 }
 
-const CLAIMANT: Incarnation = Incarnation([8; 16]);
+const JOINING_INCARNATION: Incarnation = Incarnation([8; 16]);
 
 /// Checks that there is at most one learner or vacancy. This must hold on every member at all times.
 fn check_invariants(node: &Node) {
@@ -156,11 +156,11 @@ fn check_invariants(node: &Node) {
     assert!((2..=3).contains(&nodes), "{membership}");
 }
 
-async fn finishes(after: After) {
-    let scene = Scene::new().await;
-    let (operation, lost) = (scene.operation(CLAIMANT), scene.lost);
+async fn finishes(after: CrashAfter) {
+    let scene = Fixture::new().await;
+    let (operation, lost) = (scene.operation(JOINING_INCARNATION), scene.lost);
     let id = operation.member;
-    let (members, newcomer) = scene.crash(operation, after).await;
+    let (members, joining_member) = scene.crash(operation, after).await;
     until(&format!("the end of a replacement after {after:?}"), || {
         members.iter().all(|member| {
             check_invariants(&member.node);
@@ -173,7 +173,7 @@ async fn finishes(after: After) {
     let buried = members[0].node.tombstones();
     assert_eq!(buried.iter().map(|gone| gone.id.0).collect::<Vec<_>>(), [lost]);
     assert_eq!(buried[0].reason, super::RemovalReason::Replaced);
-    for member in members.iter().chain([&newcomer]) {
+    for member in members.iter().chain([&joining_member]) {
         assert_eq!(member.hooks.fatal(), None);
         member.node.shutdown().await;
     }
@@ -181,17 +181,17 @@ async fn finishes(after: After) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replacement_completes_after_leader_crash_following_the_record() {
-    finishes(After::Recording).await;
+    finishes(CrashAfter::Recording).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replacement_completes_after_leader_crash_following_the_removal() {
-    finishes(After::Removing).await;
+    finishes(CrashAfter::Removing).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replacement_completes_after_leader_crash_following_the_addition() {
-    finishes(After::Adding).await;
+    finishes(CrashAfter::Adding).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -204,7 +204,7 @@ async fn next_leader_removes_an_absent_joining_member_at_the_deadline() {
     let shared = shared(&member.node).clone();
     let id = shared.unused_id(std::slice::from_ref(&url));
     let operation = OpenOperation {
-        incarnation: Some(CLAIMANT.0),
+        incarnation: Some(JOINING_INCARNATION.0),
         peer_urls: vec![url],
         ..new_operation(OperationKind::Join, id, "new")
     };
@@ -263,7 +263,7 @@ async fn is_given_up(kind: OperationKind) {
         let operation = match kind {
             OperationKind::Replace => OpenOperation {
                 replaces: Some(leaver),
-                incarnation: Some(CLAIMANT.0),
+                incarnation: Some(JOINING_INCARNATION.0),
                 peer_urls: vec![url],
                 ..new_operation(kind, 77, "new")
             },
@@ -312,17 +312,20 @@ async fn joining_member_that_died_after_catching_up_is_not_promoted() {
     let id = shared.unused_id(std::slice::from_ref(&url));
     // The joining member is not promoted while this lock is held.
     let alone = shared.changing.lock().await;
-    let peer =
-        Peer { peer_urls: vec![url.clone()], becomes_voter: true, incarnation: Some(CLAIMANT.0) };
-    shared.take_in(id, peer).await.expect("alone");
-    let newcomer = claimed(listener, url, shared_cluster(member), id).await;
+    let peer = Peer {
+        peer_urls: vec![url.clone()],
+        becomes_voter: true,
+        incarnation: Some(JOINING_INCARNATION.0),
+    };
+    shared.add_to_membership(id, peer).await.expect("alone");
+    let joining_member = claimed(listener, url, shared_cluster(member), id).await;
     until("all of the log", || {
         let (matching, last) = shared.progress_of(id);
         matching == last
     })
     .await;
-    newcomer.node.shutdown().await;
-    until("silence", || shared.life_of(id) == Life::Silent).await;
+    joining_member.node.shutdown().await;
+    until("silence", || shared.liveness_of(id) == Liveness::Silent).await;
     drop(alone);
     let after = async {
         for number in 0..20 {
@@ -345,7 +348,7 @@ async fn suspended_leader_considers_no_member_dead() {
     until("a leader that knows the members' liveness", || {
         let can_tell = |shared: &&Arc<Shared>| {
             let led = shared.leads_since().is_some_and(|at| at.elapsed() > Duration::from_secs(2));
-            led && others.iter().all(|id| shared.life_of(*id) == Life::Alive)
+            led && others.iter().all(|id| shared.liveness_of(*id) == Liveness::Alive)
         };
         leading = members.iter().map(|member| shared(&member.node)).find(can_tell).cloned();
         leading.is_some()
@@ -356,15 +359,15 @@ async fn suspended_leader_considers_no_member_dead() {
     let still = || std::thread::sleep(Duration::from_secs(4));
     let standing: Vec<_> = (0..2).map(|_| tokio::spawn(async move { still() })).collect();
     std::thread::sleep(Duration::from_millis(2_500));
-    let lives: Vec<_> = others.iter().map(|id| leading.life_of(*id)).collect();
-    assert!(!lives.contains(&Life::Silent), "{lives:?}");
+    let lives: Vec<_> = others.iter().map(|id| leading.liveness_of(*id)).collect();
+    assert!(!lives.contains(&Liveness::Silent), "{lives:?}");
     for still in standing {
         still.await.expect("it only sleeps");
     }
     until("everybody is known to be alive again", || {
         members.iter().map(|member| shared(&member.node)).any(|shared| {
-            let mut lives = others.iter().map(|id| shared.life_of(*id));
-            shared.leads_for_certain() && lives.all(|life| life == Life::Alive)
+            let mut lives = others.iter().map(|id| shared.liveness_of(*id));
+            shared.leads_for_certain() && lives.all(|liveness| liveness == Liveness::Alive)
         })
     })
     .await;
@@ -405,7 +408,7 @@ async fn removed_initial_member_does_not_bootstrap_a_second_cluster() {
     drop(first.node);
     let retired = |directory: &std::path::Path| {
         storage::DataDir::open(directory)
-            .and_then(|data| data.retire(storage::Standing::Removed))
+            .and_then(|data| data.retire(storage::MembershipStatus::Removed))
             .is_ok()
     };
     until("the end of its process", || retired(directory.path())).await;
@@ -429,7 +432,7 @@ async fn removed_initial_member_does_not_bootstrap_a_second_cluster() {
     // It does not bootstrap with etcd's flags alone either.
     let config = common::config(&plan, directory.path(), listen_at(&url).await, &url);
     match Node::start(config, Arc::<common::Recorder>::default()).await {
-        Err(error) => assert!(matches!(error, crate::StartError::HasPast { .. }), "{error}"),
+        Err(error) => assert!(matches!(error, crate::StartError::PreviouslyUsed { .. }), "{error}"),
         Ok(_) => panic!("the member bootstrapped again"),
     }
     assert!(!identity.exists());

@@ -10,11 +10,11 @@ use openraft::async_runtime::watch::WatchReceiver;
 use rand::RngExt;
 use store::{Command, Op};
 
-use super::admission::Life;
+use super::admission::Liveness;
 use super::first_sync::SNAPSHOT_FAILURES_MAX;
 use super::operation::{OpenOperation, Operation, OperationKind, Record, RemovalReason};
-use super::quorum::{Clearance, clear_removal, clear_replacement};
-use super::step::{Facts, Step, Trouble, next_step};
+use super::quorum::{RemovalSafety, assess_removal, assess_replacement};
+use super::step::{JoinFailure, Step, StepInputs, next_step};
 use crate::codec::Wire;
 use crate::fail_point::{fail_point, is_armed};
 use crate::members::change_error;
@@ -29,13 +29,13 @@ const OPERATION_LASTS_MAX: Duration = Duration::from_secs(30 * 60);
 const STEPS_MAX: usize = 8;
 
 /// Timeout for probing an unresponsive joining member.
-const QUESTION_TIMEOUT: Duration = Duration::from_secs(1);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Change = ChangeMembers<u64, Peer>;
 
 /// The state of an operation after `drive`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Driven {
+pub(crate) enum DriveOutcome {
     /// The operation is closed.
     Closed,
     /// The joining member is still catching up, or the leader does not know yet which members are alive.
@@ -52,11 +52,11 @@ impl Shared {
     pub(crate) fn operation(&self) -> Option<Operation> {
         let open = self.open_operation()?;
         // Only the leader knows which members are alive, so other members cannot show that it is waiting for that.
-        let clearance = match self.leadership.borrow().is_self {
-            true => self.clearance(&open),
-            false => Clearance::Clear,
+        let removal_safety = match self.leadership.borrow().is_self {
+            true => self.removal_safety(&open),
+            false => RemovalSafety::Clear,
         };
-        let phase = self.step_with(&open, clearance).phase();
+        let phase = self.step_with(&open, removal_safety).phase();
         Some(Operation {
             kind: open.kind,
             member: store::MemberId(open.member),
@@ -77,20 +77,20 @@ impl Shared {
     }
 
     /// A member's liveness as the leader sees it.
-    pub(crate) fn life_of(&self, member: u64) -> Life {
+    pub(crate) fn liveness_of(&self, member: u64) -> Liveness {
         let limit = 2 * self.election_timeout;
         if member == self.local.member {
-            return Life::Alive;
+            return Liveness::Alive;
         }
         let Some(led) = self.leads_since().map(|since| since.elapsed()) else {
-            return Life::Unknown;
+            return Liveness::Unknown;
         };
         match self.local.last_heard(member) {
             // Contact from before this leadership does not count: the previous leader's failure caused the
             // election.
-            Some(silence) if silence < limit && silence <= led => Life::Alive,
-            _ if led >= limit => Life::Silent,
-            _ => Life::Unknown,
+            Some(silence) if silence < limit && silence <= led => Liveness::Alive,
+            _ if led >= limit => Liveness::Silent,
+            _ => Liveness::Unknown,
         }
     }
 
@@ -122,35 +122,36 @@ impl Shared {
     }
 
     pub(super) fn next_step(&self, operation: &OpenOperation) -> Step {
-        self.step_with(operation, self.clearance(operation))
+        self.step_with(operation, self.removal_safety(operation))
     }
 
-    fn step_with(&self, operation: &OpenOperation, clearance: Clearance) -> Step {
+    fn step_with(&self, operation: &OpenOperation, removal_safety: RemovalSafety) -> Step {
         let membership = self.membership();
-        next_step(&Facts {
+        next_step(&StepInputs {
             operation,
             membership: &membership,
-            is_buried: self.local.machine.is_removed(operation.member),
-            clearance,
+            has_tombstone: self.local.machine.is_removed(operation.member),
+            removal_safety,
             has_caught_up: self.has_caught_up(operation.member),
-            trouble: self.trouble_of(operation.member),
+            join_failure: self.join_failure_of(operation.member),
             now_s: now_s(),
         })
     }
 
-    fn trouble_of(&self, newcomer: u64) -> Option<Trouble> {
-        let timers = &self.upkeep.timers;
-        if self.silence_of(newcomer) >= timers.newcomer_silence() {
-            return Some(Trouble::Silent);
+    fn join_failure_of(&self, joining_member: u64) -> Option<JoinFailure> {
+        let timers = &self.controller_config.timers;
+        if self.silence_of(joining_member) >= timers.joining_member_silence() {
+            return Some(JoinFailure::Silent);
         }
         // A snapshot under way is progress, unless it is one more attempt after several that failed.
-        let stats = self.local.peer_stats().into_iter().find(|stats| stats.peer.0 == newcomer);
+        let stats =
+            self.local.peer_stats().into_iter().find(|stats| stats.peer.0 == joining_member);
         let stats = stats.filter(|it| it.snapshots_sent.failed < SNAPSHOT_FAILURES_MAX);
         let sent = stats.filter(|it| it.snapshots_sent.under_way > 0).map_or(0, |it| it.sent_bytes);
         let leadership = *self.leadership.borrow();
-        let progress = [leadership.term, newcomer, self.progress_of(newcomer).0, sent];
+        let progress = [leadership.term, joining_member, self.progress_of(joining_member).0, sent];
         let stands_for = self.newcomer_progress.lock().look(progress, Instant::now());
-        (leadership.is_self && stands_for >= timers.learner_stall()).then_some(Trouble::Stalled)
+        (leadership.is_self && stands_for >= timers.learner_stall()).then_some(JoinFailure::Stalled)
     }
 
     /// Time without contact from a member, counted at most from its addition or the start of this leadership.
@@ -162,49 +163,54 @@ impl Shared {
     /// Probes a silent joining member. A member that is installing a snapshot acknowledges no entries but still
     /// responds to requests.
     async fn ask_if_silent(&self, operation: &OpenOperation) {
-        let newcomer = operation.member;
+        let joining_member = operation.member;
         let brings_one = matches!(operation.kind, OperationKind::Join | OperationKind::Replace);
-        let is_in = brings_one && self.membership().get_node(&newcomer).is_some();
-        if is_in && self.silence_of(newcomer) >= self.upkeep.timers.newcomer_silence() / 3 {
+        let is_in = brings_one && self.membership().get_node(&joining_member).is_some();
+        if is_in
+            && self.silence_of(joining_member)
+                >= self.controller_config.timers.joining_member_silence() / 3
+        {
             // The response does not matter: any incoming frame is recorded as contact.
-            let link = self.pool.requests(newcomer);
-            let _ = link.request(Kind::ReadIndex, Bytes::new(), QUESTION_TIMEOUT).await;
+            let link = self.pool.requests(joining_member);
+            let _ = link.request(Kind::ReadIndex, Bytes::new(), QUERY_TIMEOUT).await;
         }
     }
 
     /// Whether the member that the operation removes can be removed safely now.
-    fn clearance(&self, operation: &OpenOperation) -> Clearance {
+    fn removal_safety(&self, operation: &OpenOperation) -> RemovalSafety {
         match (operation.kind, operation.replaces) {
-            (OperationKind::Replace, Some(old)) => clear_replacement(self.life_of(old)),
+            (OperationKind::Replace, Some(old)) => assess_replacement(self.liveness_of(old)),
             (OperationKind::Remove | OperationKind::Leave, _) => {
-                clear_removal(&self.lives_of_voters(operation.member), operation.member)
+                assess_removal(&self.liveness_of_voters(operation.member), operation.member)
             }
-            _ => Clearance::Clear,
+            _ => RemovalSafety::Clear,
         }
     }
 
     /// The liveness of all voters, for a removal of `target`. Another voter that is alive but has not caught up
     /// counts as `Unknown`, because every write would have to wait for it.
-    pub(super) fn lives_of_voters(&self, target: u64) -> Vec<(u64, Life)> {
+    pub(super) fn liveness_of_voters(&self, target: u64) -> Vec<(u64, Liveness)> {
         let membership = self.membership();
-        let life = |id| match self.life_of(id) {
-            Life::Alive if id != target && !self.takes_part(id, &membership) => Life::Unknown,
-            life => life,
+        let liveness = |id| match self.liveness_of(id) {
+            Liveness::Alive if id != target && !self.takes_part(id, &membership) => {
+                Liveness::Unknown
+            }
+            liveness => liveness,
         };
-        membership.voter_ids().map(|id| (id, life(id))).collect()
+        membership.voter_ids().map(|id| (id, liveness(id))).collect()
     }
 
     /// Advances the open operation until it is closed or has to wait. The caller holds `changing`.
-    pub(crate) async fn drive(&self) -> Result<Driven, Error> {
+    pub(crate) async fn drive(&self) -> Result<DriveOutcome, Error> {
         for _ in 0..STEPS_MAX {
-            let Some(operation) = self.open_operation() else { return Ok(Driven::Closed) };
+            let Some(operation) = self.open_operation() else { return Ok(DriveOutcome::Closed) };
             self.ask_if_silent(&operation).await;
             match self.next_step(&operation) {
-                Step::CatchUp | Step::Wait => return Ok(Driven::Waits),
+                Step::CatchUp | Step::Wait => return Ok(DriveOutcome::Waits),
                 step => self.take(&operation, step).await?,
             };
         }
-        Ok(Driven::Waits)
+        Ok(DriveOutcome::Waits)
     }
 
     /// Performs one step, followed by a fail point named after the operation's kind and the step's phase.
@@ -219,19 +225,19 @@ impl Shared {
         match step {
             Step::CatchUp | Step::Wait => Ok(()),
             Step::Settle => self.settle().await,
-            Step::Remove(member) => self.take_out_safely(member).await,
+            Step::Remove(member) => self.remove_if_safe(member).await,
             Step::RollBack(member) => {
                 let name = &operation.name;
                 tracing::warn!(%name, "the joining member did not catch up in time; removing it");
-                self.take_out_safely(member).await
+                self.remove_if_safe(member).await
             }
-            Step::Add(member, peer) => self.take_in(member, peer).await,
+            Step::Add(member, peer) => self.add_to_membership(member, peer).await,
             Step::Promote(member) => self.give_vote(member).await,
             Step::Move(member, peer) => {
                 let nodes = Change::SetNodes(BTreeMap::from([(member, peer)]));
                 self.change_membership(nodes).await.map(|_| ())
             }
-            Step::GiveUp => {
+            Step::Abort => {
                 let (kind, name) = (operation.kind.as_str(), &operation.name);
                 tracing::warn!(kind, %name, "membership operation aborted: it is no longer safe");
                 self.record(Some(operation.id), None).await
@@ -254,20 +260,20 @@ impl Shared {
 
     /// Removes a member only if the remaining voters have a quorum. Otherwise the removal would stay pending on a
     /// failed voter, even after the member being removed comes back.
-    async fn take_out_safely(&self, member: u64) -> Result<(), Error> {
+    async fn remove_if_safe(&self, member: u64) -> Result<(), Error> {
         self.check_majority_without(member).await?;
-        self.take_out(member).await
+        self.remove_from_membership(member).await
     }
 
     /// Removes a voter or learner and sends it the removal notice.
-    pub(crate) async fn take_out(&self, member: u64) -> Result<(), Error> {
-        let farewell = self.prepare_farewell(member).await;
+    pub(crate) async fn remove_from_membership(&self, member: u64) -> Result<(), Error> {
+        let removal_notice = self.prepare_removal_notice(member).await;
         let ids = BTreeSet::from([member]);
         let votes = self.membership().voter_ids().any(|id| id == member);
         let change = if votes { Change::RemoveVoters(ids) } else { Change::RemoveNodes(ids) };
         let (changed, ()) = tokio::join!(self.change_membership(change), self.fail_half_way());
         changed?;
-        farewell.say().await;
+        removal_notice.send().await;
         Ok(())
     }
 

@@ -20,12 +20,12 @@ pub(super) const SNAPSHOT_FAILURES_MAX: u64 = 3;
 /// Reports snapshot transfers that keep failing. Abandons the membership if the cluster disappears before it has
 /// sent any data and the previous member's archive may be the last copy. The next start restores that archive.
 pub(crate) async fn watch_first_sync(shared: Arc<Shared>, seeds: SeedSource) {
-    let (local, upkeep) = (&shared.local, &shared.upkeep);
+    let (local, controller_config) = (&shared.local, &shared.controller_config);
     while shared.membership().nodes().next().is_none() {
         let failures: u64 = local.peer_stats().iter().map(|it| it.snapshots_received.failed).sum();
         if failures >= SNAPSHOT_FAILURES_MAX {
             let path = local.data_dir.path().display();
-            upkeep.waits.report(
+            controller_config.waits.report(
                 WAIT,
                 format!(
                     "the leader's snapshot has failed repeatedly; check the network and the disk space of \
@@ -34,7 +34,7 @@ pub(crate) async fn watch_first_sync(shared: Arc<Shared>, seeds: SeedSource) {
             );
         }
         // A leader without contact for this long would have removed this member anyway.
-        let is_abandoned = local.silence() >= upkeep.timers.newcomer_silence();
+        let is_abandoned = local.silence() >= controller_config.timers.joining_member_silence();
         if is_abandoned && shared.keeps_predecessor() && !cluster_answers(&shared, &seeds).await {
             tracing::warn!(
                 "the cluster became unreachable before this member received its data; restoring the archived \
@@ -43,9 +43,9 @@ pub(crate) async fn watch_first_sync(shared: Arc<Shared>, seeds: SeedSource) {
             local.learn_of_removal();
             return shared.stopped(StopReason::Removed);
         }
-        tokio::time::sleep(upkeep.timers.tick()).await;
+        tokio::time::sleep(controller_config.timers.tick()).await;
     }
-    upkeep.waits.clear(WAIT);
+    controller_config.waits.clear(WAIT);
 }
 
 async fn cluster_answers(shared: &Shared, seeds: &SeedSource) -> bool {

@@ -11,14 +11,14 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use super::moves::{
-    ADDRESSES_MAX, AnnounceReply, Announcement, SURVEY_TIMEOUT, WAIT, seed_addresses,
+    ADDRESSES_MAX, AddressAnnouncement, AnnounceReply, SURVEY_TIMEOUT, WAIT, seed_addresses,
 };
 use super::relocation::{MoveDecision, MoveFacts, OldAddress, decide};
 use crate::config::Config;
 use crate::join::SeedSource;
 use crate::machine::blocking;
 use crate::node::Shared;
-use crate::peer::{Discovered, Holding, Presence, Running, survey};
+use crate::peer::{Discovered, DiskState, Presence, Running, survey};
 use crate::types::StoredMembership;
 use crate::url::PeerAddress;
 
@@ -26,7 +26,7 @@ use crate::url::PeerAddress;
 const REPORTED_AFTER: u32 = 10;
 
 /// A running member of this cluster and its response in one round.
-struct Sighting {
+struct ObservedMember {
     address: PeerAddress,
     member: u64,
     found: Discovered,
@@ -34,7 +34,7 @@ struct Sighting {
 }
 
 /// What the search for this member's original needs.
-pub(crate) struct Hold {
+pub(crate) struct MoveHold {
     /// The peer URLs of this process.
     pub(super) advertised: Vec<String>,
     /// `None` without self-healing: such a member announces nothing and, as in etcd, may run with stale flags,
@@ -45,7 +45,7 @@ pub(crate) struct Hold {
     is_copy: Mutex<bool>,
 }
 
-impl Hold {
+impl MoveHold {
     pub(crate) fn new(config: &Config) -> Self {
         Self {
             advertised: config.advertise_peer_urls.clone(),
@@ -107,7 +107,7 @@ impl Shared {
             tracing::warn!(%error, "cannot clear the mark that this data directory is a copy");
         }
         self.local.is_held.store(false, Ordering::Release);
-        self.upkeep.waits.clear(WAIT);
+        self.controller_config.waits.clear(WAIT);
     }
 
     /// Whether this data directory was marked as a copy because its original was found running. An unreadable
@@ -127,7 +127,7 @@ impl Shared {
             }
             if *is_copy || began.elapsed() >= REPORTED_AFTER * self.election_timeout {
                 let listed = self.listed_urls(self.local.member);
-                self.upkeep.waits.set(WAIT, self.explain(&decision, &listed));
+                self.controller_config.waits.set(WAIT, self.explain(&decision, &listed));
             }
             let pause = self.election_timeout / if *is_copy { 1 } else { 4 };
             drop(is_copy);
@@ -136,7 +136,7 @@ impl Shared {
     }
 
     /// Looks for the original once, and releases this member or marks it as a copy if the facts say so.
-    /// `is_copy` is the locked [`Hold::is_copy`].
+    /// `is_copy` is the locked [`MoveHold::is_copy`].
     async fn check_move(&self, is_copy: &mut bool, is_operator_confirmed: bool) -> MoveDecision {
         if !self.local.is_held.load(Ordering::Acquire) {
             return MoveDecision::Release;
@@ -238,7 +238,7 @@ impl Shared {
         if facts.is_among_copies {
             return;
         }
-        let announcement = Announcement { is_held: true, ..self.announcement(advertised) };
+        let announcement = AddressAnnouncement { is_held: true, ..self.announcement(advertised) };
         let peers = || peers.iter().filter(|it| !it.running.is_copy);
         let replies =
             join_all(peers().map(|it| self.announce_at(&it.address, &announcement))).await;
@@ -255,7 +255,7 @@ impl Shared {
     }
 
     /// Finds the other running members at the seeds, at known addresses, and at the new addresses that those relay.
-    async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Vec<Sighting> {
+    async fn find_peers(&self, seeds: &BTreeSet<PeerAddress>) -> Vec<ObservedMember> {
         let known = self.with_members(seeds);
         let mut sightings = join_all(known.iter().map(|at| self.sight(at.clone()))).await;
         let relayed = sightings.iter().flatten().flat_map(|it| &it.running.announced);
@@ -265,18 +265,18 @@ impl Shared {
         sightings.into_iter().flatten().filter(|it| it.member != self.local.member).collect()
     }
 
-    async fn sight(&self, address: PeerAddress) -> Option<Sighting> {
+    async fn sight(&self, address: PeerAddress) -> Option<ObservedMember> {
         let (found, presence) = self.survey(&address).await.ok()?;
         let running = match presence.map(|it| it.holding) {
-            Some(Holding::Running(running)) => running,
+            Some(DiskState::Running(running)) => running,
             Some(_) => return None,
             None => Running::default(),
         };
         // The first release does not identify the responding member.
         let is_there = |url: &String| PeerAddress::parse(url).as_ref() == Some(&address);
         let listed = found.members.iter().find(|it| it.peer_urls.iter().any(is_there));
-        let member = found.speaker.map(|it| it.member).or(listed.map(|it| it.id))?;
-        (found.cluster == self.local.cluster).then_some(Sighting {
+        let member = found.responder.map(|it| it.member).or(listed.map(|it| it.id))?;
+        (found.cluster == self.local.cluster).then_some(ObservedMember {
             address,
             member,
             found,
@@ -303,18 +303,18 @@ fn classify(
             return if is_vacated { OldAddress::Vacated } else { OldAddress::Silent };
         }
     };
-    let is_member = found.speaker.map(|it| it.member == member);
+    let is_member = found.responder.map(|it| it.member == member);
     let others = found.members.iter().filter(|it| it.id != member);
     let is_taken_over = others
         .flat_map(|it| &it.peer_urls)
         .any(|url| PeerAddress::parse(url).as_ref() == Some(address));
     match (presence.map(|it| it.holding), is_member) {
         _ if found.cluster != cluster => OldAddress::Vacated,
-        (Some(Holding::Starting), _) => OldAddress::Starting,
-        (Some(Holding::Running(it)), Some(true)) if mover.is_some() && it.process == mover => {
+        (Some(DiskState::Starting), _) => OldAddress::Starting,
+        (Some(DiskState::Running(it)), Some(true)) if mover.is_some() && it.process == mover => {
             OldAddress::Own
         }
-        (Some(Holding::Running(_)), Some(true)) => OldAddress::Occupied,
+        (Some(DiskState::Running(_)), Some(true)) => OldAddress::Occupied,
         // The first release does not say which member answers; it is most likely the one that it lists there.
         (None, None) if !found.members.is_empty() && !is_taken_over => OldAddress::Occupied,
         _ => OldAddress::Vacated,
@@ -338,7 +338,8 @@ mod tests {
                 is_pinned: true,
             });
             let (members, lineage) = (members.to_vec(), Lineage::default());
-            let found = Discovered { cluster: 7, members, removed: vec![], speaker: None, lineage };
+            let found =
+                Discovered { cluster: 7, members, removed: vec![], responder: None, lineage };
             classify(Ok((found, None)), &address, 7, 1, Some(9))
         };
         assert_eq!(with_second_at("http://127.0.0.1:2"), OldAddress::Occupied);

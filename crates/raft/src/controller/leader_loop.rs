@@ -6,25 +6,25 @@ use std::time::{Duration, Instant};
 
 use openraft::async_runtime::watch::WatchReceiver;
 
-use super::admission::Circumstances;
-use super::leave::Retirement;
+use super::admission::ClusterView;
+use super::leave::RemovalRequest;
 use super::removals::{Removal, due, is_confirmed};
-use super::unchanged::Unchanged;
+use super::stability_timer::StabilityTimer;
 use crate::node::Shared;
 
 /// Runs the periodic check while this member leads a cluster of more than one member, until the node stops.
 pub(crate) async fn run_leader_loop(shared: Arc<Shared>) {
-    if shared.upkeep.is_paused {
+    if shared.controller_config.is_paused {
         return tracing::warn!(
             "automatic membership changes are paused: this leader will not admit or remove members by itself"
         );
     }
     let (mut leadership, mut metrics) =
         (shared.leadership.subscribe(), shared.raft.server_metrics());
-    let mut steady = Unchanged::default();
+    let mut steady = StabilityTimer::default();
     loop {
         if !leadership.borrow().is_self || shared.membership().nodes().count() == 1 {
-            shared.upkeep.waits.clear(WAIT);
+            shared.controller_config.waits.clear(WAIT);
         }
         if leadership.wait_for(|now| now.is_self).await.is_err() {
             return;
@@ -32,22 +32,22 @@ pub(crate) async fn run_leader_loop(shared: Arc<Shared>) {
         if shared.membership().nodes().count() == 1 && metrics.changed().await.is_err() {
             return;
         }
-        tokio::time::sleep(shared.upkeep.timers.tick()).await;
-        let now = shared.circumstances();
+        tokio::time::sleep(shared.controller_config.timers.tick()).await;
+        let now = shared.cluster_view();
         let members: Vec<_> =
             now.members.iter().map(|it| (it.id, it.votes, it.is_corrupt)).collect();
         let desired = (now.platform.desired_size, now.platform.desired_names.clone());
         let steady_for = steady.look((shared.leads_since(), members, desired), Instant::now());
         let removals = due(&now, steady_for);
         if let Some(removal) = shared.first_confirmed(&removals, &now).await {
-            shared.remove_unasked(removal, &now, steady_for).await;
+            shared.remove_automatically(removal, &now, steady_for).await;
             continue;
         }
         let blocked = removals.first().map(|Removal { member, cause, .. }| {
             format!("member {} ({cause:?}) {HELD_BACK}", shared.name_of(*member))
         });
-        shared.upkeep.waits.set(WAIT, blocked);
-        shared.hand_over_if_slow().await;
+        shared.controller_config.waits.set(WAIT, blocked);
+        shared.transfer_if_slow().await;
     }
 }
 
@@ -59,7 +59,7 @@ const HELD_BACK: &str = "is due to be removed, but the other voters do not confi
     settings, or run quorate admin remove";
 
 impl Shared {
-    async fn first_confirmed(&self, removals: &[Removal], now: &Circumstances) -> Option<Removal> {
+    async fn first_confirmed(&self, removals: &[Removal], now: &ClusterView) -> Option<Removal> {
         for removal in removals {
             let (reach, reports) = tokio::join!(self.probe(removal.member), self.reports());
             if is_confirmed(*removal, now, reach, &reports) {
@@ -70,9 +70,14 @@ impl Shared {
     }
 
     /// Performs an automatic removal, unless the situation has changed from `then` while the voters were queried.
-    async fn remove_unasked(&self, removal: Removal, then: &Circumstances, steady_for: Duration) {
+    async fn remove_automatically(
+        &self,
+        removal: Removal,
+        then: &ClusterView,
+        steady_for: Duration,
+    ) {
         let _one_at_a_time = self.changing.lock().await;
-        let now = self.circumstances();
+        let now = self.cluster_view();
         if now.platform != then.platform || !due(&now, steady_for).contains(&removal) {
             return;
         }
@@ -82,7 +87,11 @@ impl Shared {
             return self.hand_over().await;
         }
         tracing::warn!(name = self.name_of(member), ?cause, "the leader is removing a member");
-        let removing = self.answer_retirement(Retirement { member, reason, is_own_wish: false });
+        let removing = self.handle_removal_request(RemovalRequest {
+            member,
+            reason,
+            is_self_requested: false,
+        });
         if let Ok(Err(error)) = tokio::time::timeout(self.request_timeout, removing).await {
             tracing::info!(%error, "cannot remove the member yet");
         }

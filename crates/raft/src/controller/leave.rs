@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use api::Error;
 use bytes::{Bytes, BytesMut};
-use storage::Standing;
+use storage::MembershipStatus;
 use thiserror::Error;
 use tokio::time::Instant;
 
 use super::drive::new_operation;
 use super::operation::{OpenOperation, OperationKind, RemovalReason};
-use super::quorum::{Harm, check_removal, is_unclear};
+use super::quorum::{RemovalRisk, check_removal, is_unclear};
 use crate::codec::{DecodeError, Wire};
 use crate::node::Shared;
 use crate::peer::Method;
@@ -64,16 +64,16 @@ pub enum RemoveError {
 
 /// A removal request to the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Retirement {
+pub(crate) struct RemovalRequest {
     pub(crate) member: u64,
     pub(crate) reason: RemovalReason,
     /// The member is requesting its own removal.
-    pub(crate) is_own_wish: bool,
+    pub(crate) is_self_requested: bool,
 }
 
 /// The leader's decision on a removal request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Verdict {
+enum RemovalVerdict {
     /// The member has been removed.
     Removed,
     NotFound,
@@ -85,40 +85,40 @@ enum Verdict {
 
 /// The leader's decision, and whether the member may be removed before the requester retries.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Reply {
-    verdict: Verdict,
+struct RemovalReply {
+    verdict: RemovalVerdict,
     is_under_way: bool,
 }
 
-impl Wire for Reply {
+impl Wire for RemovalReply {
     fn put(&self, buffer: &mut BytesMut) {
         self.verdict.put(buffer);
         self.is_under_way.put(buffer);
     }
     /// The first release sends and reads only the verdict.
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
-        let verdict = Verdict::parse(bytes)?;
+        let verdict = RemovalVerdict::parse(bytes)?;
         let is_under_way = if bytes.is_empty() { false } else { bool::parse(bytes)? };
         Ok(Self { verdict, is_under_way })
     }
 }
 
-impl Wire for Retirement {
+impl Wire for RemovalRequest {
     fn put(&self, buffer: &mut BytesMut) {
         self.member.put(buffer);
         self.reason.put(buffer);
-        self.is_own_wish.put(buffer);
+        self.is_self_requested.put(buffer);
     }
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
         Ok(Self {
             member: u64::parse(bytes)?,
             reason: RemovalReason::parse(bytes)?,
-            is_own_wish: bool::parse(bytes)?,
+            is_self_requested: bool::parse(bytes)?,
         })
     }
 }
 
-impl Wire for Verdict {
+impl Wire for RemovalVerdict {
     fn put(&self, buffer: &mut BytesMut) {
         let (number, text) = match self {
             Self::Removed => (0u8, ""),
@@ -145,41 +145,44 @@ impl Wire for Verdict {
 
 impl Shared {
     /// Handles a removal request on the leader. The caller holds `changing`.
-    pub(crate) async fn answer_retirement(&self, asked: Retirement) -> Result<Bytes, Error> {
+    pub(crate) async fn handle_removal_request(
+        &self,
+        asked: RemovalRequest,
+    ) -> Result<Bytes, Error> {
         let verdict = self.retire(asked).await?;
         // A newly elected leader may yet find that its predecessor started the removal.
         let is_under_way = !self.leads_for_certain()
             || self.open_operation().is_some_and(|open| is_about(&open, asked.member))
             || self.membership().get_node(&asked.member).is_none();
-        Ok(Reply { verdict, is_under_way }.to_bytes())
+        Ok(RemovalReply { verdict, is_under_way }.to_bytes())
     }
 
-    async fn retire(&self, asked: Retirement) -> Result<Verdict, Error> {
+    async fn retire(&self, asked: RemovalRequest) -> Result<RemovalVerdict, Error> {
         if self.local.machine.is_removed(asked.member) {
-            return Ok(Verdict::Removed);
+            return Ok(RemovalVerdict::Removed);
         }
         if !self.leads_for_certain() {
-            return Ok(Verdict::Busy("the leader has only just been elected".to_owned()));
+            return Ok(RemovalVerdict::Busy("the leader has only just been elected".to_owned()));
         }
         let membership = self.membership();
         if membership.get_node(&asked.member).is_none() {
             // A removal that is in the log but not committed may be rolled back.
             let applied = self.local.machine.membership.read();
             return Ok(match applied.stored.get_node(&asked.member) {
-                Some(_) => Verdict::Busy("the removal is not committed yet".to_owned()),
-                None => Verdict::NotFound,
+                Some(_) => RemovalVerdict::Busy("the removal is not committed yet".to_owned()),
+                None => RemovalVerdict::NotFound,
             });
         }
-        let voters = self.lives_of_voters(asked.member);
+        let voters = self.liveness_of_voters(asked.member);
         match check_removal(&voters, asked.member) {
             Ok(()) => {}
-            Err(Harm::LastVoter) => return Ok(Verdict::LastVoter),
-            Err(Harm::NoMajority { .. }) if is_unclear(&voters) => {
+            Err(RemovalRisk::LastVoter) => return Ok(RemovalVerdict::LastVoter),
+            Err(RemovalRisk::QuorumLoss { .. }) if is_unclear(&voters) => {
                 let why = "a remaining member has not caught up, or its liveness is not known yet";
-                return Ok(Verdict::Busy(why.to_owned()));
+                return Ok(RemovalVerdict::Busy(why.to_owned()));
             }
-            Err(Harm::NoMajority { alive, voters }) => {
-                return Ok(Verdict::Unsafe(format!(
+            Err(RemovalRisk::QuorumLoss { alive, voters }) => {
+                return Ok(RemovalVerdict::Unsafe(format!(
                     "only {alive} of the {voters} remaining voting members are alive; start the others or \
                      remove them first"
                 )));
@@ -188,18 +191,21 @@ impl Shared {
         let open = self.open_operation();
         if let Some(open) = open.filter(|open| !is_about(open, asked.member)) {
             let (kind, name) = (open.kind.as_str(), &open.name);
-            return Ok(Verdict::Busy(format!("the {kind} operation for member {name:?} is in progress")));
+            return Ok(RemovalVerdict::Busy(format!(
+                "the {kind} operation for member {name:?} is in progress"
+            )));
         }
         if self.check_majority_without(asked.member).await.is_err() {
-            return Ok(Verdict::Busy("a remaining member does not respond".to_owned()));
+            return Ok(RemovalVerdict::Busy("a remaining member does not respond".to_owned()));
         }
         self.carry_out(asked).await
     }
 
     /// Records and runs the removal. It replaces any open operation on the same member, such as its join.
-    async fn carry_out(&self, asked: Retirement) -> Result<Verdict, Error> {
+    async fn carry_out(&self, asked: RemovalRequest) -> Result<RemovalVerdict, Error> {
         let expected = self.open_operation().map(|open| open.id);
-        let kind = if asked.is_own_wish { OperationKind::Leave } else { OperationKind::Remove };
+        let kind =
+            if asked.is_self_requested { OperationKind::Leave } else { OperationKind::Remove };
         let operation = OpenOperation {
             reason: asked.reason,
             ..new_operation(kind, asked.member, &self.name_of(asked.member))
@@ -209,13 +215,13 @@ impl Shared {
         self.record(expected, Some(operation)).await?;
         if asked.member == self.local.member {
             // This member stops being the leader once it is removed, so the next leader closes the operation.
-            self.take_out(asked.member).await?;
+            self.remove_from_membership(asked.member).await?;
         } else {
             self.drive().await?;
         }
         Ok(match self.local.machine.is_removed(asked.member) {
-            true => Verdict::Removed,
-            false => Verdict::Busy("the set of live members has just changed".to_owned()),
+            true => RemovalVerdict::Removed,
+            false => RemovalVerdict::Busy("the set of live members has just changed".to_owned()),
         })
     }
 
@@ -232,16 +238,16 @@ impl Shared {
     ///
     /// # Errors
     /// On timeout, the last obstacle. A rejection that retrying cannot change is returned immediately.
-    pub(crate) async fn remove_in_order(&self, asked: Retirement) -> Result<(), RemoveError> {
+    pub(crate) async fn remove_in_order(&self, asked: RemovalRequest) -> Result<(), RemoveError> {
         let deadline = Instant::now() + REMOVE_TIMEOUT;
         loop {
-            let verdict = self.ask_to_retire(asked, deadline).await.map(|reply| reply.verdict);
+            let verdict = self.request_removal(asked, deadline).await.map(|reply| reply.verdict);
             let refusal = match verdict {
-                Ok(Verdict::Removed) => return Ok(()),
-                Ok(Verdict::NotFound) => return Err(RemoveError::NotFound),
-                Ok(Verdict::LastVoter) => return Err(RemoveError::LastVoter),
-                Ok(Verdict::Unsafe(text)) => return Err(RemoveError::Unsafe(text)),
-                Ok(Verdict::Busy(text)) => RemoveError::Unsafe(text),
+                Ok(RemovalVerdict::Removed) => return Ok(()),
+                Ok(RemovalVerdict::NotFound) => return Err(RemoveError::NotFound),
+                Ok(RemovalVerdict::LastVoter) => return Err(RemoveError::LastVoter),
+                Ok(RemovalVerdict::Unsafe(text)) => return Err(RemoveError::Unsafe(text)),
+                Ok(RemovalVerdict::Busy(text)) => RemoveError::Unsafe(text),
                 Err(error) => RemoveError::NoQuorum(error.to_string()),
             };
             if Instant::now() + ASK_AGAIN >= deadline {
@@ -251,11 +257,15 @@ impl Shared {
         }
     }
 
-    async fn ask_to_retire(&self, asked: Retirement, limit: Instant) -> Result<Reply, Error> {
+    async fn request_removal(
+        &self,
+        asked: RemovalRequest,
+        limit: Instant,
+    ) -> Result<RemovalReply, Error> {
         let asking = self.call_leader(Method::Retire as u8, asked.to_bytes());
         let mut answer =
             tokio::time::timeout_at(limit, asking).await.unwrap_or(Err(Error::Timeout))?;
-        Reply::parse(&mut answer).map_err(|error| Error::Internal(error.to_string()))
+        RemovalReply::parse(&mut answer).map_err(|error| Error::Internal(error.to_string()))
     }
 
     /// Removes this member from the cluster at its own request. Meanwhile, learning of the removal does not
@@ -266,8 +276,9 @@ impl Shared {
         match &left {
             Ok(()) => {
                 crate::fail_point("leaver:removed");
-                let marking =
-                    tokio::task::block_in_place(|| self.local.data_dir.retire(Standing::Left));
+                let marking = tokio::task::block_in_place(|| {
+                    self.local.data_dir.retire(MembershipStatus::Left)
+                });
                 marking.map_err(|error| {
                     // The member is removed regardless, and nothing else will stop it.
                     let reason = format!("this member has left the cluster but cannot record that in its data directory: {error}");
@@ -287,7 +298,7 @@ impl Shared {
     async fn ask_to_leave(&self) -> Result<(), LeaveError> {
         let deadline = Instant::now() + LEAVE_TIMEOUT;
         let reason = RemovalReason::ScaleIn;
-        let asked = Retirement { member: self.local.member, reason, is_own_wish: true };
+        let asked = RemovalRequest { member: self.local.member, reason, is_self_requested: true };
         let mut may_hand_over = true;
         // Held from the first request on, for as long as this member may be removed at any moment.
         let mut departure = None;
@@ -312,12 +323,14 @@ impl Shared {
             // A leader that did not respond may have removed this member.
             let is_under_way = reply.as_ref().map_or(true, |reply| reply.is_under_way);
             let refusal = match reply.map(|reply| reply.verdict) {
-                Ok(Verdict::Removed | Verdict::NotFound) => {
+                Ok(RemovalVerdict::Removed | RemovalVerdict::NotFound) => {
                     prepared.complete();
                     return Ok(());
                 }
-                Ok(Verdict::LastVoter) => return Err(LeaveError::LastVoter),
-                Ok(Verdict::Unsafe(text) | Verdict::Busy(text)) => LeaveError::Failed(text),
+                Ok(RemovalVerdict::LastVoter) => return Err(LeaveError::LastVoter),
+                Ok(RemovalVerdict::Unsafe(text) | RemovalVerdict::Busy(text)) => {
+                    LeaveError::Failed(text)
+                }
                 Err(error) => LeaveError::NoQuorum(error.to_string()),
             };
             departure = is_under_way.then_some(prepared);
@@ -332,12 +345,12 @@ impl Shared {
     /// talking to a member that it has removed, so the response may be lost.
     async fn ask_unless_removed(
         &self,
-        asked: Retirement,
+        asked: RemovalRequest,
         limit: Instant,
-    ) -> Option<Result<Reply, Error>> {
+    ) -> Option<Result<RemovalReply, Error>> {
         let mut learnt = self.local.removal_learnt.subscribe();
         tokio::select! {
-            reply = self.ask_to_retire(asked, limit) => Some(reply),
+            reply = self.request_removal(asked, limit) => Some(reply),
             Ok(_) = learnt.wait_for(|removed| *removed) => None,
         }
     }
@@ -369,22 +382,23 @@ mod tests {
 
     #[test]
     fn removal_requests_and_replies_round_trip() {
-        let asked = Retirement { member: 3, reason: RemovalReason::ScaleIn, is_own_wish: true };
-        assert_eq!(Retirement::parse(&mut asked.to_bytes()), Ok(asked));
+        let asked =
+            RemovalRequest { member: 3, reason: RemovalReason::ScaleIn, is_self_requested: true };
+        assert_eq!(RemovalRequest::parse(&mut asked.to_bytes()), Ok(asked));
         for verdict in [
-            Verdict::Removed,
-            Verdict::NotFound,
-            Verdict::LastVoter,
-            Verdict::Unsafe("a".to_owned()),
-            Verdict::Busy("b".to_owned()),
+            RemovalVerdict::Removed,
+            RemovalVerdict::NotFound,
+            RemovalVerdict::LastVoter,
+            RemovalVerdict::Unsafe("a".to_owned()),
+            RemovalVerdict::Busy("b".to_owned()),
         ] {
-            let of_the_first_release = Verdict::parse(&mut verdict.to_bytes());
+            let of_the_first_release = RemovalVerdict::parse(&mut verdict.to_bytes());
             assert_eq!(of_the_first_release, Ok(verdict.clone()));
-            let quiet = Reply { verdict: verdict.clone(), is_under_way: false };
-            assert_eq!(Reply::parse(&mut verdict.to_bytes()), Ok(quiet));
-            let reply = Reply { verdict: verdict.clone(), is_under_way: true };
-            assert_eq!(Verdict::parse(&mut reply.to_bytes()), Ok(verdict));
-            assert_eq!(Reply::parse(&mut reply.to_bytes()), Ok(reply));
+            let quiet = RemovalReply { verdict: verdict.clone(), is_under_way: false };
+            assert_eq!(RemovalReply::parse(&mut verdict.to_bytes()), Ok(quiet));
+            let reply = RemovalReply { verdict: verdict.clone(), is_under_way: true };
+            assert_eq!(RemovalVerdict::parse(&mut reply.to_bytes()), Ok(verdict));
+            assert_eq!(RemovalReply::parse(&mut reply.to_bytes()), Ok(reply));
         }
     }
 }

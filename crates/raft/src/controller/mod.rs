@@ -4,59 +4,59 @@
 //! - [`step`]: what an open operation needs next, a pure function.
 //! - [`admission`], [`quorum`]: whether a join request is granted and a removal is safe, pure functions.
 //! - [`removals`]: which members to remove automatically, pure; [`probe`], [`report`]: the other voters' input.
-//! - [`claims`], [`leader_loop`], [`slow_leader`]: gathering the facts for these, and acting.
+//! - [`join_handler`], [`leader_loop`], [`slow_leader`]: gathering the facts for these, and acting.
 //! - [`relocation`]: whether a member at a new address is a copy, pure; [`hold`]: gathering the facts for it.
 //! - [`first_sync`]: a joining member that has no data yet.
 //! - [`voting`]: when a new member is promoted.
-//! - [`drive`]: executes the steps; [`farewell`]: notifies a removed member; [`leave`], [`moves`], [`pinning`]: the
+//! - [`drive`]: executes the steps; [`removal_notice`]: notifies a removed member; [`leave`], [`moves`], [`pinning`]: the
 //!   events that start a change.
 
 mod admission;
-mod claim;
-mod claims;
 #[cfg(test)]
 mod copy_tests;
 #[cfg(test)]
 mod crash_tests;
 mod drive;
-mod farewell;
 mod first_sync;
-mod forgotten;
 mod hold;
+mod join_handler;
+mod join_request;
+#[cfg(test)]
+mod joining_member_tests;
 mod leader_loop;
 mod leave;
 mod moves;
-#[cfg(test)]
-mod newcomer_tests;
 mod operation;
 mod pinning;
 mod probe;
 mod quorum;
 mod relocation;
+mod removal_check;
+mod removal_notice;
 mod removals;
 mod report;
 mod slow_leader;
+mod stability_timer;
 mod step;
-mod unchanged;
 mod voting;
 #[cfg(test)]
 mod voting_tests;
 
-pub(crate) use admission::{INCARNATION_TAKEN, Life};
-pub(crate) use claim::{Claim, ClaimAnswer, ClaimKind, STANDBY};
+pub(crate) use admission::{INCARNATION_TAKEN, Liveness};
 pub(crate) use first_sync::watch_first_sync;
-pub(crate) use forgotten::ask_seeds_when_forgotten;
-pub(crate) use hold::Hold;
+pub(crate) use hold::MoveHold;
 pub use hold::MoveRefused;
+pub(crate) use join_request::{JoinRequest, JoinRequestKind, JoinResponse, STANDBY};
 pub(crate) use leader_loop::run_leader_loop;
-pub(crate) use leave::Retirement;
+pub(crate) use leave::RemovalRequest;
 pub use leave::{LeaveError, RemoveError};
-pub(crate) use moves::{Announcement, announce_addresses};
+pub(crate) use moves::{AddressAnnouncement, announce_addresses};
 #[cfg(test)]
 pub(crate) use operation::tests::operation as sample_operation;
 pub(crate) use operation::{OpenOperation, Record};
 pub use operation::{Operation, OperationKind, RemovalReason, Tombstone};
-pub(crate) use pinning::Unrecorded;
+pub(crate) use pinning::UnrecordedIncarnations;
 pub(crate) use quorum::is_majority_alive;
+pub(crate) use removal_check::ask_seeds_when_forgotten;
 pub(crate) use slow_leader::SlowSyncs;
-pub(crate) use unchanged::Unchanged;
+pub(crate) use stability_timer::StabilityTimer;

@@ -11,8 +11,8 @@ use futures::future::join_all;
 use openraft::async_runtime::watch::WatchReceiver;
 use storage::Incarnation;
 
-use super::claim::{URL_BYTES_MAX, URLS_MAX};
 use super::drive::new_operation;
+use super::join_request::{URL_BYTES_MAX, URLS_MAX};
 use super::operation::{OpenOperation, OperationKind};
 use super::relocation::OldAddress;
 use crate::codec::{DecodeError, Wire};
@@ -41,7 +41,7 @@ pub(super) const ADDRESSES_MAX: usize = 64;
 
 /// A member's announcement of its current peer URLs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Announcement {
+pub(crate) struct AddressAnnouncement {
     pub(crate) cluster: u64,
     pub(crate) member: u64,
     pub(crate) incarnation: Incarnation,
@@ -73,7 +73,7 @@ impl Wire for AnnounceReply {
     }
 }
 
-impl Announcement {
+impl AddressAnnouncement {
     /// Applies the size limits of a join request, because the URLs become part of the membership.
     fn is_sound(&self) -> bool {
         let is_short = |url: &String| url.len() <= URL_BYTES_MAX;
@@ -82,7 +82,7 @@ impl Announcement {
     }
 }
 
-impl Wire for Announcement {
+impl Wire for AddressAnnouncement {
     fn put(&self, buffer: &mut BytesMut) {
         self.cluster.put(buffer);
         self.member.put(buffer);
@@ -117,7 +117,7 @@ pub(crate) async fn announce_addresses(shared: Arc<Shared>) {
         let own = known.get_node(&shared.local.member).map(|peer| &peer.peer_urls);
         // Before the first membership arrives there is nothing to compare with.
         if own.is_none_or(|urls| urls == advertised) {
-            shared.upkeep.waits.clear(WAIT);
+            shared.controller_config.waits.clear(WAIT);
             if metrics.changed().await.is_err() {
                 return;
             }
@@ -126,7 +126,7 @@ pub(crate) async fn announce_addresses(shared: Arc<Shared>) {
         let addresses = shared.with_members(&seed_addresses(seeds).await);
         let told = join_all(addresses.iter().map(|at| shared.announce_at(at, &announcement)));
         // Also handle the announcement locally: if this member is the leader, it has to commit the move.
-        let (own, replies) = tokio::join!(shared.hear_announcement(&announcement), told);
+        let (own, replies) = tokio::join!(shared.handle_announcement(&announcement), told);
         let is_duplicate =
             replies.into_iter().flatten().chain([own]).any(|it| it == AnnounceReply::OriginalRuns);
         let listed = shared.listed_urls(shared.local.member);
@@ -141,7 +141,7 @@ pub(crate) async fn announce_addresses(shared: Arc<Shared>) {
             )),
             (false, false) => None,
         };
-        shared.upkeep.waits.set(WAIT, message);
+        shared.controller_config.waits.set(WAIT, message);
         tokio::time::sleep(ANNOUNCE_PAUSE).await;
     }
 }
@@ -166,8 +166,8 @@ impl Shared {
         others.flat_map(of).chain(seeds.iter().cloned()).collect()
     }
 
-    pub(super) fn announcement(&self, advertised: &[String]) -> Announcement {
-        Announcement {
+    pub(super) fn announcement(&self, advertised: &[String]) -> AddressAnnouncement {
+        AddressAnnouncement {
             cluster: self.local.cluster,
             member: self.local.member,
             incarnation: self.local.incarnation,
@@ -181,7 +181,7 @@ impl Shared {
     pub(super) async fn announce_at(
         &self,
         address: &PeerAddress,
-        announcement: &Announcement,
+        announcement: &AddressAnnouncement,
     ) -> Option<AnnounceReply> {
         let (dialer, payload) = (&self.local.dialer, announcement.to_bytes());
         let mut reply =
@@ -191,7 +191,10 @@ impl Shared {
 
     /// Accepts an announcement if its incarnation matches the one pinned for the member, unless that member still
     /// runs elsewhere. The leader also commits the new URLs.
-    pub(crate) async fn hear_announcement(&self, announced: &Announcement) -> AnnounceReply {
+    pub(crate) async fn handle_announcement(
+        &self,
+        announced: &AddressAnnouncement,
+    ) -> AnnounceReply {
         let membership = self.membership();
         let Some(peer) = membership.get_node(&announced.member) else {
             return AnnounceReply::Noted;
@@ -218,14 +221,14 @@ impl Shared {
 
     /// Whether the member still runs elsewhere. The ping also finds an original whose port is unreachable from
     /// here, over a connection that the original opened.
-    async fn finds_original(&self, announced: &Announcement) -> bool {
+    async fn finds_original(&self, announced: &AddressAnnouncement) -> bool {
         let pinged = async { announced.is_held && self.ping(announced.member).await };
         let probed = self.probe_old_address(announced.member, announced.process);
         matches!(tokio::join!(pinged, probed), (true, _) | (_, OldAddress::Occupied))
     }
 
-    async fn commit_move(&self, announced: &Announcement) {
-        if !self.leads_for_certain() || self.upkeep.is_paused {
+    async fn commit_move(&self, announced: &AddressAnnouncement) {
+        if !self.leads_for_certain() || self.controller_config.is_paused {
             return;
         }
         // If the lock is busy or the change fails, the announcement is repeated in a second.
@@ -240,7 +243,7 @@ impl Shared {
         }
     }
 
-    async fn move_member(&self, announced: &Announcement) -> Result<(), Error> {
+    async fn move_member(&self, announced: &AddressAnnouncement) -> Result<(), Error> {
         if self.open_operation().is_some() {
             return Ok(());
         }
@@ -257,9 +260,16 @@ impl Shared {
 mod tests {
     use super::*;
 
-    fn announcement(peer_urls: Vec<String>) -> Announcement {
+    fn announcement(peer_urls: Vec<String>) -> AddressAnnouncement {
         let (incarnation, process) = (Incarnation([3; 16]), Some(4));
-        Announcement { cluster: 1, member: 2, incarnation, peer_urls, process, is_held: true }
+        AddressAnnouncement {
+            cluster: 1,
+            member: 2,
+            incarnation,
+            peer_urls,
+            process,
+            is_held: true,
+        }
     }
 
     #[test]
@@ -276,8 +286,8 @@ mod tests {
     fn announcement_round_trips() {
         let announced = announcement(vec!["http://127.0.0.1:1".to_owned()]);
         let bytes = announced.to_bytes();
-        assert_eq!(Announcement::parse(&mut bytes.clone()), Ok(announced.clone()));
-        let released = Announcement { process: None, is_held: false, ..announced };
-        assert_eq!(Announcement::parse(&mut bytes.slice(..bytes.len() - 10)), Ok(released));
+        assert_eq!(AddressAnnouncement::parse(&mut bytes.clone()), Ok(announced.clone()));
+        let released = AddressAnnouncement { process: None, is_held: false, ..announced };
+        assert_eq!(AddressAnnouncement::parse(&mut bytes.slice(..bytes.len() - 10)), Ok(released));
     }
 }

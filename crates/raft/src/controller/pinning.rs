@@ -9,15 +9,18 @@ use crate::node::Shared;
 use crate::types::{Peer, StoredMembership};
 
 /// The members whose incarnation is missing from the membership.
-pub(crate) struct Unrecorded {
+pub(crate) struct UnrecordedIncarnations {
     pub(crate) known: BTreeMap<u64, Peer>,
     /// How many of them have an incarnation that this member does not know either.
     pub(crate) unknown: usize,
 }
 
 impl Shared {
-    pub(crate) fn unrecorded_incarnations(&self, membership: &StoredMembership) -> Unrecorded {
-        let mut unrecorded = Unrecorded { known: BTreeMap::new(), unknown: 0 };
+    pub(crate) fn unrecorded_incarnations(
+        &self,
+        membership: &StoredMembership,
+    ) -> UnrecordedIncarnations {
+        let mut unrecorded = UnrecordedIncarnations { known: BTreeMap::new(), unknown: 0 };
         for (id, peer) in membership.nodes().filter(|(_, peer)| peer.incarnation.is_none()) {
             match self.local.incarnation_of(*id, peer) {
                 Some(known) => {
@@ -32,7 +35,7 @@ impl Shared {
 
     /// Whether to record the known incarnations now: all are known, or the remaining members have not connected
     /// within an election timeout. A new cluster then needs one membership change instead of one per member.
-    pub(crate) fn is_time_to_record(&self, unrecorded: &Unrecorded) -> bool {
+    pub(crate) fn is_time_to_record(&self, unrecorded: &UnrecordedIncarnations) -> bool {
         let settled = self.leads_since().is_some_and(|at| at.elapsed() >= self.election_timeout);
         !unrecorded.known.is_empty() && (unrecorded.unknown == 0 || settled)
     }
@@ -40,7 +43,7 @@ impl Shared {
     /// Adds the incarnations to the membership. The caller holds `changing`.
     pub(crate) async fn record_incarnations(
         &self,
-        unrecorded: Unrecorded,
+        unrecorded: UnrecordedIncarnations,
     ) -> Result<(), api::Error> {
         self.change_membership(ChangeMembers::SetNodes(unrecorded.known)).await.map(|_| ())
     }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::timeout;
 
-use super::admission::Life;
+use super::admission::Liveness;
 use crate::codec::Wire;
 use crate::node::Shared;
 use crate::peer::{KNOWS_COMMAND, LinkError, REACHES};
@@ -15,11 +15,11 @@ use crate::peer::{KNOWS_COMMAND, LinkError, REACHES};
 const PING_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Timeout of a request to another voter, including that voter's own ping.
-const QUESTION_TIMEOUT: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The combined result of all voters pinging a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reach {
+pub(crate) enum Reachability {
     /// At least one voter got a response.
     Reached,
     /// A majority of the voters tried and none got a response.
@@ -28,7 +28,7 @@ pub(crate) enum Reach {
     Unconfirmed,
 }
 
-impl Reach {
+impl Reachability {
     /// `findings` has one entry per voter; `None` if that voter reported no result.
     fn of(findings: &[Option<bool>]) -> Self {
         if findings.contains(&Some(true)) {
@@ -43,7 +43,7 @@ impl Reach {
 
 impl Shared {
     /// Asks all voters to ping `target` now.
-    pub(super) async fn probe(&self, target: u64) -> Reach {
+    pub(super) async fn probe(&self, target: u64) -> Reachability {
         let voters: Vec<u64> = self.membership().voter_ids().collect();
         let findings = voters.into_iter().map(|voter| async move {
             match voter {
@@ -52,7 +52,7 @@ impl Shared {
                 _ => self.ask(voter, REACHES, target.to_bytes()).await,
             }
         });
-        Reach::of(&join_all(findings).await)
+        Reachability::of(&join_all(findings).await)
     }
 
     /// Whether `target` responds to this member. An error response counts, because the first release sends one.
@@ -66,11 +66,11 @@ impl Shared {
 
     /// Sends a request from the leader to another member. `None` if it is unresponsive or does not know the method.
     pub(super) async fn ask<W: Wire>(&self, member: u64, method: u8, payload: Bytes) -> Option<W> {
-        if self.life_of(member) == Life::Silent {
+        if self.liveness_of(member) == Liveness::Silent {
             return None;
         }
-        let asking = self.call_peer(member, method, payload, QUESTION_TIMEOUT);
-        W::parse(&mut timeout(QUESTION_TIMEOUT, asking).await.ok()?.ok()?).ok()
+        let asking = self.call_peer(member, method, payload, QUERY_TIMEOUT);
+        W::parse(&mut timeout(QUERY_TIMEOUT, asking).await.ok()?.ok()?).ok()
     }
 }
 
@@ -81,9 +81,9 @@ mod tests {
     #[test]
     fn one_response_means_reachable_and_unreachable_needs_a_quorum() {
         let (yes, no) = (Some(true), Some(false));
-        assert_eq!(Reach::of(&[no, no, no, yes, None]), Reach::Reached);
-        assert_eq!(Reach::of(&[no, no, None]), Reach::Unreached);
-        assert_eq!(Reach::of(&[no, None, None]), Reach::Unconfirmed);
-        assert_eq!(Reach::of(&[no, no, None, None]), Reach::Unconfirmed);
+        assert_eq!(Reachability::of(&[no, no, no, yes, None]), Reachability::Reached);
+        assert_eq!(Reachability::of(&[no, no, None]), Reachability::Unreached);
+        assert_eq!(Reachability::of(&[no, None, None]), Reachability::Unconfirmed);
+        assert_eq!(Reachability::of(&[no, no, None, None]), Reachability::Unconfirmed);
     }
 }

@@ -1,14 +1,14 @@
 //! Whether a member can be removed safely: pure functions of the voters and their liveness.
 
-use super::admission::Life;
+use super::admission::Liveness;
 
 /// Why a removal would harm the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Harm {
+pub(crate) enum RemovalRisk {
     /// No voter would remain.
     LastVoter,
     /// The remaining live voters would not form a quorum.
-    NoMajority {
+    QuorumLoss {
         /// Live voters after the removal.
         alive: usize,
         /// Voters after the removal.
@@ -18,55 +18,55 @@ pub(crate) enum Harm {
 
 /// `voters` lists all voters; `target` is one of them or a learner. Removing an unresponsive voter is always safe
 /// while there is a quorum, because the required quorum does not grow.
-pub(crate) fn check_removal(voters: &[(u64, Life)], target: u64) -> Result<(), Harm> {
-    let Some((_, life)) = voters.iter().find(|(id, _)| *id == target) else { return Ok(()) };
+pub(crate) fn check_removal(voters: &[(u64, Liveness)], target: u64) -> Result<(), RemovalRisk> {
+    let Some((_, liveness)) = voters.iter().find(|(id, _)| *id == target) else { return Ok(()) };
     let left: Vec<_> = voters.iter().filter(|(id, _)| *id != target).collect();
-    let alive = left.iter().filter(|(_, life)| *life == Life::Alive).count();
+    let alive = left.iter().filter(|(_, liveness)| *liveness == Liveness::Alive).count();
     match left.len() {
-        0 => Err(Harm::LastVoter),
-        _ if *life == Life::Silent => Ok(()),
+        0 => Err(RemovalRisk::LastVoter),
+        _ if *liveness == Liveness::Silent => Ok(()),
         voters if alive > voters / 2 => Ok(()),
-        voters => Err(Harm::NoMajority { alive, voters }),
+        voters => Err(RemovalRisk::QuorumLoss { alive, voters }),
     }
 }
 
 /// Whether the live voters form a quorum.
-pub(crate) fn is_majority_alive(voters: &[(u64, Life)]) -> bool {
-    let alive = voters.iter().filter(|(_, life)| *life == Life::Alive).count();
+pub(crate) fn is_majority_alive(voters: &[(u64, Liveness)]) -> bool {
+    let alive = voters.iter().filter(|(_, liveness)| *liveness == Liveness::Alive).count();
     alive > voters.len() / 2
 }
 
 /// Whether a member can be removed safely right now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Clearance {
+pub(crate) enum RemovalSafety {
     /// The removal is safe.
     Clear,
     /// The leader was elected too recently to tell.
-    Unclear,
+    Undecided,
     /// The removal is unsafe.
-    Harmful,
+    Unsafe,
 }
 
 /// The clearance for a requested removal. Voters of unknown liveness matter only if the live ones are too few.
-pub(crate) fn clear_removal(voters: &[(u64, Life)], target: u64) -> Clearance {
+pub(crate) fn assess_removal(voters: &[(u64, Liveness)], target: u64) -> RemovalSafety {
     match check_removal(voters, target) {
-        Ok(()) => Clearance::Clear,
-        Err(Harm::NoMajority { .. }) if is_unclear(voters) => Clearance::Unclear,
-        Err(_) => Clearance::Harmful,
+        Ok(()) => RemovalSafety::Clear,
+        Err(RemovalRisk::QuorumLoss { .. }) if is_unclear(voters) => RemovalSafety::Undecided,
+        Err(_) => RemovalSafety::Unsafe,
     }
 }
 
 /// Whether any voter's liveness is unknown.
-pub(crate) fn is_unclear(voters: &[(u64, Life)]) -> bool {
-    voters.iter().any(|(_, life)| *life == Life::Unknown)
+pub(crate) fn is_unclear(voters: &[(u64, Liveness)]) -> bool {
+    voters.iter().any(|(_, liveness)| *liveness == Liveness::Unknown)
 }
 
 /// The clearance for replacing a member that was unresponsive. It may have come back since.
-pub(crate) fn clear_replacement(old: Life) -> Clearance {
+pub(crate) fn assess_replacement(old: Liveness) -> RemovalSafety {
     match old {
-        Life::Silent => Clearance::Clear,
-        Life::Unknown => Clearance::Unclear,
-        Life::Alive => Clearance::Harmful,
+        Liveness::Silent => RemovalSafety::Clear,
+        Liveness::Unknown => RemovalSafety::Undecided,
+        Liveness::Alive => RemovalSafety::Unsafe,
     }
 }
 
@@ -74,13 +74,13 @@ pub(crate) fn clear_replacement(old: Life) -> Clearance {
 mod tests {
     use super::*;
 
-    fn voters(lives: &str) -> Vec<(u64, Life)> {
-        let life = |letter| match letter {
-            'a' => Life::Alive,
-            's' => Life::Silent,
-            _ => Life::Unknown,
+    fn voters(lives: &str) -> Vec<(u64, Liveness)> {
+        let liveness = |letter| match letter {
+            'a' => Liveness::Alive,
+            's' => Liveness::Silent,
+            _ => Liveness::Unknown,
         };
-        (1..).zip(lives.chars().map(life)).collect()
+        (1..).zip(lives.chars().map(liveness)).collect()
     }
 
     #[test]
@@ -100,15 +100,15 @@ mod tests {
 
     #[test]
     fn voter_of_unknown_liveness_delays_a_removal_only_if_quorum_needs_it() {
-        for (lives, clearance) in [
-            ("aa?", Clearance::Unclear),
-            ("aaa?", Clearance::Clear),
-            ("aaas?", Clearance::Unclear),
-            ("aass", Clearance::Harmful),
-            ("?", Clearance::Harmful),
-            ("a", Clearance::Harmful),
+        for (lives, removal_safety) in [
+            ("aa?", RemovalSafety::Undecided),
+            ("aaa?", RemovalSafety::Clear),
+            ("aaas?", RemovalSafety::Undecided),
+            ("aass", RemovalSafety::Unsafe),
+            ("?", RemovalSafety::Unsafe),
+            ("a", RemovalSafety::Unsafe),
         ] {
-            assert_eq!(clear_removal(&voters(lives), 1), clearance, "{lives}");
+            assert_eq!(assess_removal(&voters(lives), 1), removal_safety, "{lives}");
         }
     }
 
@@ -117,8 +117,8 @@ mod tests {
         assert_eq!(check_removal(&voters("saa"), 1), Ok(()));
         assert_eq!(check_removal(&voters("sa"), 1), Ok(()));
         assert_eq!(check_removal(&voters("aas"), 9), Ok(()), "a learner");
-        assert_eq!(check_removal(&voters("a"), 1), Err(Harm::LastVoter));
-        let harm = Err(Harm::NoMajority { alive: 1, voters: 2 });
+        assert_eq!(check_removal(&voters("a"), 1), Err(RemovalRisk::LastVoter));
+        let harm = Err(RemovalRisk::QuorumLoss { alive: 1, voters: 2 });
         assert_eq!(check_removal(&voters("aas"), 1), harm);
     }
 }

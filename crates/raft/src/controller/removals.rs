@@ -6,18 +6,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::admission::{Candidate, Circumstances, Life};
+use super::admission::{ClusterView, Liveness, MemberView};
 use super::operation::RemovalReason;
-use super::probe::Reach;
+use super::probe::Reachability;
 use super::quorum::check_removal;
-use super::report::Report;
+use super::report::VoterReport;
 
 #[cfg(test)]
 mod tests;
 
 /// Why a member is due for automatic removal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(super) enum RemovalCause {
     /// Its data differs from the majority's. It rejoins and receives a fresh copy.
     Corrupt,
     /// It is silent, and the platform says that it does not exist.
@@ -30,13 +30,13 @@ pub(super) enum Cause {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Removal {
     pub(super) member: u64,
-    pub(super) cause: Cause,
+    pub(super) cause: RemovalCause,
     pub(super) reason: RemovalReason,
 }
 
 /// The removals that are due, most urgent first. The caller performs at most one. `steady_for` is the time since
 /// the leader, the members, the alarms or the desired state last changed.
-pub(super) fn due(now: &Circumstances, steady_for: Duration) -> Vec<Removal> {
+pub(super) fn due(now: &ClusterView, steady_for: Duration) -> Vec<Removal> {
     let is_busy = now.operation.is_some() || now.is_changing;
     let is_steady = now.leads_for_certain && steady_for >= now.timers.steady_after();
     // A cluster scaled to zero is suspended: all its members are expected to come back with their disks.
@@ -44,17 +44,17 @@ pub(super) fn due(now: &Circumstances, steady_for: Duration) -> Vec<Removal> {
         return Vec::new();
     }
     let removal = |cause| {
-        move |member: &Candidate| Removal {
+        move |member: &MemberView| Removal {
             member: member.id,
             cause,
             reason: reason(now, member, cause),
         }
     };
     let corrupt =
-        voters(now).filter(|member| is_to_rebuild(now, member)).map(removal(Cause::Corrupt));
-    let gone = voters(now).filter(|member| is_gone(now, member)).map(removal(Cause::Gone));
-    let all = corrupt.chain(gone).chain(surplus(now).map(removal(Cause::Surplus)));
-    let lives: Vec<_> = voters(now).map(|member| (member.id, member.life)).collect();
+        voters(now).filter(|member| is_to_rebuild(now, member)).map(removal(RemovalCause::Corrupt));
+    let gone = voters(now).filter(|member| is_gone(now, member)).map(removal(RemovalCause::Gone));
+    let all = corrupt.chain(gone).chain(surplus(now).map(removal(RemovalCause::Surplus)));
+    let lives: Vec<_> = voters(now).map(|member| (member.id, member.liveness)).collect();
     all.filter(|removal| check_removal(&lives, removal.member).is_ok()).collect()
 }
 
@@ -62,68 +62,69 @@ pub(super) fn due(now: &Circumstances, steady_for: Duration) -> Vec<Removal> {
 /// has their own settings and state.
 pub(super) fn is_confirmed(
     removal: Removal,
-    now: &Circumstances,
-    reach: Reach,
-    reports: &BTreeMap<u64, Report>,
+    now: &ClusterView,
+    reach: Reachability,
+    reports: &BTreeMap<u64, VoterReport>,
 ) -> bool {
     // A wrong size on the one member that happens to lead must not shrink the cluster.
     let size = now.platform.desired_size.map(|size| size as u64);
-    let agrees = |voter: &Candidate| match reports.get(&voter.id) {
+    let agrees = |voter: &MemberView| match reports.get(&voter.id) {
         Some(report) => report.desired_size == size,
-        None => voter.life == Life::Silent,
+        None => voter.liveness == Liveness::Silent,
     };
     let is_borne_out = match removal.cause {
-        Cause::Corrupt => reports.get(&removal.member).is_some_and(|report| report.rejoins),
-        Cause::Gone => reach == Reach::Unreached,
-        Cause::Surplus => voters(now).all(agrees),
+        RemovalCause::Corrupt => reports.get(&removal.member).is_some_and(|report| report.rejoins),
+        RemovalCause::Gone => reach == Reachability::Unreached,
+        RemovalCause::Surplus => voters(now).all(agrees),
     };
     is_borne_out && !reports.values().any(|report| report.is_paused)
 }
 
-fn voters(now: &Circumstances) -> impl Iterator<Item = &Candidate> {
+fn voters(now: &ClusterView) -> impl Iterator<Item = &MemberView> {
     now.members.iter().filter(|member| member.votes)
 }
 
-fn has_surplus(now: &Circumstances) -> bool {
+fn has_surplus(now: &ClusterView) -> bool {
     now.platform.desired_size.is_some_and(|size| voters(now).count() > size)
 }
 
 /// Allows at most one vacancy, so that an outage cannot shrink the cluster step by step. If the desired size is
 /// unknown, an even number of voters counts as a vacancy.
-fn may_vacate(now: &Circumstances) -> bool {
+fn may_vacate(now: &ClusterView) -> bool {
     let count = voters(now).count();
     now.platform.desired_size.map_or(count % 2 == 1, |size| count >= size)
 }
 
-fn reason(now: &Circumstances, member: &Candidate, cause: Cause) -> RemovalReason {
+fn reason(now: &ClusterView, member: &MemberView, cause: RemovalCause) -> RemovalReason {
     match cause {
-        Cause::Corrupt => RemovalReason::Replaced,
+        RemovalCause::Corrupt => RemovalReason::Replaced,
         _ if has_surplus(now) || now.platform.excludes(&member.name) => RemovalReason::ScaleIn,
         _ => RemovalReason::Operator,
     }
 }
 
 /// A corrupt member is rebuilt only if a majority of the voters is alive and not corrupt.
-fn is_to_rebuild(now: &Circumstances, member: &Candidate) -> bool {
-    let sound = voters(now).filter(|other| !other.is_corrupt && other.life == Life::Alive).count();
+fn is_to_rebuild(now: &ClusterView, member: &MemberView) -> bool {
+    let sound =
+        voters(now).filter(|other| !other.is_corrupt && other.liveness == Liveness::Alive).count();
     member.is_corrupt && may_vacate(now) && sound > voters(now).count() / 2
 }
 
-fn is_gone(now: &Circumstances, member: &Candidate) -> bool {
+fn is_gone(now: &ClusterView, member: &MemberView) -> bool {
     now.is_absent(member) && now.seems_dead(member) && may_vacate(now)
 }
 
 /// Picks a surplus voter. If the desired names are known, only voters outside them are eligible. Unresponsive
 /// voters go first and the leader last; ties go to the highest ordinal. If the names are unknown and a voter is
 /// unresponsive, none is picked until that voter is back or counts as dead.
-fn surplus(now: &Circumstances) -> Option<&Candidate> {
+fn surplus(now: &ClusterView) -> Option<&MemberView> {
     let knows_names = now.platform.desired_names.is_some();
     let eligible = voters(now).filter(|member| !knows_names || now.platform.excludes(&member.name));
     let chosen = eligible.max_by_key(|member| {
         let ordinal = (member.name.len(), &member.name);
-        (member.life != Life::Alive, member.id != now.leader, ordinal)
+        (member.liveness != Liveness::Alive, member.id != now.leader, ordinal)
     })?;
-    let is_certain = chosen.life == Life::Alive
+    let is_certain = chosen.liveness == Liveness::Alive
         || now.seems_dead(chosen)
         || (knows_names && !chosen.name.is_empty());
     (has_surplus(now) && is_certain).then_some(chosen)

@@ -12,7 +12,7 @@ use crate::peer::REPORT;
 
 /// A member's own settings and state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Report {
+pub(crate) struct VoterReport {
     /// After a removal, the member rejoins automatically.
     pub(super) rejoins: bool,
     pub(super) is_paused: bool,
@@ -21,7 +21,7 @@ pub(crate) struct Report {
     pub(super) desired_size: Option<u64>,
 }
 
-impl Wire for Report {
+impl Wire for VoterReport {
     fn put(&self, buffer: &mut BytesMut) {
         self.rejoins.put(buffer);
         self.is_paused.put(buffer);
@@ -39,19 +39,24 @@ impl Wire for Report {
 }
 
 impl Shared {
-    pub(crate) fn report(&self) -> Report {
-        Report {
-            rejoins: self.operates_itself,
-            is_paused: self.upkeep.is_paused,
+    pub(crate) fn report(&self) -> VoterReport {
+        VoterReport {
+            rejoins: self.is_self_managing,
+            is_paused: self.controller_config.is_paused,
             was_slow: self
                 .slow_syncs
-                .any_within(self.upkeep.timers.slow_remembered(), Instant::now()),
-            desired_size: self.upkeep.platform.borrow().desired_size.map(|size| size as u64),
+                .any_within(self.controller_config.timers.slow_remembered(), Instant::now()),
+            desired_size: self
+                .controller_config
+                .platform
+                .borrow()
+                .desired_size
+                .map(|size| size as u64),
         }
     }
 
     /// Collects the reports of the voters that respond, by member ID.
-    pub(super) async fn reports(&self) -> BTreeMap<u64, Report> {
+    pub(super) async fn reports(&self) -> BTreeMap<u64, VoterReport> {
         let own = self.local.member;
         let others: Vec<u64> = self.membership().voter_ids().filter(|id| *id != own).collect();
         let ask = |id| async move { Some((id, self.ask(id, REPORT, Bytes::new()).await?)) };

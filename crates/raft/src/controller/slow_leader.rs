@@ -52,8 +52,9 @@ impl SlowSyncs {
 
 impl Shared {
     /// Skips members that were slow recently, so that leadership does not rotate among slow disks.
-    pub(super) async fn hand_over_if_slow(&self) {
-        if !self.slow_syncs.have_lasted(self.upkeep.timers.slow_after(), Instant::now()) {
+    pub(super) async fn transfer_if_slow(&self) {
+        if !self.slow_syncs.have_lasted(self.controller_config.timers.slow_after(), Instant::now())
+        {
             return;
         }
         let reports = self.reports().await;

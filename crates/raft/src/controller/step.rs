@@ -2,13 +2,13 @@
 //! joining member.
 
 use super::operation::{OpenOperation, OperationKind};
-use super::quorum::Clearance;
+use super::quorum::RemovalSafety;
 use super::voting::raises_majority;
 use crate::types::{Peer, StoredMembership};
 
 /// Why the leader stops waiting for a joining member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Trouble {
+pub(crate) enum JoinFailure {
     /// There has been no contact for too long.
     Silent,
     /// The member responds but has made no progress for too long.
@@ -16,19 +16,19 @@ pub(crate) enum Trouble {
 }
 
 /// The inputs of [`next_step`].
-pub(crate) struct Facts<'a> {
+pub(crate) struct StepInputs<'a> {
     pub(crate) operation: &'a OpenOperation,
     /// The newest membership in the log.
     pub(crate) membership: &'a StoredMembership,
     /// The operation's member was removed for good.
-    pub(crate) is_buried: bool,
+    pub(crate) has_tombstone: bool,
     /// Whether the member that the operation removes can be removed now. This was checked when the operation began,
     /// but possibly by another leader, and liveness may have changed since.
-    pub(crate) clearance: Clearance,
+    pub(crate) removal_safety: RemovalSafety,
     /// The joining member has nearly all of the log.
     pub(crate) has_caught_up: bool,
     /// Any problem with the joining member that the current leader has observed.
-    pub(crate) trouble: Option<Trouble>,
+    pub(crate) join_failure: Option<JoinFailure>,
     /// The leader's clock, seconds since 1970.
     pub(crate) now_s: u64,
 }
@@ -53,7 +53,7 @@ pub(crate) enum Step {
     /// Roll back: remove the joining member again.
     RollBack(u64),
     /// The operation is no longer safe and has changed nothing yet: abort it.
-    GiveUp,
+    Abort,
     /// Nothing is left to do.
     Close,
 }
@@ -70,22 +70,22 @@ impl Step {
             Self::Promote(_) => "promoting",
             Self::Move(..) => "moving",
             Self::RollBack(_) => "rolling-back",
-            Self::GiveUp => "giving-up",
+            Self::Abort => "giving-up",
             Self::Close => "closing",
         }
     }
 }
 
 /// Returns the next step of the open membership operation. Pure, so a new leader resumes from the same facts.
-pub(crate) fn next_step(facts: &Facts<'_>) -> Step {
+pub(crate) fn next_step(facts: &StepInputs<'_>) -> Step {
     let (operation, membership) = (facts.operation, facts.membership);
     if membership.get_joint_config().len() > 1 {
         return Step::Settle;
     }
     match operation.kind {
-        OperationKind::Join | OperationKind::Replace => newcomer(facts),
+        OperationKind::Join | OperationKind::Replace => joining_member(facts),
         OperationKind::Remove | OperationKind::Leave => match holds(membership, operation.member) {
-            true => take_out(facts, operation.member),
+            true => remove_from_membership(facts, operation.member),
             false => Step::Close,
         },
         OperationKind::Promote => match membership.get_node(&operation.member) {
@@ -104,19 +104,19 @@ pub(crate) fn next_step(facts: &Facts<'_>) -> Step {
 
 /// The steps of a join or replacement: remove the replaced member, add the new one, wait for it to catch up, and
 /// promote it if it is a learner. A member that was added as a voter is also removed again if it never connects.
-fn newcomer(facts: &Facts<'_>) -> Step {
+fn joining_member(facts: &StepInputs<'_>) -> Step {
     let (operation, membership) = (facts.operation, facts.membership);
     let member = operation.member;
-    if facts.is_buried {
+    if facts.has_tombstone {
         return Step::Close;
     }
     let is_late = facts.now_s >= operation.deadline_s;
     if holds(membership, member) {
-        let is_late = is_late || facts.trouble == Some(Trouble::Stalled);
+        let is_late = is_late || facts.join_failure == Some(JoinFailure::Stalled);
         return match votes(membership, member) {
             true if facts.has_caught_up => Step::Close,
             false if facts.has_caught_up => Step::Promote(member),
-            _ if facts.trouble == Some(Trouble::Silent) => Step::RollBack(member),
+            _ if facts.join_failure == Some(JoinFailure::Silent) => Step::RollBack(member),
             // The member is alive but slow, and the quorum may need its vote.
             true if is_late => Step::Close,
             false if is_late => Step::RollBack(member),
@@ -128,7 +128,7 @@ fn newcomer(facts: &Facts<'_>) -> Step {
         return Step::Close;
     }
     match operation.replaces {
-        Some(old) if holds(membership, old) => take_out(facts, old),
+        Some(old) if holds(membership, old) => remove_from_membership(facts, old),
         _ => Step::Add(
             member,
             Peer {
@@ -141,11 +141,11 @@ fn newcomer(facts: &Facts<'_>) -> Step {
 }
 
 /// Removes `member` if that is still safe; otherwise aborts the operation before it has changed anything.
-fn take_out(facts: &Facts<'_>, member: u64) -> Step {
-    match facts.clearance {
-        Clearance::Clear => Step::Remove(member),
-        Clearance::Unclear => Step::Wait,
-        Clearance::Harmful => Step::GiveUp,
+fn remove_from_membership(facts: &StepInputs<'_>, member: u64) -> Step {
+    match facts.removal_safety {
+        RemovalSafety::Clear => Step::Remove(member),
+        RemovalSafety::Undecided => Step::Wait,
+        RemovalSafety::Unsafe => Step::Abort,
     }
 }
 
@@ -183,15 +183,15 @@ mod tests {
         membership: &StoredMembership,
         now_s: u64,
         has_caught_up: bool,
-        trouble: Option<Trouble>,
+        join_failure: Option<JoinFailure>,
     ) -> Step {
-        next_step(&Facts {
+        next_step(&StepInputs {
             operation: &operation(kind),
             membership,
-            is_buried: false,
-            clearance: Clearance::Clear,
+            has_tombstone: false,
+            removal_safety: RemovalSafety::Clear,
             has_caught_up,
-            trouble,
+            join_failure,
             now_s,
         })
     }
@@ -202,7 +202,9 @@ mod tests {
         let before = membership(&[&[1, 2, 3]], &[1, 2, 3]);
         assert_eq!(step(Replace, &before, EARLY), Step::Remove(3));
         let vacant = membership(&[&[1, 2]], &[1, 2]);
-        let Step::Add(9, peer) = step(Replace, &vacant, EARLY) else { panic!("expected the step that adds the joining member") };
+        let Step::Add(9, peer) = step(Replace, &vacant, EARLY) else {
+            panic!("expected the step that adds the joining member")
+        };
         assert_eq!((peer.becomes_voter, peer.incarnation), (true, Some([4; 16])));
         // Added by a leader that always adds members as learners.
         let learning = membership(&[&[1, 2]], &[1, 2, 9]);
@@ -227,7 +229,7 @@ mod tests {
     fn joining_voter_is_removed_when_unreachable_but_not_when_late() {
         use OperationKind::Join;
         let voting = membership(&[&[1, 2, 9]], &[1, 2, 9]);
-        let silent = step_with(Join, &voting, EARLY, false, Some(Trouble::Silent));
+        let silent = step_with(Join, &voting, EARLY, false, Some(JoinFailure::Silent));
         assert_eq!(silent, Step::RollBack(9));
         assert_eq!(step(Join, &voting, LATE), Step::Close);
     }
@@ -237,7 +239,7 @@ mod tests {
         use OperationKind::Join;
         let learning = membership(&[&[1]], &[1, 9]);
         assert_eq!(step(Join, &learning, LATE), Step::RollBack(9));
-        let silent = step_with(Join, &learning, EARLY, false, Some(Trouble::Silent));
+        let silent = step_with(Join, &learning, EARLY, false, Some(JoinFailure::Silent));
         assert_eq!(silent, Step::RollBack(9));
         assert_eq!(step_with(Join, &learning, LATE, true, None), Step::Promote(9));
         // Removed, or recorded and never added: no step starts after the deadline.
@@ -247,7 +249,7 @@ mod tests {
     #[test]
     fn stalled_learner_is_removed_and_stalled_voter_blocks_nothing() {
         let stalled = |members| {
-            step_with(OperationKind::Join, &members, EARLY, false, Some(Trouble::Stalled))
+            step_with(OperationKind::Join, &members, EARLY, false, Some(JoinFailure::Stalled))
         };
         assert_eq!(stalled(membership(&[&[1]], &[1, 9])), Step::RollBack(9));
         assert_eq!(stalled(membership(&[&[1, 2, 9]], &[1, 2, 9])), Step::Close);
@@ -256,13 +258,13 @@ mod tests {
     #[test]
     fn joining_member_removed_meanwhile_is_not_added_again() {
         let facts = |operation| {
-            next_step(&Facts {
+            next_step(&StepInputs {
                 operation,
                 membership: &membership(&[&[1]], &[1]),
-                is_buried: true,
-                clearance: Clearance::Clear,
+                has_tombstone: true,
+                removal_safety: RemovalSafety::Clear,
                 has_caught_up: false,
-                trouble: None,
+                join_failure: None,
                 now_s: EARLY,
             })
         };
@@ -297,20 +299,20 @@ mod tests {
                 OperationKind::Replace => &membership(&[&[1, 2, 3]], &[1, 2, 3]),
                 _ => &all,
             };
-            let step = |clearance| {
-                next_step(&Facts {
+            let step = |removal_safety| {
+                next_step(&StepInputs {
                     operation,
                     membership,
-                    is_buried: false,
-                    clearance,
+                    has_tombstone: false,
+                    removal_safety,
                     has_caught_up: false,
-                    trouble: None,
+                    join_failure: None,
                     now_s: EARLY,
                 })
             };
-            assert_eq!(step(Clearance::Harmful), Step::GiveUp, "{kind:?}");
-            assert_eq!(step(Clearance::Unclear), Step::Wait, "{kind:?}");
-            assert!(matches!(step(Clearance::Clear), Step::Remove(_)), "{kind:?}");
+            assert_eq!(step(RemovalSafety::Unsafe), Step::Abort, "{kind:?}");
+            assert_eq!(step(RemovalSafety::Undecided), Step::Wait, "{kind:?}");
+            assert!(matches!(step(RemovalSafety::Clear), Step::Remove(_)), "{kind:?}");
         }
     }
 }

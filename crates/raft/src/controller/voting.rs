@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::Error;
 use openraft::{EntryPayload, Precondition};
 
-use super::admission::Life;
+use super::admission::Liveness;
 use crate::members::change_error;
 use crate::node::Shared;
 use crate::types::{Membership, Peer, StoredMembership};
@@ -25,26 +25,26 @@ pub(crate) fn raises_majority(membership: &StoredMembership) -> bool {
     }
 }
 
-/// The same membership with `member` as a voter. It is an existing member, or is added with `newcomer`.
+/// The same membership with `member` as a voter. It is an existing member, or is added with `joining_member`.
 ///
 /// # Errors
-/// [`Error::MemberNotFound`] if `member` does not exist and `newcomer` is `None`.
+/// [`Error::MemberNotFound`] if `member` does not exist and `joining_member` is `None`.
 fn with_vote(
     known: &StoredMembership,
     member: u64,
-    newcomer: Option<Peer>,
+    joining_member: Option<Peer>,
 ) -> Result<Membership, Error> {
     let voters: BTreeSet<u64> = known.voter_ids().chain([member]).collect();
     let nodes = known.nodes().map(|(id, peer)| (*id, peer.clone()));
-    let newcomer = newcomer.map(|peer| (member, peer));
-    let nodes: BTreeMap<u64, Peer> = nodes.chain(newcomer).collect();
+    let joining_member = joining_member.map(|peer| (member, peer));
+    let nodes: BTreeMap<u64, Peer> = nodes.chain(joining_member).collect();
     Membership::new(vec![voters], nodes).map_err(|_| Error::MemberNotFound)
 }
 
 impl Shared {
     /// Adds a member: as a voter if it is meant to vote and the quorum size does not increase, otherwise as a
     /// learner.
-    pub(crate) async fn take_in(&self, member: u64, peer: Peer) -> Result<(), Error> {
+    pub(crate) async fn add_to_membership(&self, member: u64, peer: Peer) -> Result<(), Error> {
         if peer.becomes_voter && !raises_majority(&self.effective_membership().await?) {
             return self.append_vote(member, Some(peer)).await;
         }
@@ -58,17 +58,17 @@ impl Shared {
 
     /// Adds a voter with a single log entry. A joint configuration needs both quorums, so a voter that fails
     /// between its two entries could cause quorum loss.
-    async fn append_vote(&self, member: u64, newcomer: Option<Peer>) -> Result<(), Error> {
+    async fn append_vote(&self, member: u64, joining_member: Option<Peer>) -> Result<(), Error> {
         if !self.leads_for_certain() {
             // A single-entry change is safe only after this leader has committed an entry of its own term.
             let index = self.leader_read_index().await?;
             self.local.machine.wait_applied(index).await;
         }
         let known = self.effective_membership().await?;
-        let next = with_vote(&known, member, newcomer)?;
-        let unchanged =
+        let next = with_vote(&known, member, joining_member)?;
+        let stability_timer =
             Precondition::LastMembershipLogId { last_membership_log_id: *known.log_id() };
-        let appending = self.raft.append_membership(next, EntryPayload::Blank, [unchanged]);
+        let appending = self.raft.append_membership(next, EntryPayload::Blank, [stability_timer]);
         appending.await.map(|_| ()).map_err(change_error)
     }
 
@@ -80,11 +80,11 @@ impl Shared {
 
     /// Picks the learner to promote: the first that has caught up. If one more voter does not increase the quorum
     /// size, any of them qualifies, preferably a live one.
-    pub(crate) fn next_voter(&self, joiners: &[u64]) -> Option<u64> {
-        let ready = joiners.iter().copied().find(|id| self.has_caught_up(*id));
+    pub(crate) fn next_voter(&self, joining_members: &[u64]) -> Option<u64> {
+        let ready = joining_members.iter().copied().find(|id| self.has_caught_up(*id));
         let any = || {
-            let is_there = |id: &u64| self.life_of(*id) == Life::Alive;
-            joiners.iter().copied().max_by_key(is_there)
+            let is_there = |id: &u64| self.liveness_of(*id) == Liveness::Alive;
+            joining_members.iter().copied().max_by_key(is_there)
         };
         ready.or_else(|| if raises_majority(&self.membership()) { None } else { any() })
     }

@@ -8,7 +8,7 @@ use store::MemberId;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-use super::newcomer_tests::Slow;
+use super::joining_member_tests::Slow;
 use crate::harness::{self as common, Member, Plan};
 use crate::harness::{cluster, introduce, leader, listeners, publish, put, settled, until};
 use crate::node::Node;
@@ -70,7 +70,10 @@ async fn go_on_without(is_leader_lost: bool) {
         put(&member.node, "after", "v").await;
         assert_eq!(common::get(&member.node, "before").await.as_deref(), Some("v"));
     }
-    until("the new member's incarnation to be recorded", || members[0].node.incarnations_recorded() == 3).await;
+    until("the new member's incarnation to be recorded", || {
+        members[0].node.incarnations_recorded() == 3
+    })
+    .await;
     for member in members.iter().chain([&third]) {
         assert_eq!(member.hooks.fatal(), None);
         member.node.shutdown().await;
@@ -157,7 +160,7 @@ async fn quorum_survives_member_loss_before_the_joining_member_catches_up() {
 }
 
 /// Two members that have granted a join request, and the ID of the new member, which never starts.
-async fn two_and_a_claimant() -> (Vec<Member>, MemberId) {
+async fn two_and_a_joining_member() -> (Vec<Member>, MemberId) {
     let (members, listener, url) = two_and_an_address(LONG_LOG).await;
     let seeds = [members[0].url.clone(), members[1].url.clone()];
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -172,7 +175,7 @@ async fn two_and_a_claimant() -> (Vec<Member>, MemberId) {
 /// The new member votes from its admission, and must be removed if it never starts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn joining_voter_that_never_starts_is_removed() {
-    let (members, id) = two_and_a_claimant().await;
+    let (members, id) = two_and_a_joining_member().await;
     let long = LEARNER_SILENCE_MAX.saturating_mul(2);
     until("its removal", || {
         for shared in members.iter().map(|member| member.node.shared()) {
@@ -195,7 +198,7 @@ async fn joining_voter_that_never_starts_is_removed() {
 /// all.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn late_joining_voter_is_kept_when_another_member_has_died() {
-    let (mut members, id) = two_and_a_claimant().await;
+    let (mut members, id) = two_and_a_joining_member().await;
     let leading = members.remove(leader(&members).await);
     let shared = leading.node.shared();
     let alone = shared.changing.lock().await;

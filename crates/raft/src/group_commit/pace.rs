@@ -15,15 +15,15 @@ const HOLD_MAX: Duration = Duration::from_millis(2);
 const WRITERS_MIN: usize = 3;
 
 /// With this many writers, groups are half their number: one half gets its responses while the other is written.
-const CROWD_MIN: usize = 32;
+const MANY_WRITERS_MIN: usize = 32;
 
-pub(super) struct Pace {
+pub(super) struct GroupPacer {
     deadline: Instant,
     /// The peak number of in-flight proposals since the last group was released.
     writers: usize,
 }
 
-impl Pace {
+impl GroupPacer {
     pub fn new(now: Instant) -> Self {
         Self { deadline: now, writers: 0 }
     }
@@ -33,15 +33,15 @@ impl Pace {
         self.deadline
     }
 
-    /// Whether to release the held proposals now; if so, the next group begins. With fewer than [`CROWD_MIN`]
+    /// Whether to release the held proposals now; if so, the next group begins. With fewer than [`MANY_WRITERS_MIN`]
     /// writers, an urgent group waits only for the previous round.
     pub fn releases(&mut self, held: usize, in_raft: usize, is_urgent: bool, now: Instant) -> bool {
         self.writers = self.writers.max(held + in_raft);
         let expected = match self.writers {
             ..WRITERS_MIN => 1,
-            CROWD_MIN.. => self.writers / 2,
+            MANY_WRITERS_MIN.. => self.writers / 2,
             _ if is_urgent && in_raft == 0 => 1,
-            writers => writers.min(CROWD_MIN / 2),
+            writers => writers.min(MANY_WRITERS_MIN / 2),
         };
         let is_complete = held >= expected || now >= self.deadline;
         if is_complete {
@@ -56,9 +56,9 @@ mod tests {
     use super::*;
 
     /// The state after releasing a group of `writers` proposals.
-    fn after(writers: usize) -> (Pace, Instant) {
+    fn after(writers: usize) -> (GroupPacer, Instant) {
         let now = Instant::now();
-        let mut pace = Pace::new(now);
+        let mut pace = GroupPacer::new(now);
         assert!(pace.releases(writers, 0, false, now));
         (pace, now)
     }

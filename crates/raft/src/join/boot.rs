@@ -40,7 +40,7 @@ impl BootSettings {
 
 /// Why the member's previous run stopped.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Finding {
+pub enum RestartCause {
     /// The log or the database is corrupt. Holds the description.
     Corrupt(String),
     /// A majority has lost its data, and this member has the best copy.

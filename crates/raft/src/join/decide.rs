@@ -5,9 +5,9 @@
 //!
 //! - [`mod@used`]: a directory that has or had a member, rules 2 to 11.
 //! - here: an empty one and a cluster that answers, rules 12 to 15.
-//! - [`mod@genesis`]: an empty one and no such cluster, rules 16 to 20.
+//! - [`mod@empty_directory`]: an empty one and no such cluster, rules 16 to 20.
 
-mod genesis;
+mod empty_directory;
 #[cfg(test)]
 mod rule_tests;
 #[cfg(test)]
@@ -16,48 +16,48 @@ mod used;
 
 use std::collections::BTreeSet;
 
-use storage::{KnownCluster, Past};
+use storage::{KnownCluster, PriorMembership};
 use store::MemberId;
 
 use super::directory::DirectoryState;
-use super::probe::Answer;
-use crate::founding::BootstrapPolicy;
-use crate::marker::{Agent, Marker};
+use super::probe::SeedResponse;
+use crate::controller_config::Platform;
+use crate::marker::{Marker, ProcessIdentity};
+use crate::new_cluster::BootstrapPolicy;
 use crate::owner::Owner;
-use crate::upkeep::Platform;
 
 /// The inputs of the decision.
-pub(super) struct Situation<'a> {
+pub(super) struct JoinInputs<'a> {
     pub(super) state: DirectoryState,
     /// `--initial-cluster-state new`.
-    pub(super) may_found: bool,
+    pub(super) may_bootstrap: bool,
     /// The cluster ID and member ID that this member would have as an initial member.
     pub(super) founder: (u64, MemberId),
     /// This member is configured as the only initial member.
     pub(super) is_lone: bool,
     pub(super) has_seeds: bool,
     /// The directory's earlier membership or join attempt.
-    pub(super) past: Option<Past>,
+    pub(super) past: Option<PriorMembership>,
     /// The cluster and the member that the directory belongs to.
     pub(super) own: Option<(u64, MemberId)>,
-    pub(super) answers: &'a [Answer],
-    pub(super) boot: Option<&'a Surroundings>,
+    pub(super) answers: &'a [SeedResponse],
+    pub(super) boot: Option<&'a BootInputs>,
 }
 
 /// The additional inputs under `quorate boot`.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Surroundings {
-    pub(super) agent: Agent,
+pub(super) struct BootInputs {
+    pub(super) agent: ProcessIdentity,
     pub(super) token: Option<String>,
     /// The name and token that the directory last ran with.
     pub(super) owner: Owner,
     /// The directory's incarnation, if it may be an initial member.
     pub(super) offer: Option<[u8; 16]>,
-    pub(super) founders: Vec<Agent>,
+    pub(super) founders: Vec<ProcessIdentity>,
     /// Why this member cannot bootstrap: it is not an initial member, or the initial members are unknown.
     pub(super) fault: Option<String>,
     pub(super) policy: BootstrapPolicy,
-    pub(super) memory: Memory,
+    pub(super) memory: ClusterRecord,
     pub(super) platform: Platform,
     /// `--quorum-loss-policy auto`.
     pub(super) recovers: bool,
@@ -71,7 +71,7 @@ pub(super) struct Surroundings {
 
 /// What the witness and the backups record about the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum Memory {
+pub(super) enum ClusterRecord {
     /// There is no witness, and no backup.
     #[default]
     None,
@@ -83,7 +83,7 @@ pub(super) enum Memory {
     Formed(Marker),
 }
 
-impl Memory {
+impl ClusterRecord {
     pub(super) fn marker(&self) -> Option<&Marker> {
         match self {
             Self::Formed(marker) => Some(marker),
@@ -92,14 +92,14 @@ impl Memory {
     }
 }
 
-impl Situation<'_> {
+impl JoinInputs<'_> {
     fn marker(&self) -> Option<&Marker> {
         self.boot?.memory.marker()
     }
 
     /// Whether `cluster` has been superseded by another cluster.
     fn is_over(&self, cluster: u64) -> bool {
-        self.answers.iter().any(|it| it.found.lineage.goes_on_for(cluster))
+        self.answers.iter().any(|it| it.found.lineage.is_recovered_from(cluster))
             || self.marker().is_some_and(|marker| marker.supersedes(cluster))
     }
 
@@ -117,43 +117,43 @@ impl Situation<'_> {
         (boot.is_backup_only && boot.platform.desired_size.is_none()).then(|| reason.to_owned())
     }
 
-    fn quorate(&self, cluster: u64) -> Option<&Answer> {
+    fn quorate(&self, cluster: u64) -> Option<&SeedResponse> {
         self.answers.iter().find(|it| it.found.cluster == cluster && it.has_quorum())
     }
 }
 
 /// The next action for the data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Action {
+pub(super) enum JoinAction {
     /// Start as the existing member.
     Resume,
     /// Bootstrap a cluster once the other initial members agree.
-    Found,
+    Bootstrap,
     /// Propose these initial members and their incarnations to the witness.
-    Propose(Vec<(Agent, [u8; 16])>),
+    Propose(Vec<(ProcessIdentity, [u8; 16])>),
     /// Start as this initial member of the cluster that the witness records.
     Begin(MemberId),
     /// Recreate, as its only member, a cluster that has lost all its disks.
-    Reseed,
+    Recreate,
     /// Record that the member was removed, then decide again.
     Retire,
     /// Record that this cluster supersedes the member's own, then decide again.
     Supersede(KnownCluster),
     /// No member of the superseding cluster responds: keep the data. With `recovers`, all its disks are known to be
     /// lost.
-    OutliveHeir { recovers: bool },
+    AwaitRecoveredCluster { recovers: bool },
     /// The directory belongs to another member or cluster. Holds the evidence.
     Foreign(String),
     /// The token belongs to a cluster that never had this member and does not respond.
     UsedToken(String),
     /// The data are corrupt and there is no other copy.
-    GiveUp,
+    Unrecoverable,
     /// Send a join request to this cluster.
-    Claim { cluster: u64 },
+    JoinRequest { cluster: u64 },
     /// Archive the existing data, then decide again.
     Archive,
     /// The member has left or was removed, and is not wanted back.
-    StayAway,
+    StayOut,
     /// Try again later.
     Wait(String),
     /// The seeds lead to another cluster.
@@ -161,7 +161,7 @@ pub(super) enum Action {
 }
 
 /// Returns the next action for the data directory.
-pub(super) fn decide(now: &Situation<'_>) -> Action {
+pub(super) fn decide(now: &JoinInputs<'_>) -> JoinAction {
     match now.state {
         DirectoryState::Valid | DirectoryState::Corrupt | DirectoryState::RolledBack { .. } => {
             used::of_member(now)
@@ -173,9 +173,9 @@ pub(super) fn decide(now: &Situation<'_>) -> Action {
 }
 
 /// Decides for a directory that belongs to no member.
-fn begin(now: &Situation<'_>) -> Action {
-    if let Some(member) = genesis::agreed_place(now) {
-        return Action::Begin(member);
+fn begin(now: &JoinInputs<'_>) -> JoinAction {
+    if let Some(member) = empty_directory::agreed_member_id(now) {
+        return JoinAction::Begin(member);
     }
     // A peer with an empty member list has not bootstrapped its cluster and cannot admit members.
     let mut clusters: Vec<u64> = now
@@ -193,34 +193,40 @@ fn begin(now: &Situation<'_>) -> Action {
         clusters.retain(|cluster| now.quorate(*cluster).is_some());
     }
     match clusters[..] {
-        [] => genesis::decide(now),
+        [] => empty_directory::decide(now),
         [found] => match now
             .past
             .and_then(|past| past.cluster)
             .filter(|own| *own != found && !now.is_over(*own))
         {
-            Some(own) => Action::Refuse { found, own },
-            None if now.may_found && is_awaited_founder(now, found) => Action::Found,
+            Some(own) => JoinAction::Refuse { found, own },
+            None if now.may_bootstrap && is_awaited_initial_member(now, found) => {
+                JoinAction::Bootstrap
+            }
             None if now.boot.is_some() && now.quorate(found).is_none() => no_quorum(now, found),
-            None => Action::Claim { cluster: found },
+            None => JoinAction::JoinRequest { cluster: found },
         },
-        [one, other, ..] => Action::Wait(format!(
+        [one, other, ..] => JoinAction::Wait(format!(
             "the seeds belong to different clusters, {one:x} and {other:x}; correct --join-seeds"
         )),
     }
 }
 
-fn no_quorum(now: &Situation<'_>, cluster: u64) -> Action {
+fn no_quorum(now: &JoinInputs<'_>, cluster: u64) -> JoinAction {
     let running = || {
         now.answers.iter().filter(|it| it.found.cluster == cluster && !it.found.members.is_empty())
     };
     let all = running().map(|it| it.found.members.len()).max().unwrap_or_default();
-    let up: BTreeSet<_> = running().map(|it| it.found.speaker.map(|it| it.member)).collect();
+    let up: BTreeSet<_> = running().map(|it| it.found.responder.map(|it| it.member)).collect();
     let remedy = match now.boot.is_some_and(|boot| boot.recovers) {
-        true => "it recovers automatically once all members have been reachable for --quorum-loss-after",
-        false => "if the others are permanently lost, stop a member that has data and run quorate recover",
+        true => {
+            "it recovers automatically once all members have been reachable for --quorum-loss-after"
+        }
+        false => {
+            "if the others are permanently lost, stop a member that has data and run quorate recover"
+        }
     };
-    Action::Wait(format!(
+    JoinAction::Wait(format!(
         "cluster {cluster:x} has no quorum: {} of {all} members are up with data; {remedy}",
         up.len()
     ))
@@ -228,10 +234,11 @@ fn no_quorum(now: &Situation<'_>, cluster: u64) -> Action {
 
 /// Whether the peers have already bootstrapped the cluster and await this member's first start. A lagging peer may
 /// report that although others have seen or removed this member, so their responses take priority.
-fn is_awaited_founder(now: &Situation<'_>, found: u64) -> bool {
+fn is_awaited_initial_member(now: &JoinInputs<'_>, found: u64) -> bool {
     let (cluster, member) = now.founder;
-    let is_awaited = |answer: &Answer| answer.found.expects(member);
-    let knows_better = |answer: &Answer| !answer.found.members.is_empty() && !is_awaited(answer);
+    let is_awaited = |answer: &SeedResponse| answer.found.expects(member);
+    let knows_better =
+        |answer: &SeedResponse| !answer.found.members.is_empty() && !is_awaited(answer);
     cluster == found
         && now.past.is_none()
         && now.answers.iter().any(is_awaited)

@@ -1,7 +1,7 @@
 //! Classifies a data directory. One that cannot be opened or is foreign was rejected earlier
 //! (`storage::DataDirError`), so an I/O error never counts as an empty directory.
 
-use storage::{Identity, Standing};
+use storage::{Identity, MembershipStatus};
 
 /// The state of a directory that could be opened and is ours or new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub(super) enum DirectoryState {
 
 impl DirectoryState {
     /// Whether the next step is a join request, once there is a cluster to grant it.
-    pub(super) fn needs_place(self) -> bool {
+    pub(super) fn needs_member_id(self) -> bool {
         matches!(
             self,
             Self::New | Self::Corrupt | Self::RolledBack { .. } | Self::Superseded { .. }
@@ -41,7 +41,7 @@ pub(super) fn state_of(
     is_corrupt: bool,
 ) -> DirectoryState {
     let Some(identity) = identity else { return DirectoryState::New };
-    if let Some(heir) = heir.filter(|_| identity.standing != Standing::Left) {
+    if let Some(heir) = heir.filter(|_| identity.standing != MembershipStatus::Left) {
         return DirectoryState::Superseded { heir };
     }
     if let Some(line) = rollback {
@@ -52,9 +52,9 @@ pub(super) fn state_of(
         return DirectoryState::RolledBack { last: last.unwrap_or((u64::MAX, u64::MAX)) };
     }
     match identity.standing {
-        Standing::Member if is_corrupt => DirectoryState::Corrupt,
-        Standing::Member => DirectoryState::Valid,
-        Standing::Removed => DirectoryState::Removed,
-        Standing::Left => DirectoryState::Left,
+        MembershipStatus::Member if is_corrupt => DirectoryState::Corrupt,
+        MembershipStatus::Member => DirectoryState::Valid,
+        MembershipStatus::Removed => DirectoryState::Removed,
+        MembershipStatus::Left => DirectoryState::Left,
     }
 }

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
-use storage::{BootRecord, DataDir, Identity, Note, Past};
+use storage::{BootRecord, DataDir, Identity, Note, PriorMembership};
 
-use super::decide::{Memory, Situation, Surroundings};
+use super::decide::{BootInputs, ClusterRecord, JoinInputs};
 use super::directory::{DirectoryState, state_of};
-use super::probe::{Answer, PROBE_TIMEOUT, probe};
-use super::{BootSettings, Finding, Joiner};
+use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
+use super::{BootSettings, JoinProcedure, RestartCause};
 use crate::config::Config;
-use crate::founding::BootstrapPolicy;
 use crate::machine::blocking;
-use crate::marker::{self, Agent, Id, Marker};
+use crate::marker::{self, HexId, Marker, ProcessIdentity};
+use crate::new_cluster::BootstrapPolicy;
 use crate::owner::{Owner, tokens_differ};
-use crate::peer::{Founder, Holding, Presence};
-use crate::start::{StartError, founder_identity, founders_of, peers};
+use crate::peer::{DiskState, InitialMemberIdentity, Presence};
+use crate::start::{StartError, initial_member_identity, initial_members_of, peers};
 use crate::url::PeerAddress;
 use crate::witness::WitnessReading;
 
@@ -27,27 +27,27 @@ const VOLATILE_UPTIME_MIN: Duration = Duration::from_secs(90);
 
 /// For this many election timeouts, an incoming connection attempt proves that its cluster is running. A member
 /// retries several times per timeout.
-const CALL_COUNTS_FOR: u32 = 5;
+const CONTACT_VALID_FOR: u32 = 5;
 
 /// The facts gathered in one round.
-pub(super) struct Facts {
+pub(super) struct JoinFacts {
     pub(super) state: DirectoryState,
     identity: Option<Identity>,
-    may_found: bool,
+    may_bootstrap: bool,
     has_seeds: bool,
-    past: Option<Past>,
-    pub(super) answers: Vec<Answer>,
-    pub(super) boot: Option<Surroundings>,
+    past: Option<PriorMembership>,
+    pub(super) answers: Vec<SeedResponse>,
+    pub(super) boot: Option<BootInputs>,
     /// The expected value for a compare-and-swap at the witness.
     pub(super) reading: WitnessReading,
 }
 
-impl Facts {
-    pub(super) fn situation(&self, config: &Config) -> Situation<'_> {
-        Situation {
+impl JoinFacts {
+    pub(super) fn situation(&self, config: &Config) -> JoinInputs<'_> {
+        JoinInputs {
             state: self.state,
-            may_found: self.may_found,
-            founder: founder_identity(config),
+            may_bootstrap: self.may_bootstrap,
+            founder: initial_member_identity(config),
             is_lone: config.initial_cluster.len() == 1,
             has_seeds: self.has_seeds,
             past: self.past,
@@ -61,9 +61,10 @@ impl Facts {
     fn drop_reused_addresses(&mut self, seeds: &[String]) {
         let own = self.identity.map(|it| it.cluster_id).or(self.past.and_then(|it| it.cluster));
         let seeds: Vec<_> = seeds.iter().filter_map(|url| PeerAddress::parse(url)).collect();
-        self.answers.retain(|Answer { address, found, .. }| {
+        self.answers.retain(|SeedResponse { address, found, .. }| {
             seeds.contains(address)
-                || own.is_some_and(|own| found.cluster == own || found.lineage.goes_on_for(own))
+                || own
+                    .is_some_and(|own| found.cluster == own || found.lineage.is_recovered_from(own))
         });
     }
 
@@ -72,14 +73,14 @@ impl Facts {
     }
 }
 
-impl Joiner<'_> {
-    pub(super) async fn gather(&self, directory: &DataDir) -> Result<Facts, StartError> {
+impl JoinProcedure<'_> {
+    pub(super) async fn gather(&self, directory: &DataDir) -> Result<JoinFacts, StartError> {
         let config = self.config;
         let identity = directory.identity();
-        let is_corrupt = matches!(self.settings.finding, Some(Finding::Corrupt(_)));
+        let is_corrupt = matches!(self.settings.finding, Some(RestartCause::Corrupt(_)));
         let heir = blocking(|| directory.heir())?;
         let rollback = blocking(|| directory.boot_record(BootRecord::RolledBack))?;
-        let mut facts = Facts {
+        let mut facts = JoinFacts {
             state: state_of(
                 identity.as_ref(),
                 rollback.as_deref(),
@@ -87,18 +88,18 @@ impl Joiner<'_> {
                 is_corrupt,
             ),
             identity,
-            may_found: self.may_found() && heir.is_none(),
+            may_bootstrap: self.may_bootstrap() && heir.is_none(),
             has_seeds: false,
             past: blocking(|| directory.past())?,
             answers: Vec::new(),
             boot: None,
             reading: WitnessReading::default(),
         };
-        let own = self.as_founder(directory, &facts)?;
+        let own = self.as_initial_member(directory, &facts)?;
         let limit =
             if facts.state == DirectoryState::Valid { RESUME_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
         if let Some(settings) = &self.settings.boot {
-            let mut boot = self.surroundings(settings, directory, own);
+            let mut boot = self.boot_inputs(settings, directory, own);
             self.show(&facts, &boot);
             (facts.reading, boot.memory) = self.ask_witness(settings, limit).await;
             facts.boot = Some(boot);
@@ -108,11 +109,11 @@ impl Joiner<'_> {
         seeds.extend(facts.marker().into_iter().flat_map(Marker::peer_urls));
         facts.has_seeds = seeds.iter().any(|url| !config.advertise_peer_urls.contains(url));
         // An initial member may know of a cluster that no seed points to.
-        if facts.may_found || facts.boot.is_some() || is_corrupt || rollback.is_some() {
+        if facts.may_bootstrap || facts.boot.is_some() || is_corrupt || rollback.is_some() {
             seeds.extend(peers(config));
         }
-        let needs_place = facts.state.needs_place();
-        if needs_place || facts.boot.is_some() {
+        let needs_member_id = facts.state.needs_member_id();
+        if needs_member_id || facts.boot.is_some() {
             let former = former_peers(directory, facts.state);
             facts.has_seeds |= !former.is_empty();
             let (all, urls) = ([&seeds[..], &former].concat(), &config.advertise_peer_urls);
@@ -120,44 +121,47 @@ impl Joiner<'_> {
             facts.drop_reused_addresses(&seeds);
         }
         if let Some((settings, boot)) = self.settings.boot.as_ref().zip(facts.boot.as_mut()) {
-            drop_strangers(&mut facts.answers, boot);
-            if needs_place && !facts.answers.iter().any(Answer::has_data) {
+            drop_foreign_peers(&mut facts.answers, boot);
+            if needs_member_id && !facts.answers.iter().any(SeedResponse::has_data) {
                 ask_backups(settings, boot).await;
             }
-            boot.callers = self.reception.callers(CALL_COUNTS_FOR * config.election_timeout);
+            boot.callers =
+                self.discovery_server.callers(CONTACT_VALID_FOR * config.election_timeout);
         }
         Ok(facts)
     }
 
-    pub(super) fn may_found(&self) -> bool {
+    pub(super) fn may_bootstrap(&self) -> bool {
         !self.config.join_existing && self.config.bootstrap_policy != BootstrapPolicy::Never
     }
 
     /// This member's identity as an initial member, for peers that may have bootstrapped the cluster without it.
-    fn as_founder(
+    fn as_initial_member(
         &self,
         directory: &DataDir,
-        facts: &Facts,
-    ) -> Result<Option<Founder>, StartError> {
-        let (cluster, member) = founder_identity(self.config);
-        let is_listed = founders_of(self.config).any(|(id, ..)| id == member);
-        if !facts.may_found || !is_listed || facts.past.is_some() || facts.identity.is_some() {
+        facts: &JoinFacts,
+    ) -> Result<Option<InitialMemberIdentity>, StartError> {
+        let (cluster, member) = initial_member_identity(self.config);
+        let is_listed = initial_members_of(self.config).any(|(id, ..)| id == member);
+        if !facts.may_bootstrap || !is_listed || facts.past.is_some() || facts.identity.is_some() {
             return Ok(None);
         }
         let incarnation = blocking(|| directory.founder())?;
-        Ok(Some(Founder { cluster, member: member.0, incarnation }))
+        Ok(Some(InitialMemberIdentity { cluster, member: member.0, incarnation }))
     }
 
-    fn surroundings(
+    fn boot_inputs(
         &self,
         settings: &BootSettings,
         directory: &DataDir,
-        own: Option<Founder>,
-    ) -> Surroundings {
+        own: Option<InitialMemberIdentity>,
+    ) -> BootInputs {
         let config = self.config;
-        let agent =
-            |name: &str, urls: &[String]| Agent { name: name.to_owned(), peer_urls: urls.to_vec() };
-        Surroundings {
+        let agent = |name: &str, urls: &[String]| ProcessIdentity {
+            name: name.to_owned(),
+            peer_urls: urls.to_vec(),
+        };
+        BootInputs {
             agent: agent(&config.name, &config.advertise_peer_urls),
             token: settings.token.clone(),
             owner: blocking(|| Owner::of(directory)),
@@ -165,50 +169,50 @@ impl Joiner<'_> {
             founders: config.initial_cluster.iter().map(|(name, urls)| agent(name, urls)).collect(),
             fault: config.bootstrap_fault.clone(),
             policy: config.bootstrap_policy,
-            memory: Memory::None,
-            platform: config.upkeep.platform.borrow().clone(),
+            memory: ClusterRecord::None,
+            platform: config.controller_config.platform.borrow().clone(),
             recovers: settings.recovers_after.is_some(),
-            ..Surroundings::default()
+            ..BootInputs::default()
         }
     }
 
-    fn show(&self, facts: &Facts, boot: &Surroundings) {
+    fn show(&self, facts: &JoinFacts, boot: &BootInputs) {
         let holding = match facts.state {
             DirectoryState::New => {
-                Holding::Empty { offer: boot.offer.filter(|_| boot.fault.is_none()) }
+                DiskState::Empty { offer: boot.offer.filter(|_| boot.fault.is_none()) }
             }
-            DirectoryState::Valid => Holding::Starting,
+            DirectoryState::Valid => DiskState::Starting,
             // Unusable data: no peer may bootstrap an empty cluster next to it, and no recovery waits for it.
-            DirectoryState::Corrupt | DirectoryState::Superseded { .. } => Holding::Corrupt,
-            DirectoryState::RolledBack { last } => Holding::RolledBack { last },
-            DirectoryState::Removed | DirectoryState::Left => Holding::Retired,
+            DirectoryState::Corrupt | DirectoryState::Superseded { .. } => DiskState::Corrupt,
+            DirectoryState::RolledBack { last } => DiskState::RolledBack { last },
+            DirectoryState::Removed | DirectoryState::Left => DiskState::Retired,
         };
         let presence = Presence { agent: boot.agent.clone(), token: boot.token.clone(), holding };
-        self.reception.show(facts.identity.map_or(0, |it| it.cluster_id), presence);
+        self.discovery_server.show(facts.identity.map_or(0, |it| it.cluster_id), presence);
     }
 
     async fn ask_witness(
         &self,
         settings: &BootSettings,
         limit: Duration,
-    ) -> (WitnessReading, Memory) {
+    ) -> (WitnessReading, ClusterRecord) {
         let Some(witness) = settings.witness.as_deref() else { return Default::default() };
         let (reading, marker) = match marker::read(witness, limit).await {
             Ok(read) => read,
-            Err(reason) => return (WitnessReading::default(), Memory::Unknown(reason)),
+            Err(reason) => return (WitnessReading::default(), ClusterRecord::Unknown(reason)),
         };
-        let uptime_min = self.config.upkeep.timers.scaled(VOLATILE_UPTIME_MIN);
+        let uptime_min = self.config.controller_config.timers.scaled(VOLATILE_UPTIME_MIN);
         let memory = match (marker, reading.volatile_uptime) {
-            (Some(marker), _) => Memory::Formed(marker),
+            (Some(marker), _) => ClusterRecord::Formed(marker),
             (None, _) if reading.doubt.is_some() => {
-                Memory::Unknown(reading.doubt.clone().unwrap_or_default())
+                ClusterRecord::Unknown(reading.doubt.clone().unwrap_or_default())
             }
-            (None, Some(uptime)) if uptime < uptime_min => Memory::Unknown(format!(
+            (None, Some(uptime)) if uptime < uptime_min => ClusterRecord::Unknown(format!(
                 "the witness {} has just started and may have forgotten a cluster; it is trusted after \
                  {uptime_min:.0?} of uptime",
                 witness.place()
             )),
-            (None, uptime) => Memory::Absent { is_durable: uptime.is_none() },
+            (None, uptime) => ClusterRecord::Absent { is_durable: uptime.is_none() },
         };
         (reading, memory)
     }
@@ -225,7 +229,7 @@ fn former_peers(directory: &DataDir, state: DirectoryState) -> Vec<String> {
 
 /// Drops responses from peers with a different token. The difference may be a typo, so it also prevents a
 /// bootstrap.
-fn drop_strangers(answers: &mut Vec<Answer>, boot: &mut Surroundings) {
+fn drop_foreign_peers(answers: &mut Vec<SeedResponse>, boot: &mut BootInputs) {
     answers.retain(|answer| {
         let token = answer.presence.as_ref().and_then(|it| it.token.as_ref());
         let is_stranger = tokens_differ(token, boot.token.as_ref());
@@ -237,18 +241,18 @@ fn drop_strangers(answers: &mut Vec<Answer>, boot: &mut Surroundings) {
 }
 
 /// Like a marker, a backup proves that a cluster has existed.
-async fn ask_backups(settings: &BootSettings, boot: &mut Surroundings) {
+async fn ask_backups(settings: &BootSettings, boot: &mut BootInputs) {
     match settings.newest_backup().await {
         Ok(None) => {}
         Ok(Some(backup)) => {
             boot.has_backup = true;
-            if matches!(boot.memory, Memory::None | Memory::Absent { .. }) {
+            if matches!(boot.memory, ClusterRecord::None | ClusterRecord::Absent { .. }) {
                 boot.is_backup_only = true;
                 boot.memory = match &boot.fault {
                     // Without the initial members, it is unknown which members may still have data.
-                    Some(fault) => Memory::Unknown(fault.clone()),
-                    None => Memory::Formed(Marker {
-                        cluster: Id(backup.cluster),
+                    Some(fault) => ClusterRecord::Unknown(fault.clone()),
+                    None => ClusterRecord::Formed(Marker {
+                        cluster: HexId(backup.cluster),
                         members: boot.founders.clone(),
                         revision: backup.revision,
                         ..Marker::default()
@@ -256,6 +260,8 @@ async fn ask_backups(settings: &BootSettings, boot: &mut Surroundings) {
                 };
             }
         }
-        Err(error) => boot.memory = Memory::Unknown(format!("waiting for the backup store: {error}")),
+        Err(error) => {
+            boot.memory = ClusterRecord::Unknown(format!("waiting for the backup store: {error}"))
+        }
     }
 }

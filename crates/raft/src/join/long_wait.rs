@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::upkeep::Upkeep;
+use crate::controller_config::ControllerConfig;
 
 const KIND: &str = "join";
 
@@ -19,26 +19,26 @@ const REPORTED_AFTER_MIN: Duration = Duration::from_secs(3);
 
 /// Time without progress. Dropping it clears the report.
 pub(super) struct LongWait<'a> {
-    upkeep: &'a Upkeep,
+    controller_config: &'a ControllerConfig,
     since: Option<Instant>,
 }
 
 impl<'a> LongWait<'a> {
-    pub(super) fn new(upkeep: &'a Upkeep) -> Self {
-        Self { upkeep, since: None }
+    pub(super) fn new(controller_config: &'a ControllerConfig) -> Self {
+        Self { controller_config, since: None }
     }
 
     /// Notes a round that ended in a wait, and reports `reason` once waits have lasted `limit`, unscaled.
     pub(super) fn note(&mut self, reason: &str, limit: Duration) {
         let waited = self.since.get_or_insert_with(Instant::now).elapsed();
-        let is_long = waited >= self.upkeep.timers.scaled(limit).max(REPORTED_AFTER_MIN);
-        self.upkeep.waits.set(KIND, is_long.then(|| reason.to_owned()));
+        let is_long = waited >= self.controller_config.timers.scaled(limit).max(REPORTED_AFTER_MIN);
+        self.controller_config.waits.set(KIND, is_long.then(|| reason.to_owned()));
     }
 
     /// Records a round that did not end in a wait, and clears the report.
     pub(super) fn end(&mut self) {
         self.since = None;
-        self.upkeep.waits.clear(KIND);
+        self.controller_config.waits.clear(KIND);
     }
 }
 
@@ -54,14 +54,14 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_wait_is_reported_once_it_is_long_and_until_the_join_ends() {
-        let upkeep = Upkeep::default();
-        let mut wait = LongWait::new(&upkeep);
+        let controller_config = ControllerConfig::default();
+        let mut wait = LongWait::new(&controller_config);
         wait.note("no seeds", STUCK_AFTER);
-        assert_eq!(upkeep.waits.list(), []);
+        assert_eq!(controller_config.waits.list(), []);
         tokio::time::advance(STUCK_AFTER).await;
         wait.note("no quorum", STUCK_AFTER);
-        assert_eq!(upkeep.waits.messages(), ["no quorum"]);
+        assert_eq!(controller_config.waits.messages(), ["no quorum"]);
         drop(wait);
-        assert_eq!(upkeep.waits.list(), []);
+        assert_eq!(controller_config.waits.list(), []);
     }
 }

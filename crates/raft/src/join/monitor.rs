@@ -7,37 +7,37 @@ use storage::{BootRecord, KnownCluster};
 
 use super::debounce::Debounce;
 use super::long_wait::{LongWait, STUCK_AFTER};
-use super::loss::{Leaderless, LossVerdict};
+use super::loss::{LeaderlessMember, LossVerdict};
 use super::probe::{PROBE_TIMEOUT, probe};
 use super::{BootSettings, PAUSE_MIN, SeedSource};
 use crate::config::Config;
-use crate::founding::BootstrapPolicy;
+use crate::controller_config::ControllerConfig;
 use crate::machine::blocking;
-use crate::marker::{self, Agent, Id, Marker, WITNESS_TIMEOUT};
+use crate::marker::{self, HexId, Marker, ProcessIdentity, WITNESS_TIMEOUT};
+use crate::new_cluster::BootstrapPolicy;
 use crate::node::Shared;
 use crate::owner::tokens_differ;
-use crate::peer::{Holding, Presence};
+use crate::peer::{DiskState, Presence};
 use crate::stop_reason::StopReason;
-use crate::upkeep::Upkeep;
 use crate::witness::Witness;
 
 /// Intervals, before scaling, between witness updates and between checks of the cluster.
 const PUBLISH_EVERY: Duration = Duration::from_secs(30);
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The marker's revision is rounded down to a multiple of this, so that the witness is rarely written. A recovery
 /// skips a thousand times as many revisions.
 const REVISION_STEP: i64 = 1_000_000;
 
-pub(crate) struct Monitor {
+pub(crate) struct BootMonitor {
     shared: Arc<Shared>,
     boot: BootSettings,
     seeds: SeedSource,
-    upkeep: Upkeep,
+    controller_config: ControllerConfig,
     is_forced: bool,
 }
 
-impl Monitor {
+impl BootMonitor {
     /// `None` without `boot`.
     pub(crate) fn new(shared: &Arc<Shared>, config: &Config) -> Option<Self> {
         let join = config.join.as_ref()?;
@@ -45,26 +45,27 @@ impl Monitor {
             shared: shared.clone(),
             boot: join.boot.clone()?,
             seeds: join.seeds.clone(),
-            upkeep: config.upkeep.clone(),
+            controller_config: config.controller_config.clone(),
             is_forced: config.bootstrap_policy == BootstrapPolicy::Force,
         })
     }
 
     pub(crate) async fn run(self) {
-        tokio::join!(self.attend_witness(), self.watch_for_loss());
+        tokio::join!(self.update_witness(), self.watch_for_loss());
     }
 
     async fn pause(&self) {
-        tokio::time::sleep(self.upkeep.timers.scaled(LOOK_EVERY).max(2 * PAUSE_MIN)).await;
+        tokio::time::sleep(self.controller_config.timers.scaled(CHECK_INTERVAL).max(2 * PAUSE_MIN))
+            .await;
     }
 
-    fn members(&self) -> Vec<Agent> {
+    fn members(&self) -> Vec<ProcessIdentity> {
         let members = self.shared.members().into_iter();
-        members.map(|it| Agent { name: it.name, peer_urls: it.peer_urls }).collect()
+        members.map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls }).collect()
     }
 
     /// Checks the witness periodically, and whenever the members or this member's leadership change.
-    async fn attend_witness(&self) {
+    async fn update_witness(&self) {
         let Some(witness) = self.boot.witness.as_deref() else { return };
         let (mut shown, mut complaint) = (None, None);
         let mut due = tokio::time::Instant::now();
@@ -77,7 +78,7 @@ impl Monitor {
                     tracing::warn!(error, "cannot update the witness; the cluster keeps running");
                 }
                 (shown, complaint) = (members, error);
-                due = now + self.upkeep.timers.scaled(PUBLISH_EVERY);
+                due = now + self.controller_config.timers.scaled(PUBLISH_EVERY);
             }
             self.pause().await;
         }
@@ -87,12 +88,12 @@ impl Monitor {
     async fn visit(
         &self,
         witness: &dyn Witness,
-        members: Option<Vec<Agent>>,
+        members: Option<Vec<ProcessIdentity>>,
     ) -> Result<(), String> {
         let local = &self.shared.local;
         let (reading, known) = marker::read(witness, WITNESS_TIMEOUT).await?;
         if let Some(heir) = known.as_ref().filter(|known| known.supersedes(local.cluster)) {
-            local.leave_to(KnownCluster {
+            local.record_successor(KnownCluster {
                 cluster: heir.cluster.0,
                 peer_urls: heir.peer_urls().collect(),
             });
@@ -101,11 +102,11 @@ impl Monitor {
         let Some(members) = members else { return Ok(()) };
         let parents = local.machine.membership.read().lineage.parents.clone();
         let own = Marker {
-            cluster: Id(local.cluster),
+            cluster: HexId(local.cluster),
             members,
             founders: Vec::new(),
             revision: local.machine.store.current_revision() / REVISION_STEP * REVISION_STEP,
-            superseded: parents.into_iter().map(Id).collect(),
+            superseded: parents.into_iter().map(HexId).collect(),
             is_forced: self.is_forced,
         };
         let next = renewed(own, known.as_ref())?;
@@ -121,7 +122,7 @@ impl Monitor {
         loop {
             self.pause().await;
             debounce.next_round();
-            let limit = self.upkeep.timers.scaled(after);
+            let limit = self.controller_config.timers.scaled(after);
             let verdict = if self.shared.sees_quorum() { None } else { self.loss_verdict().await };
             let wait = match verdict {
                 Some(LossVerdict::Recover) if debounce.has_lasted("quorum loss", limit) => {
@@ -135,7 +136,7 @@ impl Monitor {
                 }
                 _ => None,
             };
-            self.upkeep.waits.set("quorum_loss", wait);
+            self.controller_config.waits.set("quorum_loss", wait);
         }
     }
 
@@ -153,7 +154,8 @@ impl Monitor {
         let mut seeds = blocking(|| (self.seeds)());
         seeds.extend(members.iter().chain(&witnessed).flat_map(|member| member.peer_urls.clone()));
         let mut answers = probe(&shared.local.dialer, &seeds, &[], None, PROBE_TIMEOUT).await;
-        let Presence { agent, token, holding: Holding::Running(own) } = Presence::of(shared) else {
+        let Presence { agent, token, holding: DiskState::Running(own) } = Presence::of(shared)
+        else {
             return None;
         };
         answers.retain(|it| {
@@ -161,7 +163,7 @@ impl Monitor {
         });
         let last = own.last?;
         let voters = shared.membership().get_joint_config().clone();
-        let own = Leaderless {
+        let own = LeaderlessMember {
             cluster,
             member: shared.local.member,
             agent,
@@ -170,7 +172,7 @@ impl Monitor {
             members,
             witnessed,
         };
-        Some(own.verdict(&answers, &self.upkeep.platform.borrow()))
+        Some(own.verdict(&answers, &self.controller_config.platform.borrow()))
     }
 }
 
@@ -208,7 +210,7 @@ impl Shared {
         let record = blocking(|| directory.boot_record(BootRecord::Quarantine)).ok().flatten();
         let Some(voters) = record.and_then(|line| line.parse::<usize>().ok()) else { return };
         tracing::info!(voters, "not serving clients until the recovered cluster has enough voters");
-        let mut long_wait = LongWait::new(&self.upkeep);
+        let mut long_wait = LongWait::new(&self.controller_config);
         let reason = format!(
             "the recovered cluster serves no clients until it has {voters} voters; start more members"
         );
@@ -240,8 +242,8 @@ mod tests {
     #[test]
     fn leader_replaces_the_parent_marker_but_never_another_clusters() {
         let marker = |cluster, superseded: &[u64], revision| Marker {
-            cluster: Id(cluster),
-            superseded: superseded.iter().copied().map(Id).collect(),
+            cluster: HexId(cluster),
+            superseded: superseded.iter().copied().map(HexId).collect(),
             revision,
             ..Marker::default()
         };

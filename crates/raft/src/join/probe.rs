@@ -6,9 +6,11 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use crate::codec::Wire;
-use crate::controller::{Claim, ClaimAnswer};
-use crate::marker::Agent;
-use crate::peer::{Dialer, Discovered, Founder, Holding, Kind, Presence, Running, ask, survey};
+use crate::controller::{JoinRequest, JoinResponse};
+use crate::marker::ProcessIdentity;
+use crate::peer::{
+    Dialer, Discovered, DiskState, InitialMemberIdentity, Kind, Presence, Running, ask, survey,
+};
 use crate::url::PeerAddress;
 
 /// Seeds asked in one round.
@@ -18,11 +20,11 @@ const SEEDS_MAX: usize = 64;
 pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Timeout of a join request, which is forwarded to the leader and needs several log entries.
-const CLAIM_TIMEOUT: Duration = Duration::from_secs(15);
+const JOIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A seed's response.
 #[derive(Clone, Debug)]
-pub(super) struct Answer {
+pub(super) struct SeedResponse {
     /// The address that was queried.
     pub(super) address: PeerAddress,
     pub(super) found: Discovered,
@@ -30,37 +32,37 @@ pub(super) struct Answer {
     pub(super) presence: Option<Presence>,
 }
 
-impl Answer {
-    pub(super) fn agent(&self) -> Option<&Agent> {
+impl SeedResponse {
+    pub(super) fn agent(&self) -> Option<&ProcessIdentity> {
         self.presence.as_ref().map(|presence| &presence.agent)
     }
 
-    pub(super) fn holding(&self) -> Option<&Holding> {
+    pub(super) fn holding(&self) -> Option<&DiskState> {
         self.presence.as_ref().map(|presence| &presence.holding)
     }
 
     pub(super) fn running(&self) -> Option<&Running> {
         match self.holding() {
-            Some(Holding::Running(running)) => Some(running),
+            Some(DiskState::Running(running)) => Some(running),
             _ => None,
         }
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        matches!(self.holding(), Some(Holding::Empty { .. }))
+        matches!(self.holding(), Some(DiskState::Empty { .. }))
     }
 
     /// Whether it has data of a cluster, usable or not.
     pub(super) fn has_data(&self) -> bool {
         !self.found.members.is_empty()
-            || self.holding() == Some(&Holding::Starting)
+            || self.holding() == Some(&DiskState::Starting)
             || self.running().is_some_and(|it| it.keeps_predecessor)
             || self.is_damaged()
     }
 
     /// Whether the peer has unusable data, which it keeps until there is a quorum.
     pub(super) fn is_damaged(&self) -> bool {
-        matches!(self.holding(), Some(Holding::Corrupt | Holding::RolledBack { .. }))
+        matches!(self.holding(), Some(DiskState::Corrupt | DiskState::RolledBack { .. }))
     }
 
     /// Whether the peer's cluster has a quorum and can grant a join request. Assumed if the peer does not report
@@ -76,9 +78,9 @@ pub(super) async fn probe(
     dialer: &Dialer,
     seeds: &[String],
     own: &[String],
-    founder: Option<&Founder>,
+    founder: Option<&InitialMemberIdentity>,
     limit: Duration,
-) -> Vec<Answer> {
+) -> Vec<SeedResponse> {
     let mut addresses: Vec<PeerAddress> = Vec::new();
     for address in
         seeds.iter().filter(|url| !own.contains(url)).filter_map(|url| PeerAddress::parse(url))
@@ -90,7 +92,7 @@ pub(super) async fn probe(
     let asked = addresses.into_iter().map(|address| async move {
         let asking = tokio::time::timeout(limit, survey(dialer, &address, founder)).await;
         match asking.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
-            Ok((found, presence)) => Some(Answer { address, found, presence }),
+            Ok((found, presence)) => Some(SeedResponse { address, found, presence }),
             Err(error) => {
                 tracing::debug!(%address, %error, "seed does not respond");
                 None
@@ -98,17 +100,20 @@ pub(super) async fn probe(
         }
     });
     // A different spelling of this member's own address leads back to this process.
-    let is_other =
-        |it: &Answer| it.running().is_some() || it.agent().is_none_or(|it| it.peer_urls != own);
+    let is_other = |it: &SeedResponse| {
+        it.running().is_some() || it.agent().is_none_or(|it| it.peer_urls != own)
+    };
     join_all(asked).await.into_iter().flatten().filter(is_other).collect()
 }
 
 /// Sends the join request to one member, which forwards it to the leader.
-pub(super) async fn claim_at(
+pub(super) async fn request_join_at(
     dialer: &Dialer,
     address: &PeerAddress,
-    claim: &Claim,
-) -> io::Result<ClaimAnswer> {
-    let mut payload = ask(dialer, address, Kind::Claim, claim.to_bytes(), CLAIM_TIMEOUT).await?;
-    ClaimAnswer::parse(&mut payload).map_err(io::Error::other)
+    join_request: &JoinRequest,
+) -> io::Result<JoinResponse> {
+    let mut payload =
+        ask(dialer, address, Kind::JoinRequest, join_request.to_bytes(), JOIN_REQUEST_TIMEOUT)
+            .await?;
+    JoinResponse::parse(&mut payload).map_err(io::Error::other)
 }

@@ -4,20 +4,20 @@ use std::time::Duration;
 
 use storage::DataDir;
 
-use super::decide::{Action, decide};
-use super::facts::Facts;
-use super::probe::{Answer, PROBE_TIMEOUT, probe};
-use super::{Backup, BootSettings, Finding, Joiner, Round, now_s};
+use super::decide::{JoinAction, decide};
+use super::facts::JoinFacts;
+use super::probe::{PROBE_TIMEOUT, SeedResponse, probe};
+use super::{Backup, BootSettings, JoinProcedure, RestartCause, RoundOutcome, now_s};
 use crate::fail_point::fail_point;
-use crate::founding::BootstrapPolicy;
 use crate::machine::blocking;
-use crate::recovery::{self, Findings, REVISIONS_SKIPPED, Situation, Survivor};
+use crate::new_cluster::BootstrapPolicy;
+use crate::recovery::{self, QuorumAssessment, REVISIONS_SKIPPED, Survivor, SurvivorSummary};
 use crate::start::StartError;
 
-impl Joiner<'_> {
+impl JoinProcedure<'_> {
     /// Recovers the cluster from this member's data, if the member stopped for that and the quorum is still lost.
     pub(super) async fn recover_if_due(&self) -> Result<(), StartError> {
-        if self.settings.finding != Some(Finding::QuorumLost) {
+        if self.settings.finding != Some(RestartCause::QuorumLost) {
             return Ok(());
         }
         // Any other problem with the directory is reported when the node starts.
@@ -27,7 +27,7 @@ impl Joiner<'_> {
         let prefers_backup = self.prefers_backup(&found).await;
         let Ok(survivor) = open() else { return Ok(()) };
         let others = survivor.ask_others(self.config).await;
-        if survivor.situation(&others) != Situation::Lost {
+        if survivor.situation(&others) != QuorumAssessment::Lost {
             return Ok(());
         }
         if prefers_backup {
@@ -35,15 +35,18 @@ impl Joiner<'_> {
             drop(survivor);
             return self.archive(self.open().await?).map(drop);
         }
-        self.go_on_from(survivor, 0, others.len() + 1).await
+        self.recover_from(survivor, 0, others.len() + 1).await
     }
 
-    async fn prefers_backup(&self, found: &Findings) -> bool {
-        let Some(boot) = self.settings.boot.as_ref().filter(|_| self.may_found()) else {
+    async fn prefers_backup(&self, found: &SurvivorSummary) -> bool {
+        let Some(boot) = self.settings.boot.as_ref().filter(|_| self.may_bootstrap()) else {
             return false;
         };
         self.has_newer_backup(boot, found).await.unwrap_or_else(|error| {
-            tracing::warn!(error, "recovering from this member's data, although a backup may be newer");
+            tracing::warn!(
+                error,
+                "recovering from this member's data, although a backup may be newer"
+            );
             false
         })
     }
@@ -53,14 +56,14 @@ impl Joiner<'_> {
     async fn has_newer_backup(
         &self,
         boot: &BootSettings,
-        found: &Findings,
+        found: &SurvivorSummary,
     ) -> Result<bool, String> {
         let reached = found.revision.saturating_add_unsigned(found.entries_after_database);
         let is_newer = |it: Backup| it.cluster == found.cluster && it.revision > reached;
         if !boot.newest_backup().await?.is_some_and(is_newer) {
             return Ok(false);
         }
-        self.check_may_reseed(boot, found).await?;
+        self.check_may_recreate(boot, found).await?;
         self.wait("verifying the newest backup".to_owned());
         let directory = self.open().await.map_err(|error| error.to_string())?;
         let clear = || blocking(|| directory.clear_scratch()).map_err(|error| error.to_string());
@@ -70,9 +73,13 @@ impl Joiner<'_> {
     }
 
     /// Fails if the backup could not be restored after this member's data has been archived.
-    async fn check_may_reseed(&self, boot: &BootSettings, found: &Findings) -> Result<(), String> {
+    async fn check_may_recreate(
+        &self,
+        boot: &BootSettings,
+        found: &SurvivorSummary,
+    ) -> Result<(), String> {
         let config = self.config;
-        let has_size = config.upkeep.platform.borrow().desired_size.is_some();
+        let has_size = config.controller_config.platform.borrow().desired_size.is_some();
         if boot.witness.is_none() && (!has_size || config.bootstrap_fault.is_some()) {
             return Err("an automatic restore needs --witness, or the list of initial members and --cluster-size".to_owned());
         }
@@ -89,20 +96,20 @@ impl Joiner<'_> {
     }
 
     /// Recreates the cluster from the newest backup, or empty, once all disks have been empty for long enough.
-    pub(super) async fn reseed(
+    pub(super) async fn recreate_cluster(
         &mut self,
         directory: DataDir,
-        facts: &Facts,
-    ) -> Result<Round, StartError> {
+        facts: &JoinFacts,
+    ) -> Result<RoundOutcome, StartError> {
         let settings = self.settings.boot.as_ref().expect("only quorate boot recreates a cluster");
         let boot = facts.boot.as_ref().expect("only quorate boot recreates a cluster");
         let mut marker = facts.marker().expect("the marker of the lost cluster exists").clone();
         let parent = marker.cluster.0;
         let is_forced = boot.policy == BootstrapPolicy::Force && !marker.is_forced;
         let limit = settings.recovers_after.filter(|_| !is_forced).unwrap_or(Duration::ZERO);
-        let limit = self.config.upkeep.timers.scaled(limit);
+        let limit = self.config.controller_config.timers.scaled(limit);
         if !self.debounce.has_lasted(&marker.to_text(), limit) {
-            return Ok(Round::after(format!(
+            return Ok(RoundOutcome::after(format!(
                 "all disks of cluster {parent:x} are lost; recreating the cluster if that lasts for \
                  {limit:.0?}"
             )));
@@ -111,35 +118,37 @@ impl Joiner<'_> {
             self.wait("restoring the newest backup".to_owned());
             let scratch = blocking(|| directory.clear_scratch())?;
             if let Err(error) = settings.restore_backup(scratch).await {
-                return Ok(Round::after(format!("cannot restore a backup: {error}")));
+                return Ok(RoundOutcome::after(format!("cannot restore a backup: {error}")));
             }
             // The restore took time, during which a member with data may have appeared.
-            if decide(&self.gather(&directory).await?.situation(self.config)) != Action::Reseed {
+            if decide(&self.gather(&directory).await?.situation(self.config))
+                != JoinAction::Recreate
+            {
                 blocking(|| directory.clear_scratch())?;
-                return Ok(Round::AtOnce);
+                return Ok(RoundOutcome::AtOnce);
             }
         }
         // Fence the old cluster: it never runs again, and no other member recreates it while this one is
         // unresponsive.
         marker.supersede(parent);
-        let present = facts.answers.iter().filter_map(Answer::agent).chain([&boot.agent]);
+        let present = facts.answers.iter().filter_map(SeedResponse::agent).chain([&boot.agent]);
         marker.members = present.cloned().collect();
         marker.members.sort_by(|one, other| one.name.cmp(&other.name));
         marker.members.dedup();
         if let Err(reason) = self.swap(facts, &marker).await {
-            return Ok(Round::after(reason));
+            return Ok(RoundOutcome::after(reason));
         }
         fail_point("recovery:fenced");
-        blocking(|| recovery::stand_in(self.config, directory, parent, boot.has_backup))?;
+        blocking(|| recovery::placeholder(self.config, directory, parent, boot.has_backup))?;
         fail_point("recovery:prepared");
         let survivor = blocking(|| Survivor::open(self.config))?;
-        self.go_on_from(survivor, marker.revision, marker.members.len()).await?;
-        Ok(Round::Done)
+        self.recover_from(survivor, marker.revision, marker.members.len()).await?;
+        Ok(RoundOutcome::Done)
     }
 
     /// Recovers the cluster from `survivor`. The old cluster had `size` members and is known to have reached
     /// revision `reached`.
-    pub(super) async fn go_on_from(
+    pub(super) async fn recover_from(
         &self,
         mut survivor: Survivor,
         reached: i64,
@@ -148,7 +157,7 @@ impl Joiner<'_> {
         let found = survivor.findings();
         self.wait(format!("recovering cluster {:x}", found.cluster));
         let skipped = REVISIONS_SKIPPED.saturating_add((reached - found.revision).max(0));
-        let size = self.config.upkeep.platform.borrow().admitted_size().unwrap_or(size);
+        let size = self.config.controller_config.platform.borrow().admitted_size().unwrap_or(size);
         survivor.quarantine = Some(size / 2 + 1);
         let recovered = survivor.recover(self.config.store.clone(), skipped, now_s()).await?;
         fail_point("recovery:replaced");

@@ -1,7 +1,7 @@
 //! Whether the cluster's data fits on this disk next to the archives of earlier members: pure functions.
 
-use super::probe::Answer;
-use crate::marker::Agent;
+use super::probe::SeedResponse;
+use crate::marker::ProcessIdentity;
 
 /// The raft log and the database's write-ahead file need about this much beside a large database.
 const WORKING_BYTES: u64 = 64 << 20;
@@ -21,13 +21,18 @@ impl SpaceNeeded {
     /// By what the members of `cluster` report. Released versions report no size: `former_bytes`, the largest
     /// member that this directory has held, stands in. Nor do they tell voters from learners, so no archive is
     /// emptied on their word. `own` is the joining member.
-    pub(super) fn of(cluster: u64, own: &Agent, answers: &[Answer], former_bytes: u64) -> Self {
+    pub(super) fn of(
+        cluster: u64,
+        own: &ProcessIdentity,
+        answers: &[SeedResponse],
+        former_bytes: u64,
+    ) -> Self {
         let members = || answers.iter().filter(|it| it.found.cluster == cluster);
-        let running = || members().filter_map(Answer::running);
+        let running = || members().filter_map(SeedResponse::running);
         let least_bytes = running().map(|it| it.in_use_bytes).min().unwrap_or_default();
         let reported = running().map(|it| it.database_bytes).max().filter(|bytes| *bytes > 0);
         let size = reported.unwrap_or(former_bytes).max(least_bytes);
-        let is_other = |voter: &&Agent| {
+        let is_other = |voter: &&ProcessIdentity| {
             voter.name != own.name && !voter.peer_urls.iter().any(|url| own.peer_urls.contains(url))
         };
         let holders = running()

@@ -8,39 +8,45 @@ use rand::RngExt;
 use storage::{BootRecord, DataDir};
 use store::MemberId;
 
-use super::facts::Facts;
-use super::{Joiner, PAUSE_MIN, Round};
+use super::facts::JoinFacts;
+use super::{JoinProcedure, PAUSE_MIN, RoundOutcome};
 use crate::fail_point::fail_point;
-use crate::founding::BootstrapPolicy;
-use crate::ids::joiner_id;
+use crate::ids::joining_member_id;
 use crate::machine::blocking;
-use crate::marker::{self, Agent, FirstMember, Id, Marker};
-use crate::refusal::StartFault;
+use crate::marker::{self, HexId, InitialMember, Marker, ProcessIdentity};
+use crate::new_cluster::BootstrapPolicy;
 use crate::start::StartError;
+use crate::start_fault::StartFault;
 
 /// How long a majority of the initial members waits for the rest.
-const STRAGGLERS_FOR: Duration = Duration::from_secs(3);
+const LATE_MEMBERS_WAIT: Duration = Duration::from_secs(3);
 
 /// How long, before scaling, a non-member waits for the cluster that has used its token. `USED_TOKEN_MIN` is the
 /// minimum after scaling.
 const USED_TOKEN_FOR: Duration = Duration::from_secs(60);
 const USED_TOKEN_MIN: Duration = Duration::from_secs(3);
 
-impl Joiner<'_> {
-    pub(super) async fn propose(&mut self, facts: &Facts, ready: Vec<(Agent, [u8; 16])>) -> Round {
+impl JoinProcedure<'_> {
+    pub(super) async fn propose(
+        &mut self,
+        facts: &JoinFacts,
+        ready: Vec<(ProcessIdentity, [u8; 16])>,
+    ) -> RoundOutcome {
         let is_complete = ready.len() == self.config.initial_cluster.len();
-        if !is_complete && !self.debounce.has_lasted("a majority of initial members", STRAGGLERS_FOR) {
+        if !is_complete
+            && !self.debounce.has_lasted("a majority of initial members", LATE_MEMBERS_WAIT)
+        {
             let reason = "waiting briefly for the remaining initial members".to_owned();
-            return Round::After { reason, hint: Some(PAUSE_MIN) };
+            return RoundOutcome::After { reason, hint: Some(PAUSE_MIN) };
         }
         let cluster = rand::rng().random_range(1..=u64::MAX);
-        let founders = ready.iter().map(|(agent, incarnation)| FirstMember {
-            id: Id(joiner_id(&agent.peer_urls, cluster).0),
+        let founders = ready.iter().map(|(agent, incarnation)| InitialMember {
+            id: HexId(joining_member_id(&agent.peer_urls, cluster).0),
             peer_urls: agent.peer_urls.clone(),
             incarnation: *incarnation,
         });
         let marker = Marker {
-            cluster: Id(cluster),
+            cluster: HexId(cluster),
             founders: founders.collect(),
             members: ready.into_iter().map(|(agent, _)| agent).collect(),
             is_forced: self.config.bootstrap_policy == BootstrapPolicy::Force,
@@ -48,11 +54,11 @@ impl Joiner<'_> {
         };
         let swapped = self.swap(facts, &marker).await;
         fail_point("founder:proposed");
-        swapped.map_or_else(Round::after, |()| Round::AtOnce)
+        swapped.map_or_else(RoundOutcome::after, |()| RoundOutcome::AtOnce)
     }
 
     /// Swaps in `marker` for the value read in this round, if there is a witness. Returns the reason on failure.
-    pub(super) async fn swap(&self, facts: &Facts, marker: &Marker) -> Result<(), String> {
+    pub(super) async fn swap(&self, facts: &JoinFacts, marker: &Marker) -> Result<(), String> {
         let witness = self.settings.boot.as_ref().and_then(|boot| boot.witness.as_deref());
         let Some(witness) = witness else { return Ok(()) };
         let is_stored = marker::swap(witness, &facts.reading, marker).await?;
@@ -62,22 +68,22 @@ impl Joiner<'_> {
     pub(super) fn begin_as(
         &self,
         directory: &DataDir,
-        facts: &Facts,
+        facts: &JoinFacts,
         member: MemberId,
-    ) -> Result<Round, StartError> {
+    ) -> Result<RoundOutcome, StartError> {
         let marker = facts.marker().expect("the member ID came from the marker");
         blocking(|| directory.set_boot_record(BootRecord::Genesis, Some(&marker.to_text())))?;
         self.identify(directory, marker.cluster.0, member)?;
         fail_point("founder:identified");
-        Ok(Round::Done)
+        Ok(RoundOutcome::Done)
     }
 
     /// The cluster may only be restarting.
-    pub(super) fn refuse_token(&mut self, reason: String) -> Result<Round, StartError> {
-        let limit = self.config.upkeep.timers.scaled(USED_TOKEN_FOR).max(USED_TOKEN_MIN);
+    pub(super) fn refuse_token(&mut self, reason: String) -> Result<RoundOutcome, StartError> {
+        let limit = self.config.controller_config.timers.scaled(USED_TOKEN_FOR).max(USED_TOKEN_MIN);
         match self.debounce.has_lasted(&reason, limit) {
             true => Err(StartError::Refused { fault: StartFault::Foreign, reason }),
-            false => Ok(Round::after(reason)),
+            false => Ok(RoundOutcome::after(reason)),
         }
     }
 }

@@ -25,7 +25,7 @@ pub(super) const TERMS_MAX: usize = 64;
 /// What is known about the start of a term, in order of increasing knowledge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Start {
+enum TermStart {
     /// The term may have earlier entries, which this member received in a snapshot.
     Unknown,
     /// The term starts at `first_index`, and has no command up to `last_index`.
@@ -40,14 +40,14 @@ struct TermSpan {
     term: u64,
     first_index: u64,
     last_index: u64,
-    start: Start,
+    start: TermStart,
 }
 
 impl TermSpan {
     fn extend_to(&mut self, index: u64) {
-        if self.last_index < index && self.start == Start::Known {
+        if self.last_index < index && self.start == TermStart::Known {
             // The first command may be among the skipped entries.
-            self.start = Start::Unknown;
+            self.start = TermStart::Unknown;
         }
         self.last_index = self.last_index.max(index);
     }
@@ -76,12 +76,12 @@ impl LogHistory {
         if entry.index != next_index {
             self.skip_to(entry);
         } else if self.last().is_none_or(|last| last.term != entry.term) {
-            self.push(entry, Start::Known);
+            self.push(entry, TermStart::Known);
         }
         let span = self.spans.last_mut().expect("the entry's term was recorded above");
         span.last_index = entry.index;
-        if let (Start::Known, Some(CommandId { member, sequence })) = (span.start, command) {
-            span.start = Start::Command { index: entry.index, member: member.0, sequence };
+        if let (TermStart::Known, Some(CommandId { member, sequence })) = (span.start, command) {
+            span.start = TermStart::Command { index: entry.index, member: member.0, sequence };
         }
     }
 
@@ -98,8 +98,8 @@ impl LogHistory {
         self.spans.retain(|span| Some(span.first_index) <= index);
         let Some((span, index)) = self.spans.last_mut().zip(index) else { return };
         span.last_index = span.last_index.min(index);
-        if matches!(span.start, Start::Command { index: first, .. } if first > index) {
-            span.start = Start::Known;
+        if matches!(span.start, TermStart::Command { index: first, .. } if first > index) {
+            span.start = TermStart::Known;
         }
     }
 
@@ -126,11 +126,11 @@ impl LogHistory {
         self.spans.retain(|span| span.term <= entry.term);
         match self.last() {
             Some(last) if last.term == entry.term => self.extend_to(entry.index),
-            _ => self.push(entry, Start::Unknown),
+            _ => self.push(entry, TermStart::Unknown),
         }
     }
 
-    fn push(&mut self, LogPosition { term, index }: LogPosition, start: Start) {
+    fn push(&mut self, LogPosition { term, index }: LogPosition, start: TermStart) {
         self.spans.push(TermSpan { term, first_index: index, last_index: index, start });
         self.drop_oldest();
     }
@@ -171,8 +171,8 @@ impl LogHistory {
     pub(crate) fn checkpoint(&self) -> Self {
         let committed = self.up_to(self.committed_index);
         committed.up_to(committed.spans.last().map(|span| match span.start {
-            Start::Command { index, .. } => index,
-            Start::Known | Start::Unknown => span.first_index,
+            TermStart::Command { index, .. } => index,
+            TermStart::Known | TermStart::Unknown => span.first_index,
         }))
     }
 
@@ -195,7 +195,7 @@ impl LogHistory {
     pub(crate) fn fill_from(&mut self, leader: &Self) {
         let Some(committed) = self.committed().filter(|_| leader.includes(self)) else { return };
         let is_final = |span: &TermSpan| {
-            span.term < committed.term || matches!(span.start, Start::Command { .. })
+            span.term < committed.term || matches!(span.start, TermStart::Command { .. })
         };
         for theirs in leader.up_to(Some(committed.index)).spans.into_iter().filter(is_final) {
             match self.spans.binary_search_by_key(&theirs.term, |span| span.term) {
@@ -220,11 +220,11 @@ fn different_leaders(a: &TermSpan, b: &TermSpan) -> Option<u64> {
         return None;
     }
     let (earlier, later) = if a.first_index <= b.first_index { (a, b) } else { (b, a) };
-    if earlier.first_index < later.first_index && later.start != Start::Unknown {
+    if earlier.first_index < later.first_index && later.start != TermStart::Unknown {
         return Some(earlier.first_index);
     }
     match (a.start, b.start) {
-        (Start::Command { index: one, .. }, Start::Command { index: other, .. }) => {
+        (TermStart::Command { index: one, .. }, TermStart::Command { index: other, .. }) => {
             (a.start != b.start).then_some(one.min(other))
         }
         _ => None,
@@ -241,9 +241,9 @@ impl Wire for TermSpan {
     fn put(&self, buffer: &mut BytesMut) {
         [self.term, self.first_index, self.last_index].iter().for_each(|it| it.put(buffer));
         match self.start {
-            Start::Unknown => 0u8.put(buffer),
-            Start::Known => 1u8.put(buffer),
-            Start::Command { index, member, sequence } => {
+            TermStart::Unknown => 0u8.put(buffer),
+            TermStart::Known => 1u8.put(buffer),
+            TermStart::Command { index, member, sequence } => {
                 2u8.put(buffer);
                 [index, member, sequence].iter().for_each(|it| it.put(buffer));
             }
@@ -253,9 +253,9 @@ impl Wire for TermSpan {
         let (term, first_index, last_index) =
             (u64::parse(bytes)?, u64::parse(bytes)?, u64::parse(bytes)?);
         let start = match u8::parse(bytes)? {
-            0 => Start::Unknown,
-            1 => Start::Known,
-            2 => Start::Command {
+            0 => TermStart::Unknown,
+            1 => TermStart::Known,
+            2 => TermStart::Command {
                 index: u64::parse(bytes)?,
                 member: u64::parse(bytes)?,
                 sequence: u64::parse(bytes)?,

@@ -11,7 +11,7 @@ use openraft::storage::RaftLogReader;
 use parking_lot::Mutex;
 use storage::{Log, LogRecord};
 
-use super::recent::Recent;
+use super::recent::RecentEntries;
 use crate::codec::{decode_payload, log_id};
 use crate::types::{Entry, TypeConfig, Vote};
 
@@ -26,7 +26,7 @@ const READ_BYTES_MAX: u64 = 4 << 20;
 #[derive(Clone)]
 pub(crate) struct LogReader {
     pub(super) log: Log,
-    pub(super) recent: Arc<Mutex<Recent>>,
+    pub(super) recent: Arc<Mutex<RecentEntries>>,
     pub(super) vote: Arc<Mutex<Option<Vote>>>,
 }
 

@@ -13,12 +13,12 @@ const RECENT_BYTES_MAX: usize = 1 << 20;
 
 /// A contiguous run of entries that ends with the last one of the log.
 #[derive(Default)]
-pub(super) struct Recent {
+pub(super) struct RecentEntries {
     entries: VecDeque<Entry>,
     bytes: usize,
 }
 
-impl Recent {
+impl RecentEntries {
     /// Adds the entry after the last one; one that does not follow starts a new run.
     pub(super) fn push(&mut self, entry: Entry) {
         if self.entries.back().is_some_and(|last| last.log_id.index + 1 != entry.log_id.index) {
@@ -93,15 +93,15 @@ mod tests {
     use super::*;
     use crate::codec::log_id;
 
-    fn recent(range: std::ops::Range<u64>) -> Recent {
-        let mut recent = Recent::default();
+    fn recent(range: std::ops::Range<u64>) -> RecentEntries {
+        let mut recent = RecentEntries::default();
         range.for_each(|index| {
             recent.push(Entry { log_id: log_id(1, index), payload: EntryPayload::Blank });
         });
         recent
     }
 
-    fn indexes(recent: &Recent, from: u64, to: u64) -> Option<Vec<u64>> {
+    fn indexes(recent: &RecentEntries, from: u64, to: u64) -> Option<Vec<u64>> {
         recent
             .get(from, to, usize::MAX)
             .map(|entries| entries.iter().map(|entry| entry.log_id.index).collect())

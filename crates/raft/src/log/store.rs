@@ -11,8 +11,8 @@ use storage::{Done, Log, LogPosition, LogRecord};
 use tokio::sync::oneshot;
 
 use super::history::LogHistory;
-use super::pulse::{Pulse, VoteWrite};
 use super::reader::LogReader;
+use super::write_progress::{VoteWrite, WriteProgress};
 use crate::codec::{Wire, encode_payload, log_id};
 use crate::snapshot_trigger::SnapshotTrigger;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
@@ -28,7 +28,7 @@ pub(crate) struct LogStore {
     may_wait: Box<dyn Fn() -> bool + Send + Sync>,
     committed: Option<LogId>,
     snapshot_trigger: Arc<SnapshotTrigger>,
-    pulse: Arc<Pulse>,
+    write_progress: Arc<WriteProgress>,
     /// Shared with the fork detector.
     history: Arc<Mutex<LogHistory>>,
 }
@@ -56,7 +56,7 @@ impl LogStore {
             may_wait: Box::new(|| false),
             committed,
             snapshot_trigger,
-            pulse: Arc::default(),
+            write_progress: Arc::default(),
             history: Arc::default(),
         })
     }
@@ -79,14 +79,14 @@ impl LogStore {
     }
 
     /// The counters of this log's writes.
-    pub(crate) fn pulse(&self) -> Arc<Pulse> {
-        self.pulse.clone()
+    pub(crate) fn write_progress(&self) -> Arc<WriteProgress> {
+        self.write_progress.clone()
     }
 
     /// A callback for the log thread and the receiver of what it reports.
     fn done(&self) -> (Done, impl Future<Output = io::Result<()>> + use<>) {
         let (sender, receiver) = oneshot::channel();
-        let done = self.pulse.follow(Box::new(move |result| {
+        let done = self.write_progress.follow(Box::new(move |result| {
             // The receiver is gone if the raft core has stopped.
             let _ = sender.send(result);
         }));
@@ -138,12 +138,12 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let (began, is_for_candidate) = (Instant::now(), !vote.is_committed());
-        self.pulse.vote_write.send_replace(VoteWrite { took: None, is_for_candidate });
+        self.write_progress.vote_write.send_replace(VoteWrite { took: None, is_for_candidate });
         let (done, wait) = self.done();
         self.reader.log.save_vote(vote.to_bytes(), done);
         wait.await?;
         let took = Some(began.elapsed());
-        self.pulse.vote_write.send_replace(VoteWrite { took, is_for_candidate });
+        self.write_progress.vote_write.send_replace(VoteWrite { took, is_for_candidate });
         *self.reader.vote.lock() = Some(*vote);
         Ok(())
     }
@@ -153,7 +153,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         if let Some(committed) = committed {
             self.reader.log.save_committed(to_position(committed));
             self.history.lock().commit(to_position(committed));
-            self.pulse.committed_up_to(committed.index);
+            self.write_progress.committed_up_to(committed.index);
         }
         Ok(())
     }
@@ -190,7 +190,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         }
         drop((recent, history));
         self.snapshot_trigger.appended(bytes);
-        let done = self.pulse.follow(Box::new(move |result| callback.io_completed(result)));
+        let done =
+            self.write_progress.follow(Box::new(move |result| callback.io_completed(result)));
         if (self.may_wait)() {
             self.reader.log.append_here(records, done);
         } else {

@@ -22,23 +22,23 @@ const COMMANDS_PER_LOCK: usize = 256;
 
 /// How long to wait for the lock before handing this thread's tasks to another. A compaction step is usually
 /// quicker than that handover.
-const LOCK_PATIENCE: Duration = Duration::from_millis(2);
+const LOCK_TIMEOUT: Duration = Duration::from_millis(2);
 
 /// The error for a membership record that lost its compare-and-swap.
-const OVERTAKEN: &str = "etcdserver: another membership operation was recorded first";
+const OPERATION_CONFLICT: &str = "etcdserver: another membership operation was recorded first";
 
 /// Bytes of commands after which they are applied, however few they are.
 const COMMAND_BYTES_PER_LOCK: usize = 4 << 20;
 
 /// An entry that changes the stored membership state.
-enum Special {
+enum MembershipEntry {
     Membership(Membership),
     Record(Command),
 }
 
 /// Entries taken from the stream that are applied as one batch.
 #[derive(Default)]
-struct Pending {
+struct ApplyBatch {
     last: Option<LogId>,
     /// The first of these entries is the first of its term.
     begins_term: bool,
@@ -47,7 +47,7 @@ struct Pending {
     responders: Vec<ApplyResponder<TypeConfig>>,
 }
 
-impl Pending {
+impl ApplyBatch {
     fn is_full(&self) -> bool {
         self.commands.len() >= COMMANDS_PER_LOCK || self.bytes >= COMMAND_BYTES_PER_LOCK
     }
@@ -59,7 +59,7 @@ impl MachineState {
     where
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin,
     {
-        let mut pending = Pending::default();
+        let mut pending = ApplyBatch::default();
         let mut term = self.applied().map(|id| id.leader_id.term);
         while let Some((entry, responder)) = entries.try_next().await? {
             if term.replace(entry.log_id.leader_id.term) != term {
@@ -73,7 +73,7 @@ impl MachineState {
                 EntryPayload::Normal(command)
                     if matches!(command.op(), Op::MembershipRecord(_)) =>
                 {
-                    self.apply_commands(&mut pending, Some(Special::Record(command)))?;
+                    self.apply_commands(&mut pending, Some(MembershipEntry::Record(command)))?;
                 }
                 EntryPayload::Normal(command) => {
                     pending.bytes += command.memory_bytes();
@@ -85,7 +85,10 @@ impl MachineState {
                     pending.commands.push(command);
                 }
                 EntryPayload::Membership(membership) => {
-                    self.apply_commands(&mut pending, Some(Special::Membership(membership)))?;
+                    self.apply_commands(
+                        &mut pending,
+                        Some(MembershipEntry::Membership(membership)),
+                    )?;
                 }
             }
             if pending.is_full() {
@@ -96,7 +99,11 @@ impl MachineState {
     }
 
     /// Applies the pending commands, then the membership entry that ended the batch, if any.
-    fn apply_commands(&self, pending: &mut Pending, special: Option<Special>) -> io::Result<()> {
+    fn apply_commands(
+        &self,
+        pending: &mut ApplyBatch,
+        special: Option<MembershipEntry>,
+    ) -> io::Result<()> {
         let Some(last) = pending.last.take() else { return Ok(()) };
         let is_special = special.is_some();
         let (commands, begin) = (pending.commands.len(), Instant::now());
@@ -108,7 +115,7 @@ impl MachineState {
         {
             let _no_compaction = self
                 .changing
-                .try_lock_for(LOCK_PATIENCE)
+                .try_lock_for(LOCK_TIMEOUT)
                 .unwrap_or_else(|| blocking(|| self.changing.lock()));
             if std::mem::take(&mut pending.begins_term) {
                 self.store.begin_term(&mut changes);
@@ -123,10 +130,10 @@ impl MachineState {
             // removed.
             let membership = match special {
                 None => None,
-                Some(Special::Membership(membership)) => {
+                Some(MembershipEntry::Membership(membership)) => {
                     Some(self.advance_membership(last, membership, &mut changes))
                 }
-                Some(Special::Record(command)) => {
+                Some(MembershipEntry::Record(command)) => {
                     let (outcome, stored) = self.apply_record(&command)?;
                     recorded = Some((command, outcome));
                     Some(stored)
@@ -184,7 +191,7 @@ impl MachineState {
         let outcome = if current.record(record) {
             Ok(Reply::Empty)
         } else {
-            Err(Error::Unavailable(OVERTAKEN.to_owned()))
+            Err(Error::Unavailable(OPERATION_CONFLICT.to_owned()))
         };
         Ok((outcome, current.to_bytes()))
     }

@@ -14,7 +14,7 @@ use crate::log::to_position;
 const SORTED_ROWS_MAX: usize = 1_000_000;
 
 /// Index scans per step. Finding rows is cheaper than deleting them.
-const LOOKS_PER_STEP: usize = 8;
+const SCANS_PER_STEP: usize = 8;
 
 /// Rows that were removed from the index but are still in the database.
 ///
@@ -22,13 +22,13 @@ const LOOKS_PER_STEP: usize = 8;
 /// row; in revision order each page is written once. That order also ensures that a tombstone is never deleted
 /// before the rows that it hides.
 #[derive(Default)]
-pub(super) struct Removals {
+pub(super) struct PendingRowDeletions {
     rows: BinaryHeap<Reverse<Revision>>,
     /// The rows are being deleted; none is added until all are gone.
     are_leaving: bool,
 }
 
-impl Removals {
+impl PendingRowDeletions {
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
@@ -44,7 +44,7 @@ impl MachineState {
     /// restart would then apply twice.
     pub(crate) fn compact_step(&self, upto: i64, rows_max: usize) -> bool {
         let mut removals = self.changing.lock();
-        for _ in 0..LOOKS_PER_STEP {
+        for _ in 0..SCANS_PER_STEP {
             if removals.are_leaving {
                 let Some(applied) = self.applied() else { return false };
                 self.remove_rows(&mut removals, to_position(applied), rows_max);
@@ -63,24 +63,31 @@ impl MachineState {
     }
 
     /// Moves rows from the index to `removals`. Returns whether the index may have more.
-    fn find_rows(&self, removals: &mut Removals, upto: i64, rows_max: usize) -> bool {
+    fn find_rows(&self, removals: &mut PendingRowDeletions, upto: i64, rows_max: usize) -> bool {
         let mut changes = Vec::new();
         let has_more = self.store.compact_step(upto, rows_max, &mut changes);
         for change in changes {
-            let Change::RowsRemoved(rows) = change else { unreachable!("compaction only removes rows") };
+            let Change::RowsRemoved(rows) = change else {
+                unreachable!("compaction only removes rows")
+            };
             removals.rows.extend(rows.into_iter().map(Reverse));
         }
         has_more
     }
 
-    fn remove_rows(&self, removals: &mut Removals, position: LogPosition, rows_max: usize) {
+    fn remove_rows(
+        &self,
+        removals: &mut PendingRowDeletions,
+        position: LogPosition,
+        rows_max: usize,
+    ) {
         let oldest = std::iter::from_fn(|| removals.rows.pop()).take(rows_max.max(1));
         let rows: Vec<Revision> = oldest.map(|Reverse(row)| row).collect();
         self.hooks.rows_removed(rows.len());
         let changes = vec![Change::RowsRemoved(rows)];
         self.backend.enqueue(Batch { position, membership: None, changes });
         if removals.is_empty() {
-            *removals = Removals::default();
+            *removals = PendingRowDeletions::default();
         }
     }
 }

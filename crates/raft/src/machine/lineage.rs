@@ -20,12 +20,12 @@ pub struct Lineage {
     /// The IDs of the superseded clusters, newest last.
     pub parents: Vec<u64>,
     /// The members of those clusters that have not rejoined.
-    pub missing: Vec<Missing>,
+    pub missing: Vec<MissingMember>,
 }
 
 /// A member of a parent cluster that has not rejoined.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Missing {
+pub struct MissingMember {
     /// The member's former ID.
     pub id: u64,
     /// The member's former peer URLs.
@@ -39,27 +39,27 @@ impl Lineage {
         parent: u64,
         lost: impl Iterator<Item = (u64, &'a Peer)>,
     ) -> Self {
-        let lost = lost.map(|(id, peer)| Missing { id, peer_urls: peer.peer_urls.clone() });
+        let lost = lost.map(|(id, peer)| MissingMember { id, peer_urls: peer.peer_urls.clone() });
         let parents = self.parents.iter().copied().chain([parent]).collect();
         let missing = self.missing.iter().cloned().chain(lost).collect();
         Self { parents: newest(parents, PARENTS_MAX), missing: newest(missing, MISSING_MAX) }
     }
 
     /// Whether this cluster supersedes `cluster`.
-    pub(crate) fn goes_on_for(&self, cluster: u64) -> bool {
+    pub(crate) fn is_recovered_from(&self, cluster: u64) -> bool {
         self.parents.contains(&cluster)
     }
 
     /// Whether a missing member had this ID or one of these peer URLs.
     pub(crate) fn misses(&self, id: u64, peer_urls: &[String]) -> bool {
         let is_it =
-            |missing: &Missing| missing.id == id || is_one_of(&missing.peer_urls, peer_urls);
+            |missing: &MissingMember| missing.id == id || is_one_of(&missing.peer_urls, peer_urls);
         self.missing.iter().any(is_it)
     }
 
     /// Drops the missing members that have rejoined. If one is removed later, it stays out like any removed member.
-    pub(super) fn have_come(&mut self, members: &StoredMembership) {
-        let is_there = |missing: &Missing| {
+    pub(super) fn mark_rejoined(&mut self, members: &StoredMembership) {
+        let is_there = |missing: &MissingMember| {
             members.nodes().any(|(_, peer)| is_one_of(&missing.peer_urls, &peer.peer_urls))
         };
         self.missing.retain(|missing| !is_there(missing));
@@ -74,7 +74,7 @@ fn newest<T>(mut all: Vec<T>, count_max: usize) -> Vec<T> {
     all.split_off(all.len().saturating_sub(count_max))
 }
 
-impl Wire for Missing {
+impl Wire for MissingMember {
     fn put(&self, buffer: &mut BytesMut) {
         self.id.put(buffer);
         self.peer_urls.put(buffer);
@@ -115,13 +115,13 @@ mod tests {
     fn lost_member_is_listed_as_missing_until_it_rejoins() {
         let (b, c) = (peer("http://b:1"), peer("http://c:1"));
         let mut lineage = Lineage::default().after(7, [(2, &b), (3, &c)].into_iter());
-        assert!(lineage.goes_on_for(7) && !lineage.goes_on_for(8));
+        assert!(lineage.is_recovered_from(7) && !lineage.is_recovered_from(8));
         assert!(
             lineage.misses(2, &[]) && lineage.misses(99, &c.peer_urls) && !lineage.misses(1, &[])
         );
         let nodes = BTreeMap::from([(1, peer("http://a:1")), (5, b.clone())]);
         let members = Membership::new(vec![BTreeSet::from([1])], nodes).unwrap();
-        lineage.have_come(&StoredMembership::new(None, members));
+        lineage.mark_rejoined(&StoredMembership::new(None, members));
         assert!(!lineage.misses(2, &b.peer_urls) && lineage.misses(3, &[]));
 
         let again = lineage.after(8, [(5, &b)].into_iter());

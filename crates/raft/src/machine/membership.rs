@@ -43,7 +43,7 @@ impl ClusterMembership {
             };
             self.tombstones.insert(id, tombstone);
         }
-        self.lineage.have_come(&stored);
+        self.lineage.mark_rejoined(&stored);
         self.stored = stored;
     }
 
@@ -57,7 +57,7 @@ impl ClusterMembership {
     }
 
     /// Whether the member was removed.
-    pub(crate) fn is_buried(&self, member: u64) -> bool {
+    pub(crate) fn has_tombstone(&self, member: u64) -> bool {
         self.tombstones.contains_key(&member)
     }
 }
@@ -104,7 +104,7 @@ mod tests {
         membership.advance(stored(1, &[1, 2, 3]), nobody);
         membership.advance(stored(2, &[1, 3]), |id| Some(format!("m{}", id.0)));
         membership.advance(stored(3, &[1, 3, 4]), nobody);
-        assert!(membership.is_buried(2) && !membership.is_buried(3));
+        assert!(membership.has_tombstone(2) && !membership.has_tombstone(3));
         assert_eq!(membership.tombstones[&2].name, "m2");
         assert_eq!(membership.tombstones[&2].reason, RemovalReason::Operator);
         let mut bytes = membership.to_bytes();

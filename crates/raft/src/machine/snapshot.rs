@@ -9,7 +9,7 @@ use storage::{FlushDone, LogPosition, SnapshotReader, SnapshotWriter};
 use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 
-use super::compact::Removals;
+use super::compact::PendingRowDeletions;
 use super::membership::ClusterMembership;
 use super::state::MachineState;
 use crate::codec::Wire;
@@ -69,7 +69,7 @@ impl MachineState {
     /// The log may be purged up to the view's position, so the whole view must be durable. The second sync covers
     /// transactions committed between the first sync and opening the view.
     async fn frozen_view(&self) -> io::Result<Snapshot> {
-        let synced = match tokio::time::timeout(FLUSH_PATIENCE, self.flush()).await {
+        let synced = match tokio::time::timeout(FLUSH_TIMEOUT, self.flush()).await {
             Ok(outcome) => outcome?,
             Err(_) => self.sync().await?,
         };
@@ -89,7 +89,7 @@ impl MachineState {
         snapshot: SnapshotData,
     ) -> io::Result<()> {
         let mut removals = blocking(|| self.changing.lock());
-        *removals = Removals::default();
+        *removals = PendingRowDeletions::default();
         let replacement = blocking(|| self.store.begin_replacement());
         let loaded = blocking(|| {
             let writer = match snapshot {
@@ -124,7 +124,7 @@ impl MachineState {
 
 /// How long a snapshot waits for queued database writes. On a full disk those entries must stay in the log, and
 /// purging the rest of the log may be the only way to free disk space.
-const FLUSH_PATIENCE: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 const COPY_CHUNK_BYTES: usize = 1 << 20;
 

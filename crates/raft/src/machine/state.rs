@@ -13,7 +13,7 @@ use storage::Backend;
 use store::{MemberId, SharedStore};
 use tokio::sync::Notify;
 
-use super::compact::Removals;
+use super::compact::PendingRowDeletions;
 use super::membership::ClusterMembership;
 use super::snapshot::{SnapshotBuilder, SnapshotData};
 use crate::hooks::Hooks;
@@ -37,7 +37,7 @@ pub(crate) struct MachineState {
     pub(crate) store_options: store::Options,
     /// Held while the store changes, until the change is queued for the database. Writes from other tasks must
     /// neither overtake the apply task's rows nor carry a wrong log position for them.
-    pub(super) changing: Mutex<Removals>,
+    pub(super) changing: Mutex<PendingRowDeletions>,
     applied: Mutex<Option<LogId>>,
     /// One more than the applied index, so that 0 is "nothing yet"; read without the lock.
     applied_next: AtomicU64,
@@ -75,7 +75,7 @@ impl MachineState {
 
     /// Whether `member` was removed, according to the applied log.
     pub(crate) fn is_removed(&self, member: u64) -> bool {
-        self.membership.read().is_buried(member)
+        self.membership.read().has_tombstone(member)
     }
 
     /// The members that have a CORRUPT alarm.

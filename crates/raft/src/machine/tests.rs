@@ -193,7 +193,11 @@ async fn member_resumes_from_a_database_that_is_ahead_of_its_log() {
             .await
             .expect("a state to resume from");
         assert_eq!(state.vote_ref(), &vote);
-        assert_eq!(state.log_ids.last(), Some(&log_id(2, 8)), "the member must not vote with a shorter log");
+        assert_eq!(
+            state.log_ids.last(),
+            Some(&log_id(2, 8)),
+            "the member must not vote with a shorter log"
+        );
         assert_eq!(state.local_committed(), Some(&log_id(2, 8)));
         let log = log_store.get_log_state().await.expect("readable");
         assert_eq!(log.last_log_id, Some(log_id(2, 8)));

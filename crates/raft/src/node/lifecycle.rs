@@ -16,23 +16,23 @@ use super::{Node, Shared};
 use crate::candidacy::{Candidacy, pause_after_votes};
 use crate::config::{Config, PeerListener};
 use crate::controller::{
-    Hold, SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop,
+    MoveHold, SlowSyncs, announce_addresses, ask_seeds_when_forgotten, run_leader_loop,
     watch_first_sync,
 };
 use crate::departure::Departure;
-use crate::failover::{Failover, succeed_ended_leaders};
+use crate::failover::{Failover, replace_exited_leaders};
 use crate::group_commit::GroupCommit;
-use crate::handover::HANDOVER_TIMEOUT;
 use crate::hooks::Hooks;
+use crate::leader_transfer::LEADER_TRANSFER_TIMEOUT;
 use crate::leadership::{Leadership, observe};
 use crate::machine::Machine;
 use crate::peer::{
-    CALLS_QUEUED_MAX, Call, Gate, Local, Notice, Pool, answer_calls, keep_in_touch, keep_notes,
-    note_peers, serve, track_forks,
+    CALLS_QUEUED_MAX, Call, InstallLock, LinkPool, LocalMember, Notice, answer_calls, keep_notes,
+    monitor_peers, note_peers, serve, track_forks,
 };
 use crate::read_index::{ReadIndex, ReadIndexTask};
 use crate::retention::{LogLimits, make_snapshots};
-use crate::start::{Opened, StartError};
+use crate::start::{OpenedStorage, StartError};
 use crate::tasks;
 use crate::types::{Peer, Raft};
 use crate::watchdog::watch_disk;
@@ -54,10 +54,10 @@ impl Node {
 
     async fn assemble(mut config: Config, hooks: Arc<dyn Hooks>) -> Result<Self, StartError> {
         let slow_syncs = SlowSyncs::observe(&mut config.observers);
-        let opened = Opened::open(&config, hooks.clone()).await?;
+        let opened = OpenedStorage::open(&config, hooks.clone()).await?;
         let snapshot_trigger = opened.snapshot_trigger.clone();
         let machine = opened.machine.clone();
-        let local = Arc::new(Local::new(
+        let local = Arc::new(LocalMember::new(
             opened.cluster,
             opened.member.0,
             opened.incarnation,
@@ -68,12 +68,12 @@ impl Node {
         ));
         // Before raft can open a connection.
         local.is_held.store(true, Ordering::Release);
-        let pause = config.upkeep.timers.note_pause();
+        let pause = config.controller_config.timers.note_pause();
         let notes = config.join.is_some().then(|| keep_notes(local.clone(), pause));
         let log_store = opened.log_store.recording(local.load_history(&opened.log)?);
         let waiting = machine.clone();
         let (called, calls) = mpsc::channel(CALLS_QUEUED_MAX);
-        let pool = Arc::new(Pool::new(local.clone(), move |by, notice| match notice {
+        let pool = Arc::new(LinkPool::new(local.clone(), move |by, notice| match notice {
             Notice::NotProposed(sequence) => waiting.waiters.not_proposed(sequence),
             // If the queue is full, the peer repeats its request.
             Notice::CallBack(number) => drop(called.try_send(Call { by, number })),
@@ -95,25 +95,25 @@ impl Node {
             local,
             pool,
             log: opened.log,
-            pulse: opened.pulse,
+            write_progress: opened.write_progress,
             stalls: AtomicU64::new(0),
             leadership: leadership.clone(),
-            given_away: AtomicU64::new(0),
+            stall_until_transfer: AtomicU64::new(0),
             failover: Failover::default(),
             candidacy: Candidacy::default(),
             caught_up_alone: AtomicU64::new(0),
             snapshot_trigger,
-            gate: Gate::default(),
+            gate: InstallLock::default(),
             changing: Mutex::default(),
             departure: Departure::default(),
-            hold: Hold::new(&config),
+            hold: MoveHold::new(&config),
             leading: SyncMutex::default(),
             request_timeout: config.request_timeout(),
             election_timeout: config.election_timeout,
             max_learners: config.max_learners,
             strict_reconfig_check: config.strict_reconfig_check,
-            upkeep: config.upkeep.clone(),
-            operates_itself: config.join.is_some(),
+            controller_config: config.controller_config.clone(),
+            is_self_managing: config.join.is_some(),
             slow_syncs,
             newcomer_progress: SyncMutex::default(),
             stopping: AtomicBool::new(false),
@@ -121,7 +121,7 @@ impl Node {
         let (read_index, reads) = ReadIndex::new();
         shared.learn_members(&config).await?;
         shared.local.data_dir.forget_refusal();
-        let monitor = crate::join::Monitor::new(&shared, &config);
+        let monitor = crate::join::BootMonitor::new(&shared, &config);
         let log_limits = LogLimits::of(&config);
         let mut tasks = spawn_tasks(&shared, leadership, reads, config.peer_listeners);
         tasks.spawn(in_turn(proposals.run(shared.clone())));
@@ -152,7 +152,7 @@ impl Node {
             return;
         }
         // Let a membership change in progress finish: no other member may be left to send the removal notice.
-        let finished = tokio::time::timeout(HANDOVER_TIMEOUT, shared.changing.lock()).await;
+        let finished = tokio::time::timeout(LEADER_TRANSFER_TIMEOUT, shared.changing.lock()).await;
         shared.hand_over().await;
         drop(finished);
         // Anything that a full disk keeps out of the database is still in the log.
@@ -184,8 +184,8 @@ impl Shared {
         for (id, peer) in newest.nodes() {
             self.pool.learn(*id, peer);
         }
-        if let Some(reason) = self.local.disowned(&newest) {
-            return Err(StartError::Disowned(reason));
+        if let Some(reason) = self.local.incarnation_mismatch(&newest) {
+            return Err(StartError::IncarnationMismatch(reason));
         }
         self.release_unless_moved(&newest, config);
         Ok(())
@@ -200,15 +200,15 @@ fn spawn_tasks(
 ) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
     tasks.spawn(observe(shared.clone(), leadership));
-    tasks.spawn(succeed_ended_leaders(shared.clone()));
+    tasks.spawn(replace_exited_leaders(shared.clone()));
     tasks.spawn(pause_after_votes(shared.clone()));
     tasks.spawn(reads.run(shared.clone()));
     tasks.spawn(tasks::expire_proposals(shared.clone()));
-    tasks.spawn(tasks::tend_members(shared.clone()));
+    tasks.spawn(tasks::maintain_members(shared.clone()));
     tasks.spawn(tasks::follow_membership(shared.clone()));
     tasks.spawn(tasks::follow_removals(shared.clone()));
     tasks.spawn(tasks::ask_when_forgotten(shared.clone()));
-    tasks.spawn(keep_in_touch(shared.clone()));
+    tasks.spawn(monitor_peers(shared.clone()));
     tasks.spawn(track_forks(shared.clone()));
     tasks.spawn(watch_disk(shared.clone()));
     for listener in listeners {

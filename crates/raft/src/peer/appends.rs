@@ -10,7 +10,7 @@ use openraft::raft::AppendEntriesRequest;
 use tokio::sync::{Mutex, OwnedMutexGuard, OwnedRwLockReadGuard, mpsc, oneshot};
 
 use super::frame::{Frame, Kind};
-use super::install::Gate;
+use super::install::InstallLock;
 use super::message as wire;
 use crate::node::Shared;
 use crate::types::TypeConfig;
@@ -80,7 +80,7 @@ struct AppendFeed {
     requests: OwnedMutexGuard<mpsc::Receiver<(Append, AppendEntriesRequest<TypeConfig>)>>,
     /// Passes on the submitted appends, in the order in which their results will arrive.
     taken: mpsc::Sender<(Append, OwnedRwLockReadGuard<()>)>,
-    gate: Gate,
+    gate: InstallLock,
     /// Resolves when the stream has ended: then nothing more is taken.
     is_over: oneshot::Receiver<()>,
 }

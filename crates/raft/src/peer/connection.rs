@@ -15,9 +15,9 @@ use transport::scheduling::in_turn;
 
 use super::frame::{self, Frame, Kind};
 use super::halves::{ReadHalf, WriteHalf, split};
-use super::opening::Opened;
+use super::opening::OpenedConnection;
 use super::path::{InUse, Path};
-use super::recall::Written;
+use super::recall::SentProposals;
 use super::traffic::Traffic;
 use crate::codec::Wire;
 
@@ -90,11 +90,11 @@ struct Waiting {
 pub(super) struct Connection {
     queue: mpsc::Sender<Frame>,
     state: Arc<State>,
-    /// See [`Opened::number`].
+    /// See [`OpenedConnection::number`].
     number: u64,
     /// See [`super::message::Hello::answers_echo`], of the other end.
     pub(super) answers_echo: bool,
-    /// See [`Opened::is_called_back`].
+    /// See [`OpenedConnection::is_called_back`].
     pub(super) is_called_back: bool,
 }
 
@@ -108,7 +108,7 @@ pub(super) struct State {
     traffic: Arc<Traffic>,
     measures_round_trips: bool,
     notices: Notices,
-    proposals: Written,
+    proposals: SentProposals,
     /// Signals that the peer accepts no more proposals on this connection.
     recalled: Notify,
 }
@@ -117,7 +117,7 @@ impl Connection {
     /// Starts the two tasks that serve the socket; they end with it, or when the connection is
     /// dropped.
     pub(super) fn start(
-        opened: Opened,
+        opened: OpenedConnection,
         path: &Path,
         notices: Notices,
         traffic: Arc<Traffic>,
@@ -132,7 +132,7 @@ impl Connection {
             traffic,
             measures_round_trips,
             notices,
-            proposals: Written::default(),
+            proposals: SentProposals::default(),
             recalled: Notify::new(),
         });
         let (read, write) = split(opened.stream);
@@ -366,7 +366,7 @@ mod tests {
         let stream = TcpStream::connect(address).await.expect("connected");
         let (mut peer, _) = listener.accept().await.expect("connected");
         let traffic = Arc::new(Traffic::default());
-        let opened = Opened {
+        let opened = OpenedConnection {
             stream: Stream::Plain(stream),
             number: 1,
             is_called_back: false,

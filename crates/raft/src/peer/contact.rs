@@ -18,17 +18,17 @@ use crate::node::Shared;
 
 /// Echo requests per election timeout, so that a dead connection is replaced before the followers that wait on it
 /// for heartbeats start an election.
-const QUESTIONS: u32 = 4;
+const ECHOES_PER_TIMEOUT: u32 = 4;
 
 /// Runs the liveness checks for all other members, until the node stops.
-pub(crate) async fn keep_in_touch(shared: Arc<Shared>) {
+pub(crate) async fn monitor_peers(shared: Arc<Shared>) {
     let mut membership = shared.raft.server_metrics();
     let (mut known, mut tasks) = (HashSet::new(), JoinSet::new());
     loop {
         let members = membership.borrow_watched().membership_config.clone();
         for (id, _) in members.nodes() {
             if *id != shared.local.member && known.insert(*id) {
-                tasks.spawn(keep_in_touch_with(shared.clone(), *id));
+                tasks.spawn(monitor_peer(shared.clone(), *id));
             }
         }
         tokio::select! {
@@ -47,8 +47,8 @@ pub(crate) async fn keep_in_touch(shared: Arc<Shared>) {
 }
 
 /// Checks one peer until it is no longer a member, then returns its ID.
-async fn keep_in_touch_with(shared: Arc<Shared>, id: u64) -> u64 {
-    let pause = shared.election_timeout / QUESTIONS;
+async fn monitor_peer(shared: Arc<Shared>, id: u64) -> u64 {
+    let pause = shared.election_timeout / ECHOES_PER_TIMEOUT;
     let mut contact = Contact::new(Instant::now(), 2 * shared.election_timeout);
     while shared.is_member(id) {
         shared.note_high_water();
@@ -60,8 +60,10 @@ async fn keep_in_touch_with(shared: Arc<Shared>, id: u64) -> u64 {
         }
         shared.local.is_cut_off.store(shared.is_cut_off(), Ordering::Relaxed);
         match contact.note(Instant::now(), answers) {
-            Some(Turn::Away) => report_away(&shared, id),
-            Some(Turn::Back) => tracing::info!(peer = %MemberId(id), "member is reachable again"),
+            Some(ContactChange::Away) => report_unreachable(&shared, id),
+            Some(ContactChange::Back) => {
+                tracing::info!(peer = %MemberId(id), "member is reachable again")
+            }
             None => {}
         }
         tokio::time::sleep(pause).await;
@@ -69,7 +71,7 @@ async fn keep_in_touch_with(shared: Arc<Shared>, id: u64) -> u64 {
     id
 }
 
-fn report_away(shared: &Shared, id: u64) {
+fn report_unreachable(shared: &Shared, id: u64) {
     // A member's name is known only after its first start.
     let member = shared.members().into_iter().find(|member| member.id.0 == id);
     let name = member.map(|member| member.name).filter(|name| !name.is_empty());
@@ -111,28 +113,28 @@ struct Contact {
     answered: Instant,
     /// Time without a response after which the peer is logged as unreachable.
     limit: Duration,
-    is_away: bool,
+    is_unreachable: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Turn {
+enum ContactChange {
     Away,
     Back,
 }
 
 impl Contact {
     fn new(now: Instant, limit: Duration) -> Self {
-        Self { answered: now, limit, is_away: false }
+        Self { answered: now, limit, is_unreachable: false }
     }
 
-    fn note(&mut self, now: Instant, answers: bool) -> Option<Turn> {
+    fn note(&mut self, now: Instant, answers: bool) -> Option<ContactChange> {
         if answers {
             self.answered = now;
-            return std::mem::take(&mut self.is_away).then_some(Turn::Back);
+            return std::mem::take(&mut self.is_unreachable).then_some(ContactChange::Back);
         }
-        let is_news = !self.is_away && now.duration_since(self.answered) >= self.limit;
-        self.is_away |= is_news;
-        is_news.then_some(Turn::Away)
+        let is_news = !self.is_unreachable && now.duration_since(self.answered) >= self.limit;
+        self.is_unreachable |= is_news;
+        is_news.then_some(ContactChange::Away)
     }
 }
 
@@ -147,9 +149,9 @@ mod tests {
         assert_eq!(contact.note(now + second, false), None);
         assert_eq!(contact.note(now + second, true), None);
         assert_eq!(contact.note(now + 2 * second, false), None);
-        assert_eq!(contact.note(now + 3 * second, false), Some(Turn::Away));
+        assert_eq!(contact.note(now + 3 * second, false), Some(ContactChange::Away));
         assert_eq!(contact.note(now + 9 * second, false), None);
-        assert_eq!(contact.note(now + 10 * second, true), Some(Turn::Back));
+        assert_eq!(contact.note(now + 10 * second, true), Some(ContactChange::Back));
         assert_eq!(contact.note(now + 11 * second, true), None);
     }
 }

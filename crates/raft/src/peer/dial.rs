@@ -13,7 +13,7 @@ use super::socket;
 use crate::url::PeerAddress;
 
 /// Maximum addresses whose last failure is remembered. Beyond that all are forgotten and logged again.
-const COMPLAINTS_MAX: usize = 64;
+const WARNINGS_MAX: usize = 64;
 
 /// Opens connections. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -67,18 +67,18 @@ impl Dialer {
                 Ok(stream.into())
             }
             Err(reason) => {
-                self.complain(address, &reason);
+                self.warn_once(address, &reason);
                 Err(io::Error::new(io::ErrorKind::ConnectionRefused, reason))
             }
         }
     }
 
-    fn complain(&self, address: &PeerAddress, reason: &str) {
+    fn warn_once(&self, address: &PeerAddress, reason: &str) {
         let mut complaints = self.complaints.lock();
         if complaints.get(address).is_some_and(|known| known == reason) {
             return;
         }
-        if complaints.len() >= COMPLAINTS_MAX {
+        if complaints.len() >= WARNINGS_MAX {
             complaints.clear();
         }
         complaints.insert(address.clone(), reason.to_owned());

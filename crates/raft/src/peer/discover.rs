@@ -36,14 +36,14 @@ pub struct Discovered {
     /// The IDs of removed members.
     pub removed: Vec<u64>,
     /// The responding member. The first release omits this.
-    pub speaker: Option<Speaker>,
+    pub responder: Option<Responder>,
     /// The clusters that this one was recovered from.
     pub lineage: Lineage,
 }
 
 /// How an initial member with an empty data directory identifies itself in a discovery request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Founder {
+pub struct InitialMemberIdentity {
     /// The ID of the cluster that it would bootstrap.
     pub cluster: u64,
     /// Its member ID in that cluster.
@@ -54,20 +54,20 @@ pub struct Founder {
 
 /// The responding member and its view of the requesting initial member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Speaker {
+pub struct Responder {
     /// The responder's member ID.
     pub member: u64,
     /// The responder's bootstrap status.
-    pub word: Word,
+    pub bootstrap_status: BootstrapStatus,
 }
 
 /// The bootstrap status that a member reports to an initial member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Word {
+pub enum BootstrapStatus {
     /// No information: the requester is not an initial member, or the responder has no membership yet.
     None,
     /// The responder's data directory is empty too. Holds its incarnation.
-    Nothing(Incarnation),
+    Empty(Incarnation),
     /// The cluster exists and lists the requester, which has not started yet.
     Expected,
     /// As `Expected`, and a quorum has recorded the requester's incarnation.
@@ -95,7 +95,7 @@ pub enum DiscoverError {
         "--initial-cluster names no other member of the existing cluster; add the peer URLs of a running \
          member"
     )]
-    Nobody,
+    NoPeers,
     /// Nobody answered.
     #[error(
         "cannot reach a member of the existing cluster at {urls}: {last}; check that it runs and that --initial-cluster names its peer URLs"
@@ -123,7 +123,7 @@ impl Wire for DiscoveredMember {
     }
 }
 
-impl Wire for Founder {
+impl Wire for InitialMemberIdentity {
     fn put(&self, buffer: &mut BytesMut) {
         self.cluster.put(buffer);
         self.member.put(buffer);
@@ -138,31 +138,31 @@ impl Wire for Founder {
     }
 }
 
-impl Wire for Speaker {
+impl Wire for Responder {
     fn put(&self, buffer: &mut BytesMut) {
         self.member.put(buffer);
-        match self.word {
-            Word::None => 0u8.put(buffer),
-            Word::Nothing(incarnation) => {
+        match self.bootstrap_status {
+            BootstrapStatus::None => 0u8.put(buffer),
+            BootstrapStatus::Empty(incarnation) => {
                 1u8.put(buffer);
                 incarnation.0.put(buffer);
             }
-            Word::Expected => 2u8.put(buffer),
-            Word::Recorded => 3u8.put(buffer),
-            Word::Bootstrapped => 4u8.put(buffer),
+            BootstrapStatus::Expected => 2u8.put(buffer),
+            BootstrapStatus::Recorded => 3u8.put(buffer),
+            BootstrapStatus::Bootstrapped => 4u8.put(buffer),
         }
     }
     fn parse(bytes: &mut Bytes) -> Result<Self, DecodeError> {
         let member = u64::parse(bytes)?;
-        let word = match u8::parse(bytes)? {
-            0 => Word::None,
-            1 => Word::Nothing(Incarnation(Wire::parse(bytes)?)),
-            2 => Word::Expected,
-            3 => Word::Recorded,
-            4 => Word::Bootstrapped,
+        let bootstrap_status = match u8::parse(bytes)? {
+            0 => BootstrapStatus::None,
+            1 => BootstrapStatus::Empty(Incarnation(Wire::parse(bytes)?)),
+            2 => BootstrapStatus::Expected,
+            3 => BootstrapStatus::Recorded,
+            4 => BootstrapStatus::Bootstrapped,
             _ => return Err(DecodeError::Undefined("the bootstrap status")),
         };
-        Ok(Self { member, word })
+        Ok(Self { member, bootstrap_status })
     }
 }
 
@@ -172,8 +172,8 @@ impl Wire for Discovered {
         self.cluster.put(buffer);
         self.members.put(buffer);
         self.removed.put(buffer);
-        if let Some(speaker) = &self.speaker {
-            speaker.put(buffer);
+        if let Some(responder) = &self.responder {
+            responder.put(buffer);
             self.lineage.put(buffer);
         }
     }
@@ -182,7 +182,7 @@ impl Wire for Discovered {
             cluster: u64::parse(bytes)?,
             members: Vec::parse(bytes)?,
             removed: Vec::parse(bytes)?,
-            speaker: if bytes.is_empty() { None } else { Some(Speaker::parse(bytes)?) },
+            responder: if bytes.is_empty() { None } else { Some(Responder::parse(bytes)?) },
             lineage: Lineage::parse(bytes)?,
         })
     }
@@ -192,24 +192,25 @@ impl Discovered {
     /// Whether the responding cluster awaits the first start of this initial member. The first release reports only
     /// which members have a known incarnation.
     pub(crate) fn expects(&self, founder: MemberId) -> bool {
-        match self.speaker.map(|speaker| speaker.word) {
-            Some(Word::Expected | Word::Recorded) => true,
-            Some(Word::Bootstrapped) => false,
+        match self.responder.map(|responder| responder.bootstrap_status) {
+            Some(BootstrapStatus::Expected | BootstrapStatus::Recorded) => true,
+            Some(BootstrapStatus::Bootstrapped) => false,
             _ => self.members.iter().any(|known| known.id == founder.0 && !known.is_pinned),
         }
     }
 }
 
-/// Answers for a member that runs. `question` is a [`Founder`], or empty; either may ask for a [`Presence`].
+/// Answers for a member that runs. `question` is a [`InitialMemberIdentity`], or empty; either may ask for a [`Presence`].
 pub(super) fn answer(shared: &Shared, question: Bytes) -> Bytes {
     let found = describe(shared, question.clone());
     if question.ends_with(TAG) { Presence::of(shared).before(&found) } else { found.to_bytes() }
 }
 
 fn describe(shared: &Shared, mut question: Bytes) -> Discovered {
-    let founder = Founder::parse(&mut question).ok();
+    let founder = InitialMemberIdentity::parse(&mut question).ok();
     let members = newest_membership(shared);
-    let word = founder.map_or(Word::None, |founder| word_to(shared, &members, &founder));
+    let bootstrap_status = founder
+        .map_or(BootstrapStatus::None, |founder| bootstrap_status_for(shared, &members, &founder));
     let named = shared.local.machine.store.read(|store| store.members());
     let listed = members.nodes().map(|(id, peer)| DiscoveredMember {
         id: *id,
@@ -221,7 +222,7 @@ fn describe(shared: &Shared, mut question: Bytes) -> Discovered {
         cluster: shared.local.cluster,
         members: listed.collect(),
         removed: shared.tombstones().iter().map(|gone| gone.id.0).collect(),
-        speaker: Some(Speaker { member: shared.local.member, word }),
+        responder: Some(Responder { member: shared.local.member, bootstrap_status }),
         lineage: shared.local.machine.membership.read().lineage.clone(),
     }
 }
@@ -236,12 +237,16 @@ fn newest_membership(shared: &Shared) -> StoredMembership {
 
 /// The bootstrap status for a requesting initial member. As in a handshake, first contact pins its incarnation, and
 /// any other incarnation under that member ID is rejected from then on.
-fn word_to(shared: &Shared, members: &StoredMembership, founder: &Founder) -> Word {
+fn bootstrap_status_for(
+    shared: &Shared,
+    members: &StoredMembership,
+    founder: &InitialMemberIdentity,
+) -> BootstrapStatus {
     let local = &shared.local;
     if founder.cluster != local.cluster || members.nodes().next().is_none() {
-        return Word::None;
+        return BootstrapStatus::None;
     }
-    let Founder { cluster, member: from, incarnation } = *founder;
+    let InitialMemberIdentity { cluster, member: from, incarnation } = *founder;
     let hello = Hello { cluster, from, incarnation, to: local.member, answers_echo: false };
     let was_there = members.get_node(&from).is_none_or(|peer| {
         // The member has published its client URLs, but its incarnation has not been recorded yet.
@@ -250,11 +255,15 @@ fn word_to(shared: &Shared, members: &StoredMembership, founder: &Founder) -> Wo
     });
     // Pinning writes a file.
     if was_there || tokio::task::block_in_place(|| local.check_peer(&hello)).is_err() {
-        return Word::Bootstrapped;
+        return BootstrapStatus::Bootstrapped;
     }
     let applied = local.machine.membership.read();
     let recorded = applied.stored.get_node(&from).and_then(|peer| peer.incarnation);
-    if recorded == Some(incarnation.0) { Word::Recorded } else { Word::Expected }
+    if recorded == Some(incarnation.0) {
+        BootstrapStatus::Recorded
+    } else {
+        BootstrapStatus::Expected
+    }
 }
 
 /// Queries all peers at `urls` and returns the responses that list members, with their addresses. A member that was
@@ -282,7 +291,7 @@ pub(crate) async fn discover(
         return Ok(answers);
     }
     let urls = urls.join(", ");
-    Err(last.map_or(DiscoverError::Nobody, |last| DiscoverError::Unreachable { urls, last }))
+    Err(last.map_or(DiscoverError::NoPeers, |last| DiscoverError::Unreachable { urls, last }))
 }
 
 /// Asks one address.
@@ -300,9 +309,9 @@ pub(crate) async fn discover_at(dialer: &Dialer, address: &PeerAddress) -> io::R
 pub(crate) async fn discover_as(
     dialer: &Dialer,
     address: &PeerAddress,
-    founder: Option<&Founder>,
+    founder: Option<&InitialMemberIdentity>,
 ) -> io::Result<Discovered> {
-    let question = founder.map(Founder::to_bytes).unwrap_or_default();
+    let question = founder.map(InitialMemberIdentity::to_bytes).unwrap_or_default();
     let mut payload = ask(dialer, address, Kind::Discover, question, ANSWER_TIMEOUT).await?;
     Discovered::parse(&mut payload).map_err(io::Error::other)
 }
@@ -314,9 +323,10 @@ pub(crate) async fn discover_as(
 pub(crate) async fn survey(
     dialer: &Dialer,
     address: &PeerAddress,
-    founder: Option<&Founder>,
+    founder: Option<&InitialMemberIdentity>,
 ) -> io::Result<(Discovered, Option<Presence>)> {
-    let question = [&founder.map(Founder::to_bytes).unwrap_or_default()[..], TAG].concat();
+    let question =
+        [&founder.map(InitialMemberIdentity::to_bytes).unwrap_or_default()[..], TAG].concat();
     let mut payload = ask(dialer, address, Kind::Discover, question.into(), ANSWER_TIMEOUT).await?;
     let presence = Presence::take(&mut payload).map_err(io::Error::other)?;
     Ok((Discovered::parse(&mut payload).map_err(io::Error::other)?, presence))
@@ -333,11 +343,11 @@ pub(crate) async fn ask(
     payload: Bytes,
     limit: Duration,
 ) -> io::Result<Bytes> {
-    let asked = tokio::time::timeout(limit, converse(dialer, address, kind, payload)).await;
+    let asked = tokio::time::timeout(limit, exchange(dialer, address, kind, payload)).await;
     asked.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
-async fn converse(
+async fn exchange(
     dialer: &Dialer,
     address: &PeerAddress,
     kind: Kind,
@@ -351,7 +361,10 @@ async fn converse(
         .await?
         .ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionReset))?;
     if answer.kind != Kind::Reply {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "unexpected frame instead of a response"));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "unexpected frame instead of a response",
+        ));
     }
     Ok(answer.payload)
 }

@@ -20,8 +20,8 @@ use storage::{BootRecord, DataDirError, Log, LogPosition, Note};
 use store::MemberId;
 use tokio::sync::watch;
 
-use super::message::Refusal;
-use super::pool::Local;
+use super::message::HandshakeRejection;
+use super::pool::LocalMember;
 use crate::codec::{DecodeError, Wire};
 use crate::log::{LogHistory, scan_history, to_position};
 use crate::machine::blocking;
@@ -172,7 +172,7 @@ impl ForkDetector {
     }
 }
 
-impl Local {
+impl LocalMember {
     /// Restores the history and the fence before raft starts. The log store keeps the result up to date.
     ///
     /// # Errors
@@ -198,7 +198,7 @@ impl Local {
         &self,
         peer: u64,
         report: Option<&HistoryReport>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), HandshakeRejection> {
         let forks = &self.forks;
         let (own, role, mut fork) = (forks.history.lock().clone(), *forks.role.lock(), None);
         forks.update(|status| fork = status.compare((&own, role), MemberId(peer), report));
@@ -209,7 +209,7 @@ impl Local {
                 "the histories of members {:x} and {peer:x} have forked at log index {index}",
                 self.member
             );
-            return Err(Refusal { removed: false, text, heir: None });
+            return Err(HandshakeRejection { removed: false, text, heir: None });
         }
         let Some(HistoryReport { leads, history }) = report else { return Ok(()) };
         if let Some(committed) = history.committed().filter(|_| commits.len() < PEERS_MAX) {
@@ -285,7 +285,7 @@ pub(crate) async fn track_forks(shared: Arc<Shared>) {
     loop {
         let now = status.borrow_and_update().clone();
         log_changes(&reported, &now);
-        shared.upkeep.waits.set(WAIT_KIND, now.advice());
+        shared.controller_config.waits.set(WAIT_KIND, now.advice());
         let due = (checkpoint.borrow_and_update().clone(), now.fenced_at);
         reported = now;
         // Nothing is written before there is something to remember.

@@ -11,12 +11,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bytes::{Bytes, BytesMut};
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
-use storage::{BootRecord, Incarnation, LogPosition, Standing};
+use storage::{BootRecord, Incarnation, LogPosition, MembershipStatus};
 use tokio::sync::Notify;
 
 use super::forks::HistoryReport;
-use super::message::Refusal;
-use super::pool::Local;
+use super::message::HandshakeRejection;
+use super::pool::LocalMember;
 use crate::codec::{DecodeError, Wire};
 use crate::log::to_position;
 use crate::machine::blocking;
@@ -27,13 +27,13 @@ const MARKS_MAX: usize = 64;
 
 /// A data directory had the committed log up to `index`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Mark {
+struct HighWaterMark {
     member: u64,
     incarnation: Incarnation,
     index: u64,
 }
 
-impl Wire for Mark {
+impl Wire for HighWaterMark {
     fn put(&self, buffer: &mut BytesMut) {
         self.member.put(buffer);
         self.incarnation.0.put(buffer);
@@ -45,7 +45,7 @@ impl Wire for Mark {
     }
 }
 
-impl Mark {
+impl HighWaterMark {
     /// Whether a log that ends at `last` lacks the marked entry. `term` is that entry's term, if the peer knows
     /// it: an old copy may be long enough only because of uncommitted entries of an earlier term.
     fn is_beyond(&self, last: LogPosition, term: Option<u64>) -> bool {
@@ -62,7 +62,7 @@ impl Mark {
 
 /// The highest marks that this member has heard of.
 #[derive(Default)]
-pub(super) struct HighWater {
+pub(super) struct HighWaterMarks {
     indexes: Mutex<BTreeMap<(u64, [u8; 16]), u64>>,
     pub(super) changed: Notify,
     /// Set in a self-healing member, which rejoins after a rollback. Any other member catches up in place.
@@ -72,16 +72,17 @@ pub(super) struct HighWater {
     is_rolled_back: AtomicBool,
 }
 
-impl HighWater {
+impl HighWaterMarks {
     /// Restores the marks that [`Self::lines`] saved. From now on a rollback stops this member.
     pub(super) fn enforce(&self, lines: &str) {
-        self.raise(lines.lines().filter_map(Mark::of_line));
+        self.raise(lines.lines().filter_map(HighWaterMark::of_line));
         self.is_enforced.store(true, Ordering::Release);
     }
 
     pub(super) fn lines(&self) -> String {
-        let line =
-            |mark: &Mark| format!("{:016x} {} {}\n", mark.member, mark.incarnation, mark.index);
+        let line = |mark: &HighWaterMark| {
+            format!("{:016x} {} {}\n", mark.member, mark.incarnation, mark.index)
+        };
         self.marks().iter().map(line).collect()
     }
 
@@ -94,13 +95,16 @@ impl HighWater {
         self.indexes.lock().retain(|(member, _), _| keep(*member));
     }
 
-    fn marks(&self) -> Vec<Mark> {
-        let mark =
-            |(&(member, disk), &index)| Mark { member, incarnation: Incarnation(disk), index };
+    fn marks(&self) -> Vec<HighWaterMark> {
+        let mark = |(&(member, disk), &index)| HighWaterMark {
+            member,
+            incarnation: Incarnation(disk),
+            index,
+        };
         self.indexes.lock().iter().map(mark).collect()
     }
 
-    fn raise(&self, marks: impl IntoIterator<Item = Mark>) {
+    fn raise(&self, marks: impl IntoIterator<Item = HighWaterMark>) {
         let mut indexes = self.indexes.lock();
         for mark in marks {
             let key = (mark.member, mark.incarnation.0);
@@ -112,7 +116,7 @@ impl HighWater {
     }
 }
 
-impl Local {
+impl LocalMember {
     /// The high-water marks and the log history, as every handshake and echo carries them.
     pub(super) fn log_summary(&self) -> Bytes {
         [self.high_water.encoded(), self.forks.report().to_bytes()].concat().into()
@@ -123,8 +127,12 @@ impl Local {
     /// # Errors
     /// When the histories have forked, or this member's disk was rolled back. In the second case the member is
     /// about to stop, and refuses every peer until then.
-    pub(super) fn hear_log_summary(&self, peer: u64, mut payload: Bytes) -> Result<(), Refusal> {
-        let mut marks = Vec::<Mark>::parse(&mut payload).unwrap_or_default();
+    pub(super) fn hear_log_summary(
+        &self,
+        peer: u64,
+        mut payload: Bytes,
+    ) -> Result<(), HandshakeRejection> {
+        let mut marks = Vec::<HighWaterMark>::parse(&mut payload).unwrap_or_default();
         let report = HistoryReport::parse(&mut payload).ok();
         // First, because the marks of another history say nothing about this one.
         self.check_history(peer, report.as_ref())?;
@@ -139,14 +147,14 @@ impl Local {
             return Ok(());
         }
         let text = format!("the disk of member {:x} was rolled back", self.member);
-        Err(Refusal { removed: false, text, heir: None })
+        Err(HandshakeRejection { removed: false, text, heir: None })
     }
 
     pub(super) fn is_rolled_back(&self) -> bool {
         self.high_water.is_rolled_back.load(Ordering::Acquire)
     }
 
-    fn compare_log_with(&self, mark: Mark, term: Option<u64>) {
+    fn compare_log_with(&self, mark: HighWaterMark, term: Option<u64>) {
         let logged = self.forks.history.lock().last();
         // A snapshot is acknowledged before the log is purged up to it.
         let last = logged.max(self.machine.applied().map(to_position)).unwrap_or_default();
@@ -173,7 +181,7 @@ impl Local {
         let noted = blocking(|| {
             self.data_dir.set_boot_record(BootRecord::RolledBack, Some(&last))?;
             // For a start that does not read the record: a plain one, or that of an earlier release.
-            self.data_dir.retire(Standing::Removed)
+            self.data_dir.retire(MembershipStatus::Removed)
         });
         if let Err(error) = noted {
             tracing::warn!(%error, "cannot record the disk rollback; the peers will report it again");
@@ -194,7 +202,7 @@ impl Shared {
         self.local.high_water.raise(progress.iter().filter_map(|(member, matching)| {
             let incarnation = Incarnation(now.membership_config.get_node(member)?.incarnation?);
             let index = matching.as_ref()?.index.min(committed.index);
-            Some(Mark { member: *member, incarnation, index })
+            Some(HighWaterMark { member: *member, incarnation, index })
         }));
     }
 }
@@ -203,13 +211,13 @@ impl Shared {
 mod tests {
     use super::*;
 
-    fn mark(member: u64, disk: u8, index: u64) -> Mark {
-        Mark { member, incarnation: Incarnation([disk; 16]), index }
+    fn mark(member: u64, disk: u8, index: u64) -> HighWaterMark {
+        HighWaterMark { member, incarnation: Incarnation([disk; 16]), index }
     }
 
     #[test]
     fn a_mark_only_rises_and_belongs_to_one_disk() {
-        let water = HighWater::default();
+        let water = HighWaterMarks::default();
         water.raise([mark(1, 1, 5), mark(1, 1, 9), mark(1, 1, 7), mark(1, 2, 3)]);
         assert_eq!(water.marks(), [mark(1, 1, 9), mark(1, 2, 3)]);
     }
@@ -223,10 +231,10 @@ mod tests {
 
     #[test]
     fn marks_are_bounded_and_round_trip_on_wire_and_disk() {
-        let water = HighWater::default();
+        let water = HighWaterMarks::default();
         water.raise((0..1000).map(|member| mark(member, 7, member)));
         assert_eq!(water.marks().len(), MARKS_MAX);
         assert_eq!(Vec::parse(&mut water.encoded()), Ok(water.marks()));
-        assert!(water.lines().lines().filter_map(Mark::of_line).eq(water.marks()));
+        assert!(water.lines().lines().filter_map(HighWaterMark::of_line).eq(water.marks()));
     }
 }

@@ -20,14 +20,14 @@ use crate::types::{LogId, Raft, Snapshot, TypeConfig, Vote};
 
 /// A lock that excludes appends during a snapshot installation. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct Gate {
+pub(crate) struct InstallLock {
     /// Shared by the appends that raft has not answered.
     appends: Arc<RwLock<()>>,
     /// One installation at a time.
     installing: Arc<Mutex<()>>,
 }
 
-impl Gate {
+impl InstallLock {
     /// Held by an append until raft has answered it.
     pub(super) async fn pass(&self) -> OwnedRwLockReadGuard<()> {
         self.appends.clone().read_owned().await
@@ -85,7 +85,7 @@ fn nothing(vote: Vote) -> AppendEntriesRequest<TypeConfig> {
     AppendEntriesRequest { vote, prev_log_id: None, leader_commit: None, entries: Vec::new() }
 }
 
-/// As [`Gate::install`]; goes on when the connection that brought the snapshot ends meanwhile.
+/// As [`InstallLock::install`]; goes on when the connection that brought the snapshot ends meanwhile.
 pub(super) async fn install(
     shared: Arc<Shared>,
     vote: Vote,

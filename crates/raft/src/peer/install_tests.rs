@@ -20,9 +20,9 @@ use tokio::time::Instant;
 
 use super::*;
 use crate::codec::{Wire, log_id};
-use crate::hooks::{Answer, Hooks};
+use crate::hooks::{CallFuture, Hooks};
 use crate::machine::{ClusterMembership, Machine, MachineState, SnapshotData};
-use crate::peer::{Local, NetworkFactory, Pool};
+use crate::peer::{LinkPool, LocalMember, NetworkFactory};
 use crate::suite::parts;
 use crate::types::{Entry, Membership, Peer, SnapshotMeta, StoredMembership};
 
@@ -42,7 +42,7 @@ impl Hooks for Slow {
         let _ = self.begun.send(());
         let _ = self.go_on.lock().recv();
     }
-    fn call(&self, _: MemberId, _: u8, _: Bytes) -> Answer<'_> {
+    fn call(&self, _: MemberId, _: u8, _: Bytes) -> CallFuture<'_> {
         Box::pin(std::future::ready(Err(api::Error::Stopped)))
     }
     fn fatal(&self, reason: crate::StopReason) {
@@ -94,7 +94,7 @@ impl Follower {
         let hooks = Arc::new(Slow { begun, go_on: Mutex::new(wait_for_go_on) });
         let (log_store, machine) = parts(directory.path(), hooks.clone());
         let data_dir = DataDir::open(directory.path().join("peer")).expect("a fresh directory");
-        let local = Local::new(
+        let local = LocalMember::new(
             1,
             OWN,
             Incarnation([1; 16]),
@@ -103,7 +103,7 @@ impl Follower {
             hooks,
             crate::peer::Dialer::default(),
         );
-        let pool = Pool::new(Arc::new(local), |_, _| ());
+        let pool = LinkPool::new(Arc::new(local), |_, _| ());
         let config = openraft::Config {
             enable_elect: false,
             enable_heartbeat: false,
@@ -216,7 +216,7 @@ async fn openraft_still_panics_when_a_second_snapshot_comes_during_an_installati
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn install_lock_makes_a_second_snapshot_wait_for_the_first() {
     let follower = Follower::start().await;
-    let gate = Gate::default();
+    let gate = InstallLock::default();
     let install = |vote, last| {
         let (gate, raft, snapshot) = (gate.clone(), follower.raft.clone(), follower.snapshot(last));
         tokio::spawn(async move { gate.install(&raft, vote, snapshot, |_| false).await })
@@ -239,7 +239,7 @@ async fn snapshot_covered_by_the_log_is_not_installed() {
     // to 20. openraft would go back to 20 and not apply the rest before the next write.
     let follower = Follower::start().await;
     let snapshot = follower.snapshot(log_id(1, 20));
-    let (gate, vote) = (Gate::default(), new_leader());
+    let (gate, vote) = (InstallLock::default(), new_leader());
     let installed = gate.install(&follower.raft, vote, snapshot, |last| last.index <= 30).await;
     assert_eq!(installed.expect("raft runs"), vote);
     assert_eq!(follower.machine.applied(), Some(log_id(1, 10)));

@@ -13,8 +13,8 @@ use tokio::time::{timeout, timeout_at};
 
 use super::connection::{Connection, LinkError, Notices, reply};
 use super::frame::Kind;
-use super::opening::{Opened, Opener};
-use super::pool::Local;
+use super::opening::{OpenedConnection, Opener};
+use super::pool::LocalMember;
 use super::traffic::Traffic;
 use crate::codec::Wire;
 
@@ -40,18 +40,18 @@ struct Slot {
     failed_at: Option<Instant>,
     /// A connection attempt in progress and its start time. A heartbeat times out sooner than a handshake may take,
     /// so the next heartbeat resumes the attempt.
-    opening: Option<(Instant, BoxFuture<'static, io::Result<Opened>>)>,
+    opening: Option<(Instant, BoxFuture<'static, io::Result<OpenedConnection>>)>,
     /// The previous connection, kept until it is known which of its proposals arrived.
     lost: Option<Arc<Connection>>,
 }
 
 /// An open connection to the leader.
-pub(crate) struct ProposalWay {
+pub(crate) struct LeaderConnection {
     connection: Arc<Connection>,
     traffic: Arc<Traffic>,
 }
 
-impl ProposalWay {
+impl LeaderConnection {
     /// Whether the leader can restrict a proposal to one term.
     pub(crate) fn keeps_to_term(&self) -> bool {
         self.connection.answers_echo
@@ -77,7 +77,7 @@ impl ProposalWay {
 }
 
 impl Link {
-    pub(super) fn new(local: Arc<Local>, target: u64, notices: Notices) -> Self {
+    pub(super) fn new(local: Arc<LocalMember>, target: u64, notices: Notices) -> Self {
         let traffic = local.traffic(target);
         let (measures_round_trips, slot) = (false, Mutex::default());
         let opener = Opener::new(local, target);
@@ -188,9 +188,9 @@ impl Link {
     }
 
     /// The open connection, for a proposal.
-    pub(crate) async fn for_proposal(&self) -> Result<ProposalWay, LinkError> {
+    pub(crate) async fn for_proposal(&self) -> Result<LeaderConnection, LinkError> {
         let (connection, traffic) = (self.connection().await?, self.traffic.clone());
-        Ok(ProposalWay { connection, traffic })
+        Ok(LeaderConnection { connection, traffic })
     }
 
     /// Counters of the peer.
@@ -246,7 +246,7 @@ impl Link {
         }
     }
 
-    fn start(&self, opened: Opened) -> Arc<Connection> {
+    fn start(&self, opened: OpenedConnection) -> Arc<Connection> {
         let (notices, traffic) = (self.notices.clone(), self.traffic.clone());
         let path = self.opener.path();
         Arc::new(Connection::start(opened, path, notices, traffic, self.measures_round_trips))

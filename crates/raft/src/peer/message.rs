@@ -23,7 +23,7 @@ pub(crate) enum Method {
     Remove = 201,
     Update = 202,
     Promote = 203,
-    Claim = 204,
+    JoinRequest = 204,
     Retire = 205,
 }
 
@@ -32,7 +32,7 @@ impl Method {
     pub(crate) const FIRST: u8 = 200;
 
     pub(crate) fn from_byte(byte: u8) -> Option<Self> {
-        [Self::Add, Self::Remove, Self::Update, Self::Promote, Self::Claim, Self::Retire]
+        [Self::Add, Self::Remove, Self::Update, Self::Promote, Self::JoinRequest, Self::Retire]
             .into_iter()
             .find(|method| *method as u8 == byte)
     }
@@ -87,7 +87,7 @@ impl Wire for Hello {
 
 /// Why a connection is not accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Refusal {
+pub(super) struct HandshakeRejection {
     pub(super) removed: bool,
     pub(super) text: String,
     /// Set if the caller's cluster was recovered: the ID of the cluster that supersedes it.
@@ -95,7 +95,7 @@ pub(super) struct Refusal {
 }
 
 /// `heir` was added later. An older release reads only that it was removed, which is also true.
-impl Wire for Refusal {
+impl Wire for HandshakeRejection {
     fn put(&self, buffer: &mut BytesMut) {
         self.removed.put(buffer);
         self.text.put(buffer);
@@ -310,8 +310,8 @@ mod tests {
     #[test]
     fn rejection_names_the_recovered_cluster_if_there_is_one() {
         for heir in [None, Some(7)] {
-            let refusal = Refusal { removed: true, text: "a".to_owned(), heir };
-            assert_eq!(Refusal::parse(&mut refusal.to_bytes()), Ok(refusal));
+            let refusal = HandshakeRejection { removed: true, text: "a".to_owned(), heir };
+            assert_eq!(HandshakeRejection::parse(&mut refusal.to_bytes()), Ok(refusal));
         }
     }
 

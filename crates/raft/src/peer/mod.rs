@@ -5,11 +5,12 @@
 //! Layout: docs/formats/peer.md. The port also serves HTTP pages; see `web`.
 
 mod appends;
-mod called;
+mod call_back;
 mod connection;
 mod contact;
 mod dial;
 mod discover;
+mod discovery_server;
 mod forks;
 mod frame;
 mod halves;
@@ -25,7 +26,6 @@ mod path;
 mod pool;
 mod presence;
 mod recall;
-mod reception;
 mod resolver;
 mod server;
 mod socket;
@@ -33,27 +33,28 @@ mod traffic;
 mod transfer;
 mod web;
 
-pub(crate) use called::{CALLS_QUEUED_MAX, Call, answer_calls};
+pub(crate) use call_back::{CALLS_QUEUED_MAX, Call, answer_calls};
 pub(crate) use connection::{LinkError, Notice};
-pub(crate) use contact::keep_in_touch;
+pub(crate) use contact::monitor_peers;
 pub(crate) use dial::Dialer;
 pub use discover::DiscoverError;
 #[cfg(test)]
-pub(crate) use discover::Speaker;
+pub(crate) use discover::Responder;
 pub(crate) use discover::{
-    Discovered, DiscoveredMember, Founder, Word, ask, discover, discover_as, discover_at, survey,
+    BootstrapStatus, Discovered, DiscoveredMember, InitialMemberIdentity, ask, discover,
+    discover_as, discover_at, survey,
 };
+pub(crate) use discovery_server::DiscoveryServer;
 pub use forks::ForkStatus;
 pub(crate) use forks::track_forks;
 pub(crate) use frame::{Frame, Kind};
-pub(crate) use install::Gate;
-pub(crate) use link::{Link, ProposalWay};
+pub(crate) use install::InstallLock;
+pub(crate) use link::{LeaderConnection, Link};
 pub(crate) use message::{KNOWS_COMMAND, Method, REACHES, REPORT, TRUSTS_FOR};
 pub(crate) use network::NetworkFactory;
 pub(crate) use notes::{keep_notes, note_peers};
-pub(crate) use pool::{Local, Pool};
-pub(crate) use presence::{Holding, Presence, Running};
-pub(crate) use reception::Reception;
+pub(crate) use pool::{LinkPool, LocalMember};
+pub(crate) use presence::{DiskState, Presence, Running};
 pub(crate) use server::serve;
 pub use socket::PeerSocket;
 pub use traffic::PeerStats;

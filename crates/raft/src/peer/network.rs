@@ -24,7 +24,7 @@ use super::connection::{LinkError, reply};
 use super::frame::Kind;
 use super::link::Link;
 use super::message as wire;
-use super::pool::Pool;
+use super::pool::LinkPool;
 use crate::codec::DecodeError;
 use crate::machine::SnapshotData;
 use crate::runtime::with_own_deadline;
@@ -50,7 +50,7 @@ const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
 
 /// Makes the clients openraft asks for.
-pub(crate) struct NetworkFactory(pub(crate) Arc<Pool>);
+pub(crate) struct NetworkFactory(pub(crate) Arc<LinkPool>);
 
 impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     type Network = Network;
@@ -81,7 +81,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 /// the rest.
 pub(crate) struct Network {
     target: u64,
-    pool: Arc<Pool>,
+    pool: Arc<LinkPool>,
     bulk: Arc<Link>,
     is_for_heartbeats: bool,
 }
@@ -249,13 +249,13 @@ impl Network {
         let sent = &link.traffic().snapshots_sent;
         let mut transfer = sent.begin(MemberId(self.target), index, Some(bytes_expected));
         let begin = wire::put_snapshot_begin(&vote, &snapshot.meta, bytes_expected);
-        let mut pending = VecDeque::from([snapshot_piece(link, Kind::SnapshotBegin, begin).await?]);
+        let mut pending = VecDeque::from([snapshot_chunk(link, Kind::SnapshotBegin, begin).await?]);
         loop {
             let chunk = tokio::task::block_in_place(|| reader.next_chunk(SNAPSHOT_CHUNK_BYTES))
                 .map_err(|error| NetworkError::new(&io::Error::other(error)))?;
             let Some(chunk) = chunk else { break };
             transfer.advance(chunk.len());
-            pending.push_back(snapshot_piece(link, Kind::SnapshotChunk, chunk).await?);
+            pending.push_back(snapshot_chunk(link, Kind::SnapshotChunk, chunk).await?);
             if pending.len() >= SNAPSHOT_CHUNKS_IN_FLIGHT {
                 snapshot_stored(&mut pending).await?;
             }
@@ -279,13 +279,13 @@ impl Network {
 /// Maximum unacknowledged snapshot chunks.
 const SNAPSHOT_CHUNKS_IN_FLIGHT: usize = 4;
 
-type PendingPiece = oneshot::Receiver<Result<Bytes, LinkError>>;
+type PendingChunk = oneshot::Receiver<Result<Bytes, LinkError>>;
 
-async fn snapshot_piece(link: &Link, kind: Kind, piece: Bytes) -> RpcResult<PendingPiece> {
+async fn snapshot_chunk(link: &Link, kind: Kind, piece: Bytes) -> RpcResult<PendingChunk> {
     link.send(kind, piece).await.map_err(rpc_error)
 }
 
-async fn snapshot_stored(pending: &mut VecDeque<PendingPiece>) -> RpcResult<()> {
+async fn snapshot_stored(pending: &mut VecDeque<PendingChunk>) -> RpcResult<()> {
     match pending.pop_front() {
         Some(piece) => reply(piece, SNAPSHOT_CHUNK_TIMEOUT).await.map(|_| ()).map_err(rpc_error),
         None => Ok(()),

@@ -7,14 +7,17 @@ use openraft::async_runtime::watch::WatchReceiver;
 use storage::Note;
 use tokio::sync::Notify;
 
-use super::pool::Local;
+use super::pool::LocalMember;
 use super::resolver::Resolver;
 use crate::machine::blocking;
 use crate::node::Shared;
 
 /// Loads the saved high-water marks and addresses immediately. The returned future saves each when it changes, at
 /// most once per `pause`, until it is dropped.
-pub(crate) fn keep_notes(local: Arc<Local>, pause: Duration) -> impl Future<Output = ()> + use<> {
+pub(crate) fn keep_notes(
+    local: Arc<LocalMember>,
+    pause: Duration,
+) -> impl Future<Output = ()> + use<> {
     local.high_water.enforce(&read(&local, Note::Acknowledged));
     let resolver = Arc::new(Resolver::new(&read(&local, Note::Addresses)));
     local.dialer.resolve_with(resolver.clone());
@@ -54,7 +57,7 @@ pub(crate) async fn note_peers(shared: Arc<Shared>) {
     tokio::join!(follow, keep(local, Note::Peers, &changed, &lines, shared.election_timeout));
 }
 
-pub(super) fn read(local: &Local, note: Note) -> String {
+pub(super) fn read(local: &LocalMember, note: Note) -> String {
     blocking(|| local.data_dir.note(note)).unwrap_or_else(|error| {
         tracing::warn!(?note, %error, "cannot read cached peer state; it will be learned again from the peers");
         String::new()
@@ -62,7 +65,7 @@ pub(super) fn read(local: &Local, note: Note) -> String {
 }
 
 async fn keep(
-    local: &Local,
+    local: &LocalMember,
     note: Note,
     changed: &Notify,
     lines: impl Fn() -> String,

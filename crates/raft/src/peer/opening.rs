@@ -10,9 +10,9 @@ use tls::Stream;
 use tokio::io::AsyncWriteExt;
 
 use super::frame::{self, Frame, Kind, PREFACE};
-use super::message::{Hello, Refusal};
+use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
-use super::pool::Local;
+use super::pool::LocalMember;
 use crate::codec::Wire;
 use crate::machine::blocking;
 use crate::url::PeerAddress;
@@ -25,7 +25,7 @@ pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const HEAD_START: Duration = Duration::from_millis(100);
 
 /// A connection that has completed the handshake.
-pub(super) struct Opened {
+pub(super) struct OpenedConnection {
     pub(super) stream: Stream,
     /// The number by which the requesting side identifies this connection to its peer.
     pub(super) number: u64,
@@ -38,13 +38,13 @@ pub(super) struct Opened {
 /// Opens connections to one peer. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Opener {
-    local: Arc<Local>,
+    local: Arc<LocalMember>,
     target: u64,
     path: Arc<Path>,
 }
 
 impl Opener {
-    pub(super) fn new(local: Arc<Local>, target: u64) -> Self {
+    pub(super) fn new(local: Arc<LocalMember>, target: u64) -> Self {
         let path = local.path(target);
         Self { local, target, path }
     }
@@ -59,7 +59,7 @@ impl Opener {
     }
 
     /// Opens a connection on which this member asks and the peer answers.
-    pub(super) async fn open(self) -> io::Result<Opened> {
+    pub(super) async fn open(self) -> io::Result<OpenedConnection> {
         let dialled = self.dial(Kind::Hello, self.path.next_number());
         if !self.path.can_call() {
             return dialled.await;
@@ -74,7 +74,7 @@ impl Opener {
 
     /// Tries the peer's addresses in the order of its URLs. The first frame says what the connection is
     /// for: [`Kind::Hello`], or [`Kind::CalledBack`] with the number that the peer gave it.
-    pub(super) async fn dial(&self, first: Kind, number: u64) -> io::Result<Opened> {
+    pub(super) async fn dial(&self, first: Kind, number: u64) -> io::Result<OpenedConnection> {
         self.local.check_released()?;
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the peer has no known address");
         for address in self.local.addresses(self.target) {
@@ -88,7 +88,12 @@ impl Opener {
         Err(last)
     }
 
-    async fn open_at(&self, at: &PeerAddress, first: Kind, number: u64) -> io::Result<Opened> {
+    async fn open_at(
+        &self,
+        at: &PeerAddress,
+        first: Kind,
+        number: u64,
+    ) -> io::Result<OpenedConnection> {
         let mut stream = self.local.dialer.connect(at).await?;
         let hello = self.local.hello(self.target);
         stream.write_all(PREFACE).await?;
@@ -97,7 +102,7 @@ impl Opener {
             .await?
             .ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionReset))?;
         let answers_echo = self.check_answer(answer)?.answers_echo;
-        Ok(Opened { stream, number, is_called_back: false, answers_echo })
+        Ok(OpenedConnection { stream, number, is_called_back: false, answers_echo })
     }
 
     fn check_answer(&self, answer: Frame) -> io::Result<Hello> {
@@ -113,11 +118,14 @@ impl Opener {
                 Ok(hello)
             }
             Kind::Refused => {
-                let refusal = Refusal::parse(&mut payload).map_err(io::Error::other)?;
+                let refusal = HandshakeRejection::parse(&mut payload).map_err(io::Error::other)?;
                 self.local.refused_by(self.target, &refusal);
                 Err(io::Error::new(io::ErrorKind::ConnectionRefused, refusal.text))
             }
-            _ => Err(io::Error::new(io::ErrorKind::InvalidData, "unexpected frame instead of a handshake response")),
+            _ => Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "unexpected frame instead of a handshake response",
+            )),
         }
     }
 }

@@ -157,7 +157,9 @@ mod tests {
     #[tokio::test]
     async fn certificate_is_rejected_from_other_addresses() {
         let error = comes_from(&["10.0.0.1"], &["nowhere.invalid"]).await.expect_err("elsewhere");
-        assert!(error.starts_with("the peer certificate's SANs are 10.0.0.1, nowhere.invalid, but"));
+        assert!(
+            error.starts_with("the peer certificate's SANs are 10.0.0.1, nowhere.invalid, but")
+        );
         assert!(comes_from(&["10.0.0.1"], &[]).await.is_err());
         assert!(comes_from(&[], &["*.nowhere.invalid"]).await.is_err());
     }

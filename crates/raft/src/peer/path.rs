@@ -19,8 +19,8 @@ use tokio::task::AbortHandle;
 
 use super::connection::State;
 use super::frame::{Frame, Kind};
-use super::opening::{CONNECT_TIMEOUT, Opened};
-use super::recall::Tallies;
+use super::opening::{CONNECT_TIMEOUT, OpenedConnection};
+use super::recall::ProposalCounters;
 
 /// How long an abandoned connection stays open to deliver written data and receive responses: as long as a client
 /// waits. On a CPU-starved machine it may have been abandoned by mistake.
@@ -33,18 +33,18 @@ pub(crate) struct Path {
     /// The reply channel of the connection on which the peer last sent an echo. Call-back requests are sent on it.
     way_back: watch::Sender<Option<mpsc::Sender<Frame>>>,
     /// The waiters for requested call-backs, by connection number.
-    awaited: Mutex<HashMap<u64, oneshot::Sender<Opened>>>,
+    awaited: Mutex<HashMap<u64, oneshot::Sender<OpenedConnection>>>,
     /// The next connection number.
     numbered: AtomicU64,
     /// The counts of proposals accepted on the peer's connections.
-    pub(super) tallies: Tallies,
+    pub(super) tallies: ProposalCounters,
 }
 
 /// A connection and the tasks that serve it.
 pub(super) struct InUse {
     pub(super) state: Weak<State>,
     pub(super) tasks: [AbortHandle; 2],
-    /// See [`super::opening::Opened::is_called_back`].
+    /// See [`super::opening::OpenedConnection::is_called_back`].
     pub(super) is_called_back: bool,
 }
 
@@ -57,7 +57,7 @@ impl Default for Path {
             way_back: watch::Sender::new(None),
             awaited: Mutex::default(),
             numbered: AtomicU64::new(rand::rng().random()),
-            tallies: Tallies::default(),
+            tallies: ProposalCounters::default(),
         }
     }
 }
@@ -126,7 +126,7 @@ impl Path {
 
     /// Requests a call-back and waits for the connection. The connection that carries the request may be dead too;
     /// the peer then opens a new one, and the request is repeated on it.
-    pub(super) async fn call(&self) -> io::Result<Opened> {
+    pub(super) async fn call(&self) -> io::Result<OpenedConnection> {
         let number = self.next_number();
         let (arrived, awaited) = oneshot::channel();
         {
@@ -156,7 +156,7 @@ impl Path {
     }
 
     /// Delivers a call-back connection to its waiter.
-    pub(super) fn is_called_back(&self, number: u64, opened: Opened) {
+    pub(super) fn is_called_back(&self, number: u64, opened: OpenedConnection) {
         if let Some(caller) = self.awaited.lock().remove(&number) {
             // The waiter may have dialled a connection itself in the meantime.
             let _ = caller.send(opened);

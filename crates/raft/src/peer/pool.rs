@@ -7,16 +7,16 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use parking_lot::{Mutex, Once};
-use storage::{DataDir, Incarnation, KnownCluster, PinMismatch, Standing};
+use storage::{DataDir, Incarnation, KnownCluster, MembershipStatus, PinMismatch};
 use store::MemberId;
 use tokio::sync::watch;
 
 use super::connection::Notice;
 use super::dial::Dialer;
 use super::forks::ForkDetector;
-use super::high_water::HighWater;
+use super::high_water::HighWaterMarks;
 use super::link::Link;
-use super::message::{Hello, Refusal};
+use super::message::{HandshakeRejection, Hello};
 use super::path::Path;
 use super::traffic::{PeerStats, Traffic};
 use crate::codec::Wire;
@@ -35,7 +35,7 @@ fn other_incarnation(member: u64, pinned: Incarnation) -> String {
 }
 
 /// This member's end of every connection.
-pub(crate) struct Local {
+pub(crate) struct LocalMember {
     pub(crate) cluster: u64,
     pub(crate) member: u64,
     pub(crate) incarnation: Incarnation,
@@ -72,13 +72,13 @@ pub(crate) struct Local {
     traffic: Mutex<HashMap<u64, Arc<Traffic>>>,
     /// The state shared by all connections to each peer.
     paths: Mutex<HashMap<u64, Arc<Path>>>,
-    pub(super) high_water: HighWater,
+    pub(super) high_water: HighWaterMarks,
     pub(crate) forks: ForkDetector,
     /// Completes when the recovered cluster that replaces this one has been recorded on disk.
     superseded: Once,
 }
 
-impl Local {
+impl LocalMember {
     pub(crate) fn new(
         cluster: u64,
         member: u64,
@@ -114,7 +114,7 @@ impl Local {
             heard,
             traffic,
             paths,
-            high_water: HighWater::default(),
+            high_water: HighWaterMarks::default(),
             forks: ForkDetector::default(),
             superseded: Once::new(),
         }
@@ -178,7 +178,7 @@ impl Local {
     }
 
     /// Why this member must not run: the membership names another data directory for it.
-    pub(crate) fn disowned(&self, membership: &StoredMembership) -> Option<String> {
+    pub(crate) fn incarnation_mismatch(&self, membership: &StoredMembership) -> Option<String> {
         let pinned = membership.get_node(&self.member)?.incarnation?;
         (pinned != self.incarnation.0).then(|| other_incarnation(self.member, Incarnation(pinned)))
     }
@@ -194,8 +194,8 @@ impl Local {
     }
 
     /// Whether there were connections with a member, and all have ended.
-    pub(crate) fn has_hung_up(&self, member: u64) -> bool {
-        self.traffic.lock().get(&member).is_some_and(|traffic| traffic.has_hung_up())
+    pub(crate) fn has_disconnected(&self, member: u64) -> bool {
+        self.traffic.lock().get(&member).is_some_and(|traffic| traffic.has_disconnected())
     }
 
     /// Time since a member last responded to an echo; `None` for a member that is not being checked.
@@ -258,19 +258,27 @@ impl Local {
     /// Verifies a peer's identity: it belongs to this cluster, was not removed, and has the incarnation in the
     /// membership. While the membership has none, the first incarnation seen for that member ID is required. That
     /// pin is made durable before any message from the peer is processed.
-    pub(super) fn check_peer(&self, hello: &Hello) -> Result<(), Refusal> {
-        let refuse = |removed, text| Err(Refusal { removed, text, heir: None });
+    pub(super) fn check_peer(&self, hello: &Hello) -> Result<(), HandshakeRejection> {
+        let refuse = |removed, text| Err(HandshakeRejection { removed, text, heir: None });
         if hello.cluster != self.cluster {
             let (theirs, ours) = (hello.cluster, self.cluster);
-            if self.machine.membership.read().lineage.goes_on_for(theirs) {
+            if self.machine.membership.read().lineage.is_recovered_from(theirs) {
                 let text = format!("cluster {theirs:x} was recovered and is now cluster {ours:x}");
-                return Err(Refusal { removed: true, text, heir: Some(ours) });
+                return Err(HandshakeRejection { removed: true, text, heir: Some(ours) });
             }
-            return refuse(false, format!("cluster ID mismatch: cluster {theirs:x} is not our cluster {ours:x}"));
+            return refuse(
+                false,
+                format!("cluster ID mismatch: cluster {theirs:x} is not our cluster {ours:x}"),
+            );
         }
         if hello.to != self.member {
             let (wanted, ours) = (hello.to, self.member);
-            return refuse(false, format!("member ID mismatch: the request is for member {wanted:x}, but this is member {ours:x}"));
+            return refuse(
+                false,
+                format!(
+                    "member ID mismatch: the request is for member {wanted:x}, but this is member {ours:x}"
+                ),
+            );
         }
         if self.machine.is_removed(hello.from) {
             return refuse(true, format!("member {:x} was removed from the cluster", hello.from));
@@ -285,7 +293,7 @@ impl Local {
             return refuse(false, format!("member {:x}: {mismatch}", hello.from));
         }
         let is_new = self.data_dir.pinned(member).is_none();
-        self.data_dir.pin(member, hello.incarnation).map_err(|error| Refusal {
+        self.data_dir.pin(member, hello.incarnation).map_err(|error| HandshakeRejection {
             removed: false,
             text: format!("member {:x}: {error}", hello.from),
             heir: None,
@@ -298,7 +306,7 @@ impl Local {
     }
 
     /// Handles a removal notice from a peer, with the same effect as applying the removal from the log.
-    pub(super) fn hear_farewell(&self) {
+    pub(super) fn handle_removal_notice(&self) {
         self.is_dismissed.store(true, Ordering::Release);
         self.machine.membership_applied.notify_one();
     }
@@ -312,7 +320,9 @@ impl Local {
     /// requested the removal.
     pub(crate) fn learn_of_removal(&self) -> bool {
         let is_surprise = !self.leaving.load(Ordering::Acquire);
-        if is_surprise && let Err(error) = blocking(|| self.data_dir.retire(Standing::Removed)) {
+        if is_surprise
+            && let Err(error) = blocking(|| self.data_dir.retire(MembershipStatus::Removed))
+        {
             tracing::warn!(%error, "cannot record this member's removal in its data directory");
         }
         self.removal_learnt.send_replace(true);
@@ -324,13 +334,14 @@ impl Local {
     ///
     /// Every connection to the recovered cluster reports this at the same moment. Only the first caller writes, and
     /// the others wait for it, so that the process cannot exit in the middle of the write.
-    pub(crate) fn leave_to(&self, heir: KnownCluster) {
+    pub(crate) fn record_successor(&self, heir: KnownCluster) {
         let record = || {
             let cluster = format!("{:x}", heir.cluster);
             tracing::warn!(cluster, "the cluster was recovered without this member");
             let directory = &self.data_dir;
-            let recorded =
-                directory.leave_to(&heir).and_then(|()| directory.retire(Standing::Removed));
+            let recorded = directory
+                .record_successor(&heir)
+                .and_then(|()| directory.retire(MembershipStatus::Removed));
             if let Err(error) = recorded {
                 tracing::warn!(%error, "cannot record that the cluster was recovered; the next start will query the peers again");
             }
@@ -342,12 +353,12 @@ impl Local {
 
     /// Handles a rejected handshake. A removal or recovery stops this member; other reasons are logged for the
     /// operator.
-    pub(super) fn refused_by(&self, target: u64, refusal: &Refusal) {
+    pub(super) fn refused_by(&self, target: u64, refusal: &HandshakeRejection) {
         if let Some(heir) = refusal.heir {
             let peer_urls = self.addresses(target).iter().map(ToString::to_string).collect();
-            self.leave_to(KnownCluster { cluster: heir, peer_urls });
+            self.record_successor(KnownCluster { cluster: heir, peer_urls });
         } else if refusal.removed {
-            self.hear_farewell();
+            self.handle_removal_notice();
         } else if self.complained.lock().insert(target) {
             tracing::warn!(peer = %MemberId(target), reason = refusal.text, "peer rejected this member");
         }
@@ -355,7 +366,7 @@ impl Local {
 }
 
 #[cfg(test)]
-impl Local {
+impl LocalMember {
     /// As if nothing had come in from a member for `age`.
     pub(crate) fn pretend_silence(&self, member: u64, age: Duration) {
         let mut all = self.traffic.lock();
@@ -369,17 +380,17 @@ impl Local {
 }
 
 /// Links that several callers share: one for small requests, one for what clients send.
-pub(crate) struct Pool {
-    local: Arc<Local>,
+pub(crate) struct LinkPool {
+    local: Arc<LocalMember>,
     notices: Arc<dyn Fn(u64, Notice) + Send + Sync>,
     requests: Mutex<HashMap<u64, Arc<Link>>>,
     proposals: Mutex<HashMap<u64, Arc<Link>>>,
 }
 
-impl Pool {
+impl LinkPool {
     /// `notices` receives each unsolicited message, with the peer's ID.
     pub(crate) fn new(
-        local: Arc<Local>,
+        local: Arc<LocalMember>,
         notices: impl Fn(u64, Notice) + Send + Sync + 'static,
     ) -> Self {
         Self {
@@ -410,7 +421,7 @@ impl Pool {
         self.local.machine.fenced().contains(&MemberId(self.local.member))
     }
 
-    /// See [`Local::is_cut_off`].
+    /// See [`LocalMember::is_cut_off`].
     pub(super) fn is_cut_off(&self) -> bool {
         self.local.is_cut_off.load(Ordering::Relaxed)
     }

@@ -11,7 +11,7 @@ use super::discover::Discovered;
 use crate::codec::{DecodeError, Wire};
 use crate::controller::RemovalReason;
 use crate::machine::blocking;
-use crate::marker::Agent;
+use crate::marker::ProcessIdentity;
 use crate::node::Shared;
 use crate::owner::Owner;
 
@@ -20,15 +20,15 @@ pub(super) const TAG: &[u8] = b"quorate presence";
 /// The responding process and the state of its disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Presence {
-    pub(crate) agent: Agent,
+    pub(crate) agent: ProcessIdentity,
     pub(crate) token: Option<String>,
-    pub(crate) holding: Holding,
+    pub(crate) holding: DiskState,
 }
 
 /// The state of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Holding {
+pub(crate) enum DiskState {
     /// Empty. `offer` is its incarnation if it may bootstrap a cluster.
     Empty { offer: Option<[u8; 16]> },
     /// The data of a member that was removed or has left.
@@ -67,7 +67,7 @@ pub(crate) struct Running {
     /// The bytes that count towards the quota.
     pub(crate) in_use_bytes: u64,
     /// The voters of its membership. Released versions report none.
-    pub(crate) voters: Vec<Agent>,
+    pub(crate) voters: Vec<ProcessIdentity>,
 }
 
 impl Presence {
@@ -84,7 +84,7 @@ impl Presence {
         };
         let last = shared.raft.data_metrics().borrow_watched().last_log;
         let voters = shared.members().into_iter().filter(|it| it.votes);
-        let holding = Holding::Running(Running {
+        let holding = DiskState::Running(Running {
             has_quorum: shared.sees_quorum(),
             last: last.map(|last| (last.leader_id.term, last.index)),
             scaled_in: removed(RemovalReason::ScaleIn),
@@ -95,9 +95,15 @@ impl Presence {
             keeps_predecessor: shared.keeps_predecessor(),
             database_bytes: shared.local.machine.backend.size_bytes(),
             in_use_bytes: shared.local.machine.store.read(|store| store.bytes_in_use()),
-            voters: voters.map(|it| Agent { name: it.name, peer_urls: it.peer_urls }).collect(),
+            voters: voters
+                .map(|it| ProcessIdentity { name: it.name, peer_urls: it.peer_urls })
+                .collect(),
         });
-        Self { agent: Agent { name, peer_urls: listed.peer_urls }, token: owner.token, holding }
+        Self {
+            agent: ProcessIdentity { name, peer_urls: listed.peer_urls },
+            token: owner.token,
+            holding,
+        }
     }
 
     pub(super) fn before(&self, found: &Discovered) -> Bytes {

@@ -15,16 +15,16 @@ use parking_lot::Mutex;
 use crate::waiters::PROPOSALS_IN_FLIGHT_MAX;
 
 /// Connections of one peer whose counts are kept. It uses about five at a time.
-const TALLIES_MAX: usize = 64;
+const COUNTERS_MAX: usize = 64;
 
 /// A flag bit that marks a count as final.
 const FINAL: u64 = 1 << 63;
 
 /// Counts the proposals accepted from one connection.
 #[derive(Debug, Default)]
-pub(super) struct Tally(AtomicU64);
+pub(super) struct ProposalCounter(AtomicU64);
 
-impl Tally {
+impl ProposalCounter {
     /// Counts one more proposal. Returns false if the count is final and the proposal must be rejected.
     pub(super) fn take(&self) -> bool {
         let count = |count| (count & FINAL == 0).then_some(count + 1);
@@ -39,18 +39,18 @@ impl Tally {
 
 /// The counts of a peer's connections, by the peer's number for each; the newest last.
 #[derive(Default)]
-pub(super) struct Tallies(Mutex<VecDeque<(u64, Arc<Tally>)>>);
+pub(super) struct ProposalCounters(Mutex<VecDeque<(u64, Arc<ProposalCounter>)>>);
 
-impl Tallies {
+impl ProposalCounters {
     /// Begins to count for a connection.
-    pub(super) fn begin(&self, connection: u64) -> Arc<Tally> {
+    pub(super) fn begin(&self, connection: u64) -> Arc<ProposalCounter> {
         let mut tallies = self.0.lock();
-        if tallies.len() == TALLIES_MAX {
+        if tallies.len() == COUNTERS_MAX {
             // Evict the count of a closed connection if there is one.
             let ended = tallies.iter().position(|(_, tally)| Arc::strong_count(tally) == 1);
             tallies.remove(ended.unwrap_or_default());
         }
-        let tally = Arc::<Tally>::default();
+        let tally = Arc::<ProposalCounter>::default();
         tallies.push_back((connection, tally.clone()));
         tally
     }
@@ -66,17 +66,17 @@ impl Tallies {
 
 /// The proposals that were given to a connection, by their sequence numbers, in order.
 #[derive(Default)]
-pub(super) struct Written(Mutex<Notes>);
+pub(super) struct SentProposals(Mutex<SentSequences>);
 
 #[derive(Default)]
-struct Notes {
+struct SentSequences {
     /// How many proposals were dropped from the front. No client waits for those any more.
     forgotten: u64,
     sequences: VecDeque<u64>,
     is_recalled: bool,
 }
 
-impl Written {
+impl SentProposals {
     /// Records a proposal that is about to be sent. Returns false if the peer no longer accepts any.
     pub(super) fn note(&self, sequence: u64) -> bool {
         let mut notes = self.0.lock();
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn unaccepted_proposals_are_returned_once_and_later_ones_rejected() {
-        let (written, tallies) = (Written::default(), Tallies::default());
+        let (written, tallies) = (SentProposals::default(), ProposalCounters::default());
         let tally = tallies.begin(7);
         assert!((10..15).all(|sequence| written.note(sequence)));
         assert!(tally.take() && tally.take());
@@ -127,19 +127,19 @@ mod tests {
 
     #[test]
     fn a_connection_of_an_earlier_process_is_not_known() {
-        let tallies = Tallies::default();
+        let tallies = ProposalCounters::default();
         assert_eq!(tallies.close(7), None);
-        (0..=TALLIES_MAX as u64).for_each(|number| drop(tallies.begin(number)));
+        (0..=COUNTERS_MAX as u64).for_each(|number| drop(tallies.begin(number)));
         assert_eq!((tallies.close(0), tallies.close(1)), (None, Some(0)));
     }
 
     #[test]
     fn forgotten_proposals_are_never_reported_as_unaccepted() {
-        let written = Written::default();
+        let written = SentProposals::default();
         let all = PROPOSALS_IN_FLIGHT_MAX as u64 + 3;
         assert!((0..all).all(|sequence| written.note(sequence)));
         assert_eq!(written.recall(all - 1), [all - 1]);
-        let written = Written::default();
+        let written = SentProposals::default();
         assert!((0..all).all(|sequence| written.note(sequence)));
         assert_eq!(written.recall(1).len(), PROPOSALS_IN_FLIGHT_MAX);
     }

@@ -16,17 +16,17 @@ use tokio::sync::{Notify, watch};
 const NAMES_MAX: usize = 256;
 
 /// How long to wait for DNS when there is a cached result. Well below the connect timeout.
-const PATIENCE: Duration = Duration::from_millis(250);
+const LOOKUP_WAIT: Duration = Duration::from_millis(250);
 
 /// Resolves `host:port`.
 #[derive(Debug, Default)]
 pub(super) struct Resolver {
-    names: Mutex<BTreeMap<String, Name>>,
+    names: Mutex<BTreeMap<String, CachedName>>,
     pub(super) changed: Notify,
 }
 
 #[derive(Debug, Default)]
-struct Name {
+struct CachedName {
     addresses: Vec<SocketAddr>,
     /// When the last lookup started, and a channel that closes when it ends. Only one runs at a time, because each
     /// blocks a thread until DNS responds.
@@ -39,14 +39,14 @@ impl Resolver {
         let name = |line: &str| {
             let (authority, addresses) = line.split_once(' ')?;
             let addresses = addresses.split(' ').filter_map(|word| word.parse().ok()).collect();
-            Some((authority.to_owned(), Name { addresses, lookup: None }))
+            Some((authority.to_owned(), CachedName { addresses, lookup: None }))
         };
         let names = lines.lines().filter_map(name).take(NAMES_MAX).collect();
         Self { names: Mutex::new(names), changed: Notify::new() }
     }
 
     pub(super) fn lines(&self) -> String {
-        let line = |(authority, name): (&String, &Name)| {
+        let line = |(authority, name): (&String, &CachedName)| {
             let addresses: Vec<_> = name.addresses.iter().map(ToString::to_string).collect();
             (!addresses.is_empty()).then(|| format!("{authority} {}\n", addresses.join(" ")))
         };
@@ -77,7 +77,7 @@ impl Resolver {
         let has_fallback = self.known(authority).is_some();
         tokio::select! {
             _ = running.changed() => {}
-            () = tokio::time::sleep(PATIENCE.saturating_sub(began.elapsed())), if has_fallback => {}
+            () = tokio::time::sleep(LOOKUP_WAIT.saturating_sub(began.elapsed())), if has_fallback => {}
         }
         self.known(authority)
     }

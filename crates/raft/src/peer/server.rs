@@ -11,7 +11,7 @@ use bytes::{Bytes, BytesMut};
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex as SyncMutex;
 use storage::SnapshotWriter;
-use tls::{Door, HandshakeSlot as Place, Openings, Stream};
+use tls::{AcceptPolicy, HandshakeSlot, HandshakeSlots, Stream};
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, mpsc};
@@ -24,15 +24,15 @@ use super::frame::{self, Frame, Kind, PREFACE};
 use super::halves::{ReadHalf, WriteHalf, split};
 use super::install::install;
 use super::message as wire;
-use super::message::{Hello, Method, Refusal};
-use super::opening::Opened;
-use super::recall::Tally;
+use super::message::{HandshakeRejection, Hello, Method};
+use super::opening::OpenedConnection;
+use super::recall::ProposalCounter;
 use super::traffic::Traffic;
 use super::transfer::Transfer;
 use super::{discover, origin, web};
 use crate::codec::{DecodeError, Wire};
 use crate::config::{PeerListener, ReverseLookup};
-use crate::controller::{Announcement, Claim, ClaimAnswer};
+use crate::controller::{AddressAnnouncement, JoinRequest, JoinResponse};
 use crate::machine::SnapshotData;
 use crate::node::Shared;
 use crate::types::{Snapshot, SnapshotMeta, TypeConfig, Vote};
@@ -45,7 +45,7 @@ const OPENINGS_MAX: usize = 1024;
 const FIRST_FRAME_BYTES_MAX: usize = 256 << 10;
 
 /// Maximum number of addresses that are logged for a SAN mismatch.
-const COMPLAINTS_MAX: usize = 64;
+const WARNINGS_MAX: usize = 64;
 
 /// Timeout for a new connection's handshake.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
@@ -65,9 +65,9 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Serves a listener until the node stops.
 pub(crate) async fn serve(shared: Arc<Shared>, listener: PeerListener) {
     let PeerListener { socket, door, origin_check } = listener;
-    let entrance = Entrance::new(door, origin_check);
+    let connection_checks = ConnectionChecks::new(door, origin_check);
     let pool = transport::open_files::slots().peers;
-    let openings = Openings::new(pool.handshakes_max(OPENINGS_MAX));
+    let openings = HandshakeSlots::new(pool.handshakes_max(OPENINGS_MAX));
     // Dropped with this task: no connection outlives the node.
     let mut connections = JoinSet::new();
     loop {
@@ -75,10 +75,10 @@ pub(crate) async fn serve(shared: Arc<Shared>, listener: PeerListener) {
         let Ok(permit) = pool.permits.clone().acquire_owned().await else { return };
         match socket.accept().await {
             Ok((stream, from)) => {
-                let (shared, entrance) = (shared.clone(), entrance.clone());
+                let (shared, connection_checks) = (shared.clone(), connection_checks.clone());
                 let place = openings.enter().await;
                 connections.spawn(async move {
-                    if let Err(error) = converse(shared, entrance, stream, place).await {
+                    if let Err(error) = exchange(shared, connection_checks, stream, place).await {
                         tracing::debug!(%from, %error, "peer connection ended");
                     }
                     drop(permit);
@@ -94,15 +94,15 @@ pub(crate) async fn serve(shared: Arc<Shared>, listener: PeerListener) {
 
 /// The TLS and SAN checks that a connection passes before its first byte is read.
 #[derive(Clone)]
-pub(super) struct Entrance {
-    door: Door,
+pub(super) struct ConnectionChecks {
+    door: AcceptPolicy,
     origin_check: Option<ReverseLookup>,
     /// Addresses that were already logged, so that a persistent rejection is logged only once.
     complained: Arc<SyncMutex<HashSet<IpAddr>>>,
 }
 
-impl Entrance {
-    pub(super) fn new(door: Door, origin_check: Option<ReverseLookup>) -> Self {
+impl ConnectionChecks {
+    pub(super) fn new(door: AcceptPolicy, origin_check: Option<ReverseLookup>) -> Self {
         Self { door, origin_check, complained: Arc::default() }
     }
 
@@ -114,30 +114,30 @@ impl Entrance {
             && let Err(reason) = origin::check(&certificate, from, names_of).await
         {
             self.door.count_refused();
-            self.complain(from, &reason);
+            self.warn_once(from, &reason);
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, reason));
         }
         Ok(entered.stream)
     }
 
     /// Logs a rejection here, because the peer only sees its connection closed.
-    fn complain(&self, from: IpAddr, reason: &str) {
+    fn warn_once(&self, from: IpAddr, reason: &str) {
         let mut complained = self.complained.lock();
-        if complained.len() < COMPLAINTS_MAX && complained.insert(from) {
+        if complained.len() < WARNINGS_MAX && complained.insert(from) {
             tracing::warn!(%from, reason, "rejected a peer connection");
         }
     }
 }
 
 /// Serves one accepted connection, from the handshake until it closes.
-async fn converse(
+async fn exchange(
     shared: Arc<Shared>,
-    entrance: Entrance,
+    connection_checks: ConnectionChecks,
     stream: TcpStream,
-    place: Place,
+    place: HandshakeSlot,
 ) -> io::Result<()> {
     let opening = async {
-        let mut stream = entrance.enter(stream).await?;
+        let mut stream = connection_checks.enter(stream).await?;
         let opened = open(&shared, &mut stream).await?;
         io::Result::Ok((stream, opened))
     };
@@ -146,12 +146,14 @@ async fn converse(
     let opened = opened.ok().flatten().ok_or_else(|| io::Error::from(io::ErrorKind::TimedOut))?;
     let (mut stream, opened) = opened?;
     let (from, number) = match opened {
-        Opening::Session(hello, number) => (hello.from, number),
-        Opening::Question(frame) => return answer_question(&shared, &mut stream, frame).await,
-        Opening::Page(first) => return answer_page(&shared, &mut stream, &first).await,
-        Opening::CalledBack(hello, number) => {
+        ConnectionPurpose::Session(hello, number) => (hello.from, number),
+        ConnectionPurpose::OneShotRequest(frame) => {
+            return answer_discovery(&shared, &mut stream, frame).await;
+        }
+        ConnectionPurpose::Page(first) => return answer_page(&shared, &mut stream, &first).await,
+        ConnectionPurpose::CalledBack(hello, number) => {
             let (is_called_back, answers_echo) = (true, hello.answers_echo);
-            let opened = Opened { stream, number, is_called_back, answers_echo };
+            let opened = OpenedConnection { stream, number, is_called_back, answers_echo };
             shared.local.path(hello.from).is_called_back(number, opened);
             return Ok(());
         }
@@ -181,11 +183,11 @@ pub(super) async fn serve_session(
 }
 
 /// What a connection is opened for.
-enum Opening {
+enum ConnectionPurpose {
     /// A session with an identified member, and that member's number for the connection.
     Session(Hello, u64),
     /// A single request from a process that may have no identity.
-    Question(Frame),
+    OneShotRequest(Frame),
     /// A call-back that this member requested, with its number. This member sends the requests on it.
     CalledBack(Hello, u64),
     /// An HTTP request, with the bytes already read.
@@ -193,11 +195,11 @@ enum Opening {
 }
 
 /// The hand-shake.
-async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<Opening> {
+async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<ConnectionPurpose> {
     let mut preface = [0; PREFACE.len()];
     stream.read_exact(&mut preface).await?;
     if web::is_request(&preface) {
-        return Ok(Opening::Page(preface));
+        return Ok(ConnectionPurpose::Page(preface));
     }
     if &preface != PREFACE {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "not the peer protocol"));
@@ -206,15 +208,15 @@ async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<Opening> {
     let payload = frame.payload;
     match frame.kind {
         Kind::Hello => {
-            let hello = welcome(shared, stream, payload).await?;
-            Ok(Opening::Session(hello, frame.number))
+            let hello = accept_handshake(shared, stream, payload).await?;
+            Ok(ConnectionPurpose::Session(hello, frame.number))
         }
         Kind::CalledBack => {
-            let hello = welcome(shared, stream, payload).await?;
-            Ok(Opening::CalledBack(hello, frame.number))
+            let hello = accept_handshake(shared, stream, payload).await?;
+            Ok(ConnectionPurpose::CalledBack(hello, frame.number))
         }
-        Kind::Discover | Kind::Claim | Kind::Announce => {
-            Ok(Opening::Question(Frame { payload, ..frame }))
+        Kind::Discover | Kind::JoinRequest | Kind::Announce => {
+            Ok(ConnectionPurpose::OneShotRequest(Frame { payload, ..frame }))
         }
         _ => Err(io::Error::new(io::ErrorKind::InvalidData, "the first frame is not a handshake")),
     }
@@ -222,16 +224,16 @@ async fn open(shared: &Shared, stream: &mut Stream) -> io::Result<Opening> {
 
 /// Responds to a single-request connection. A join request is forwarded to the leader and may take as long as a
 /// client request.
-async fn answer_question(shared: &Shared, stream: &mut Stream, asked: Frame) -> io::Result<()> {
+async fn answer_discovery(shared: &Shared, stream: &mut Stream, asked: Frame) -> io::Result<()> {
     let mut payload = asked.payload;
     let answer = match asked.kind {
-        Kind::Claim => {
-            let claim = Claim::parse(&mut payload).map_err(io::Error::other)?;
-            pass_on(shared, &claim).await.to_bytes()
+        Kind::JoinRequest => {
+            let join_request = JoinRequest::parse(&mut payload).map_err(io::Error::other)?;
+            pass_on(shared, &join_request).await.to_bytes()
         }
         Kind::Announce => {
-            let announced = Announcement::parse(&mut payload).map_err(io::Error::other)?;
-            shared.hear_announcement(&announced).await.to_bytes()
+            let announced = AddressAnnouncement::parse(&mut payload).map_err(io::Error::other)?;
+            shared.handle_announcement(&announced).await.to_bytes()
         }
         _ => discover::answer(shared, payload),
     };
@@ -243,7 +245,7 @@ async fn answer_question(shared: &Shared, stream: &mut Stream, asked: Frame) -> 
 /// Responds to an HTTP request.
 async fn answer_page(shared: &Shared, stream: &mut Stream, first: &[u8]) -> io::Result<()> {
     let version = shared.local.machine.store.read(|store| store.cluster_version().map(Into::into));
-    let facts = web::Facts { cluster: shared.local.cluster, version, members: shared.members() };
+    let facts = web::HttpInfo { cluster: shared.local.cluster, version, members: shared.members() };
     let answer = web::answer(stream, first, &facts);
     tokio::time::timeout(HELLO_TIMEOUT, answer)
         .await
@@ -251,12 +253,14 @@ async fn answer_page(shared: &Shared, stream: &mut Stream, first: &[u8]) -> io::
 }
 
 /// Forwards a join request to the leader.
-async fn pass_on(shared: &Shared, claim: &Claim) -> ClaimAnswer {
-    let answer = shared.call_leader(Method::Claim as u8, claim.to_bytes()).await;
-    match answer.map(|mut answer| ClaimAnswer::parse(&mut answer)) {
+async fn pass_on(shared: &Shared, join_request: &JoinRequest) -> JoinResponse {
+    let answer = shared.call_leader(Method::JoinRequest as u8, join_request.to_bytes()).await;
+    match answer.map(|mut answer| JoinResponse::parse(&mut answer)) {
         Ok(Ok(answer)) => answer,
-        Ok(Err(error)) => ClaimAnswer::Refuse { reason: format!("invalid response from the leader: {error}") },
-        Err(error) => ClaimAnswer::Wait {
+        Ok(Err(error)) => {
+            JoinResponse::Refuse { reason: format!("invalid response from the leader: {error}") }
+        }
+        Err(error) => JoinResponse::Wait {
             reason: format!("the cluster has no reachable leader: {error}"),
             after_ms: NO_LEADER_PAUSE_MS,
         },
@@ -268,7 +272,11 @@ pub(super) async fn first_frame(stream: &mut Stream) -> io::Result<Frame> {
     frame.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
 }
 
-async fn welcome(shared: &Shared, stream: &mut Stream, mut payload: Bytes) -> io::Result<Hello> {
+async fn accept_handshake(
+    shared: &Shared,
+    stream: &mut Stream,
+    mut payload: Bytes,
+) -> io::Result<Hello> {
     let hello = Hello::parse(&mut payload).map_err(io::Error::other)?;
     shared.local.check_released()?;
     // Pinning a peer seen for the first time writes a file.
@@ -286,7 +294,7 @@ async fn welcome(shared: &Shared, stream: &mut Stream, mut payload: Bytes) -> io
     }
 }
 
-async fn refuse(stream: &mut Stream, refusal: &Refusal) -> io::Result<()> {
+async fn refuse(stream: &mut Stream, refusal: &HandshakeRejection) -> io::Result<()> {
     frame::write(stream, &Frame::new(Kind::Refused, 0, refusal.to_bytes())).await
 }
 
@@ -317,15 +325,15 @@ struct Session {
     from: u64,
     replies: mpsc::Sender<Frame>,
     appends: Option<mpsc::Sender<(Append, AppendEntriesRequest<TypeConfig>)>>,
-    snapshot: Option<Incoming>,
+    snapshot: Option<IncomingSnapshot>,
     /// Counts the proposals accepted from this connection.
-    tally: Arc<Tally>,
+    tally: Arc<ProposalCounter>,
     working: Arc<Semaphore>,
     tasks: JoinSet<()>,
 }
 
 /// A snapshot being received.
-struct Incoming {
+struct IncomingSnapshot {
     vote: Vote,
     meta: SnapshotMeta,
     writer: SnapshotWriter,
@@ -363,7 +371,10 @@ impl Session {
                     continue;
                 }
                 // The peer learns the reason in its next handshake.
-                return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "the peer was removed from the cluster"));
+                return Err(io::Error::new(
+                    io::ErrorKind::ConnectionAborted,
+                    "the peer was removed from the cluster",
+                ));
             }
             if self.shared.local.is_rolled_back()
                 || self.shared.local.forks.is_forked_from(self.from)
@@ -432,7 +443,9 @@ impl Session {
         self.shared.local.hears();
         let append = Append { number, payload, has_entries: !request.entries.is_empty() };
         let taken = self.appends().send((append, request)).await;
-        taken.map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "raft no longer accepts appends"))
+        taken.map_err(|_| {
+            io::Error::new(io::ErrorKind::BrokenPipe, "raft no longer accepts appends")
+        })
     }
 
     fn appends(&mut self) -> &mpsc::Sender<(Append, AppendEntriesRequest<TypeConfig>)> {
@@ -471,7 +484,7 @@ impl Session {
                 let index = meta.last_log_id.map_or(0, |id| id.index);
                 let received = &self.shared.local.traffic(self.from).snapshots_received;
                 let transfer = received.begin(store::MemberId(self.from), index, bytes_expected);
-                self.snapshot = Some(Incoming { vote, meta, writer, transfer });
+                self.snapshot = Some(IncomingSnapshot { vote, meta, writer, transfer });
                 Ok(Bytes::new())
             }
             Kind::SnapshotChunk => {
@@ -498,7 +511,10 @@ impl Session {
 }
 
 fn no_snapshot() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "received a snapshot chunk before the start of a snapshot")
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        "received a snapshot chunk before the start of a snapshot",
+    )
 }
 
 /// Handles any request except appends, snapshots and proposals. An undecodable request gets no response, because
@@ -548,7 +564,7 @@ async fn answer(shared: &Shared, from: u64, frame: Frame) -> Result<Frame, Decod
         }
         Kind::ReadIndex => shared.leader_read_index().await.map(|index| index.to_bytes()),
         Kind::Removed => {
-            shared.local.hear_farewell();
+            shared.local.handle_removal_notice();
             Ok(Bytes::new())
         }
         _ => {

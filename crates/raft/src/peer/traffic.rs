@@ -111,13 +111,13 @@ impl Traffic {
     }
 
     /// A connection was opened, by either side; it is closed when the guard is dropped.
-    pub(super) fn open(self: &Arc<Self>) -> Open {
+    pub(super) fn open(self: &Arc<Self>) -> OpenConnectionGuard {
         self.opened.fetch_add(1, Relaxed);
-        Open(self.clone())
+        OpenConnectionGuard(self.clone())
     }
 
     /// Whether there were connections, and all have ended.
-    pub(super) fn has_hung_up(&self) -> bool {
+    pub(super) fn has_disconnected(&self) -> bool {
         let closed = self.closed.load(Relaxed);
         closed > 0 && closed == self.opened.load(Relaxed)
     }
@@ -178,9 +178,9 @@ pub struct PeerStats {
 }
 
 /// An open connection.
-pub(super) struct Open(Arc<Traffic>);
+pub(super) struct OpenConnectionGuard(Arc<Traffic>);
 
-impl Drop for Open {
+impl Drop for OpenConnectionGuard {
     fn drop(&mut self) {
         self.0.closed.fetch_add(1, Relaxed);
     }

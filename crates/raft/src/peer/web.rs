@@ -20,7 +20,7 @@ pub(super) fn is_request(first: &[u8]) -> bool {
 }
 
 /// The data that the HTTP endpoints report.
-pub(super) struct Facts {
+pub(super) struct HttpInfo {
     /// The cluster's id.
     pub cluster: u64,
     /// The cluster version.
@@ -29,7 +29,7 @@ pub(super) struct Facts {
 }
 
 /// Answers the request that begins with `first`.
-pub(super) async fn answer(stream: &mut Stream, first: &[u8], facts: &Facts) -> io::Result<()> {
+pub(super) async fn answer(stream: &mut Stream, first: &[u8], facts: &HttpInfo) -> io::Result<()> {
     let mut request = first.to_vec();
     let mut chunk = [0; 512];
     // Read all headers: closing a connection with unread bytes resets it, which could discard the response.
@@ -44,7 +44,7 @@ pub(super) async fn answer(stream: &mut Stream, first: &[u8], facts: &Facts) -> 
     stream.shutdown().await
 }
 
-fn page(request: &[u8], facts: &Facts) -> String {
+fn page(request: &[u8], facts: &HttpInfo) -> String {
     let line = request.split(|byte| *byte == b'\r').next().unwrap_or_default();
     let path = line.split(|byte| *byte == b' ').nth(1).unwrap_or_default();
     let (status, kind, body) = match path {
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn members_are_listed_as_etcd_lists_them() {
         let members = vec![member(1, "a\"\u{7}"), member(2, "")];
-        let facts = Facts { cluster: 0xab, version: None, members };
+        let facts = HttpInfo { cluster: 0xab, version: None, members };
         let page = page(b"GET /members HTTP/1.1\r\nhost: x\r\n\r\n", &facts);
         let body = "[{\"id\":1,\"peerURLs\":[\"http://10.0.0.1:2380\"],\"name\":\"a\\\"\\u0007\",\
                     \"clientURLs\":[\"http://10.0.0.1:2379\"]},{\"id\":2,\"peerURLs\":\
@@ -136,7 +136,7 @@ mod tests {
     #[test]
     fn versions_are_those_of_the_client_port() {
         let version = Some("3.7.0".to_owned());
-        let facts = Facts { cluster: 1, version, members: Vec::new() };
+        let facts = HttpInfo { cluster: 1, version, members: Vec::new() };
         let page = page(b"GET /version HTTP/1.1\r\n\r\n", &facts);
         assert!(page.starts_with("HTTP/1.1 200 OK\r\n"), "{page}");
         assert_eq!(page.split_once("\r\n\r\n").unwrap().1, api::version_page(Some("3.7.0")));
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn other_paths_return_404() {
-        let facts = Facts { cluster: 1, version: None, members: Vec::new() };
+        let facts = HttpInfo { cluster: 1, version: None, members: Vec::new() };
         for path in ["/", "/members/", "/versions", "/raft", ""] {
             let request = format!("GET {path} HTTP/1.1\r\n\r\n");
             assert!(page(request.as_bytes(), &facts).starts_with("HTTP/1.1 404 "), "{path}");

@@ -23,9 +23,9 @@ pub(crate) async fn check_parent(config: &Config) -> Result<(), StartError> {
     let asked = asked.map(async |at| discover_at(&dialer, &at).await.ok());
     let found = join_all(asked).await.into_iter().flatten();
     let found = found.filter(|it| it.cluster == parent.cluster && !it.members.is_empty());
-    let running: BTreeSet<_> = found.filter_map(|it| Some(it.speaker?.member)).collect();
+    let running: BTreeSet<_> = found.filter_map(|it| Some(it.responder?.member)).collect();
     if 2 * running.len() > parent.peer_urls.len() + 1 {
-        return Err(StartError::ParentLives { running: running.len() });
+        return Err(StartError::OriginalClusterRunning { running: running.len() });
     }
     Ok(blocking(|| DataDir::forget_parent(&config.data_dir))?)
 }

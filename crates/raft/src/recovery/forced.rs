@@ -5,7 +5,7 @@ use storage::{Identity, Log, LogRecord, LogState};
 
 use super::rebuild::{only_member, wait};
 use super::survivor::{READ_BYTES_MAX, newest_membership};
-use super::{Other, RecoverError, Situation, Survivor, Testimony};
+use super::{PeerStatus, QuorumAssessment, RecoverError, SurveyedMember, Survivor};
 use crate::codec::{Wire, encode_payload};
 use crate::config::Config;
 use crate::log::to_position;
@@ -23,25 +23,30 @@ pub(crate) async fn check_lost(config: &Config) -> Result<(), StartError> {
     let Ok(survivor) = blocking(|| Survivor::open(config)) else { return Ok(()) };
     let others = survivor.ask_others(config).await;
     let reason = match survivor.situation(&others) {
-        Situation::Alone | Situation::Lost => return Ok(()),
-        Situation::HasMajority { with_this } if with_this && !others.iter().any(runs) => {
+        QuorumAssessment::Alone | QuorumAssessment::Lost => return Ok(()),
+        QuorumAssessment::HasQuorum { with_this } if with_this && !others.iter().any(runs) => {
             return Ok(());
         }
-        Situation::HasMajority { .. } => {
+        QuorumAssessment::HasQuorum { .. } => {
             let running: Vec<_> = others.iter().filter(|it| runs(it)).map(name).collect();
-            format!("the running members ({}) form a quorum, alone or together with this member", running.join(", "))
+            format!(
+                "the running members ({}) form a quorum, alone or together with this member",
+                running.join(", ")
+            )
         }
-        Situation::Removed => "the other members have removed this member".to_owned(),
-        Situation::WentOn(cluster) => format!("the cluster was already recovered as cluster {cluster:x}"),
+        QuorumAssessment::Removed => "the other members have removed this member".to_owned(),
+        QuorumAssessment::RecoveredAs(cluster) => {
+            format!("the cluster was already recovered as cluster {cluster:x}")
+        }
     };
-    Err(StartError::NotLost(format!("{reason}; remove the flag and restart this member")))
+    Err(StartError::QuorumNotLost(format!("{reason}; remove the flag and restart this member")))
 }
 
-fn runs(other: &Other) -> bool {
-    other.says == Testimony::Runs
+fn runs(other: &SurveyedMember) -> bool {
+    other.says == PeerStatus::Runs
 }
 
-fn name(other: &Other) -> String {
+fn name(other: &SurveyedMember) -> String {
     let member = &other.member;
     if member.name.is_empty() { format!("{:x}", member.id.0) } else { member.name.clone() }
 }
@@ -64,7 +69,7 @@ pub(crate) fn become_only_member(
     let newest = newest_membership(applied.clone(), position, &[], read)?;
     let is_alone = newest.stored.nodes().all(|(id, _)| *id == own);
     let Some(last) = state.last.filter(|_| !is_alone) else { return Ok(state) };
-    if newest.is_buried(own) {
+    if newest.has_tombstone(own) {
         return Err(StartError::Removed);
     }
     let others = newest.stored.nodes().filter(|(id, _)| **id != own).count();

@@ -20,9 +20,9 @@
 mod first_start;
 mod forced;
 mod others;
+mod placeholder;
 mod plan;
 mod rebuild;
-mod stand_in;
 mod survey;
 mod survivor;
 
@@ -33,11 +33,11 @@ use thiserror::Error;
 
 pub(crate) use first_start::check_parent;
 pub(crate) use forced::{become_only_member, check_lost};
-pub use others::{Other, Situation, Testimony};
+pub use others::{PeerStatus, QuorumAssessment, SurveyedMember};
+pub(crate) use placeholder::{is_placeholder, placeholder};
 pub use plan::{MemberCondition, RecoveryPlan, RecoveryVerdict};
 pub use rebuild::{REVISIONS_SKIPPED, Recovered, finish_interrupted};
-pub(crate) use stand_in::{is_stand_in, stand_in};
-pub use survivor::{Findings, Survivor};
+pub use survivor::{Survivor, SurvivorSummary};
 
 /// Why a data directory cannot be recovered. Each variant displays as one line for the operator.
 #[derive(Debug, Error)]
@@ -56,7 +56,7 @@ pub enum RecoverError {
     Stored(#[from] io::Error),
     /// The directory contains no member.
     #[error("{} holds no member data; pass the data directory of a surviving member with --data-dir", path.display())]
-    Nobody {
+    NoMember {
         /// The directory.
         path: PathBuf,
     },
@@ -79,7 +79,7 @@ pub enum RecoverError {
         "another member has recovered this cluster as cluster {cluster:x}; start this member as \
          before, and it will join the recovered cluster"
     )]
-    HasHeir {
+    AlreadyRecovered {
         /// The ID of the recovered cluster.
         cluster: u64,
     },
@@ -87,7 +87,7 @@ pub enum RecoverError {
     #[error(
         "not enough disk space in {}: recovery keeps the old data and needs {} MiB more for the new copy", path.display(), missing_bytes.div_ceil(1 << 20)
     )]
-    NoRoom {
+    NoDiskSpace {
         /// The directory.
         path: PathBuf,
         /// The number of bytes to free.

@@ -17,7 +17,7 @@ use store::{Change, MemberId, SharedStore};
 use super::survivor::READ_BYTES_MAX;
 use super::{RecoverError, Survivor};
 use crate::codec::{Wire, log_id};
-use crate::hooks::{Answer, Hooks};
+use crate::hooks::{CallFuture, Hooks};
 use crate::log::{decode, to_position};
 use crate::machine::{Machine, MachineState, stored_membership};
 use crate::snapshot_trigger::SnapshotTrigger;
@@ -52,11 +52,13 @@ impl Survivor {
     /// Checks that there is enough disk space for the new directory next to the old one.
     ///
     /// # Errors
-    /// [`RecoverError::NoRoom`], with the number of missing bytes.
-    pub fn check_room(&self) -> Result<(), RecoverError> {
-        match self.directory.room_missing(self.database.bytes) {
+    /// [`RecoverError::NoDiskSpace`], with the number of missing bytes.
+    pub fn check_disk_space(&self) -> Result<(), RecoverError> {
+        match self.directory.missing_space_bytes(self.database.bytes) {
             0 => Ok(()),
-            missing_bytes => Err(RecoverError::NoRoom { path: self.path.clone(), missing_bytes }),
+            missing_bytes => {
+                Err(RecoverError::NoDiskSpace { path: self.path.clone(), missing_bytes })
+            }
         }
     }
 
@@ -74,7 +76,7 @@ impl Survivor {
         revisions_skipped: i64,
         now_s: u64,
     ) -> Result<Recovered, RecoverError> {
-        self.check_room()?;
+        self.check_disk_space()?;
         let cluster = self.unused_cluster_id();
         let own = self.identity.member_id.0;
         let others = self.membership.stored.nodes().filter(|(id, _)| **id != own);
@@ -96,7 +98,9 @@ impl Survivor {
 
     fn unused_cluster_id(&self) -> u64 {
         let is_used = |id: u64| {
-            id == 0 || id == self.identity.cluster_id || self.membership.lineage.goes_on_for(id)
+            id == 0
+                || id == self.identity.cluster_id
+                || self.membership.lineage.is_recovered_from(id)
         };
         loop {
             // With 64 random bits, the first attempt almost always succeeds.
@@ -122,12 +126,12 @@ impl Survivor {
             options,
             backend,
             Waiters::new(self.identity.member_id),
-            Arc::new(Nobody),
+            Arc::new(NoopHooks),
             membership,
             Arc::new(SnapshotTrigger::new(u64::MAX, 0)),
         ));
         self.apply_log(&mut Machine(machine.clone())).await?;
-        let last = self.apply_survival(&machine, made).await?;
+        let last = self.apply_recovery(&machine, made).await?;
         machine.flush().await?;
         machine.backend.close();
         Ok((last, machine.store.current_revision()))
@@ -152,7 +156,7 @@ impl Survivor {
         }
     }
 
-    async fn apply_survival(
+    async fn apply_recovery(
         &self,
         machine: &Arc<MachineState>,
         made: &Replacement,
@@ -218,12 +222,12 @@ pub(super) fn wait(write: impl FnOnce(Done)) -> io::Result<()> {
 }
 
 /// Hooks that do nothing.
-struct Nobody;
+struct NoopHooks;
 
-impl Hooks for Nobody {
+impl Hooks for NoopHooks {
     fn applied(&self, _: &[Change], _: i64) {}
     fn replaced(&self) {}
-    fn call(&self, _: MemberId, _: u8, _: Bytes) -> Answer<'_> {
+    fn call(&self, _: MemberId, _: u8, _: Bytes) -> CallFuture<'_> {
         Box::pin(std::future::ready(Err(Error::Stopped)))
     }
     // The database reports its errors directly to the caller that waits for it.

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::plan::{MemberCondition, RecoveryPlan};
 use crate::members::{MemberInfo, listed};
 use crate::node::Shared;
-use crate::peer::{Discovered, Holding, Presence, survey};
+use crate::peer::{Discovered, DiskState, Presence, survey};
 use crate::url::PeerAddress;
 
 /// How long one address may take to answer.
@@ -68,7 +68,7 @@ impl Shared {
     /// The member behind a response, if it runs with data of this cluster.
     fn running(&self, response: &Response) -> Option<(MemberInfo, MemberCondition)> {
         let (found, presence) = response.as_ref().ok()?;
-        let id = found.speaker?.member;
+        let id = found.responder?.member;
         let is_member = found.cluster == self.local.cluster
             && !found.members.is_empty()
             && !self.local.machine.is_removed(id);
@@ -92,8 +92,8 @@ fn position((term, index): (u64, u64)) -> LogPosition {
 
 fn of_running(presence: Option<&Presence>) -> MemberCondition {
     match presence.map(|it| &it.holding) {
-        Some(Holding::Running(running)) if running.has_quorum => MemberCondition::HasQuorum,
-        Some(Holding::Running(running)) => MemberCondition::Running(running.last.map(position)),
+        Some(DiskState::Running(running)) if running.has_quorum => MemberCondition::HasQuorum,
+        Some(DiskState::Running(running)) => MemberCondition::Running(running.last.map(position)),
         _ => MemberCondition::Running(None),
     }
 }
@@ -104,7 +104,7 @@ fn not_running(response: &Response, cluster: u64) -> MemberCondition {
         Ok(response) => response,
         Err(reason) => return MemberCondition::Unreachable(reason.clone()),
     };
-    if found.lineage.goes_on_for(cluster) {
+    if found.lineage.is_recovered_from(cluster) {
         return MemberCondition::Recovered(found.cluster);
     }
     // An empty process reports cluster 0.
@@ -115,13 +115,13 @@ fn not_running(response: &Response, cluster: u64) -> MemberCondition {
         ));
     }
     match presence.as_ref().map(|it| &it.holding) {
-        Some(Holding::Starting) => MemberCondition::Starting,
-        Some(Holding::RolledBack { last }) => MemberCondition::RolledBack(position(*last)),
-        Some(Holding::Corrupt) => MemberCondition::NoData("its data is corrupt"),
-        Some(Holding::Retired) => MemberCondition::NoData("its data belongs to a removed member"),
+        Some(DiskState::Starting) => MemberCondition::Starting,
+        Some(DiskState::RolledBack { last }) => MemberCondition::RolledBack(position(*last)),
+        Some(DiskState::Corrupt) => MemberCondition::NoData("its data is corrupt"),
+        Some(DiskState::Retired) => MemberCondition::NoData("its data belongs to a removed member"),
         _ if found.members.is_empty() => MemberCondition::NoData("its data directory is empty"),
         // The first release does not identify itself.
-        _ if found.speaker.is_none() => MemberCondition::Running(None),
+        _ if found.responder.is_none() => MemberCondition::Running(None),
         _ => MemberCondition::Unreachable("another member uses its address".to_owned()),
     }
 }

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use storage::{
     Backend, BootRecord, DataDir, DataDirError, Identity, LogError, LogPosition, LogRecord,
-    Standing, StoredLog, StoredState,
+    MembershipStatus, StoredLog, StoredState,
 };
 use store::{MemberAttributes, MemberId};
 
@@ -36,7 +36,7 @@ pub struct Survivor {
 
 /// A summary of a survivor's data, for the operator.
 #[derive(Clone, Debug)]
-pub struct Findings {
+pub struct SurvivorSummary {
     /// The cluster ID.
     pub cluster: u64,
     /// The member.
@@ -64,21 +64,21 @@ impl Survivor {
     pub fn open(config: &Config) -> Result<Self, RecoverError> {
         let path = config.data_dir.clone();
         let found = DataDir::inspect(&path, config.disk.log_dir.as_deref())?;
-        Self::of(Arc::new(found.ok_or(RecoverError::Nobody { path })?))
+        Self::of(Arc::new(found.ok_or(RecoverError::NoMember { path })?))
     }
 
     /// As [`Self::open`], for a directory that this process has locked and whose log and database are closed.
     pub(crate) fn of(directory: Arc<DataDir>) -> Result<Self, RecoverError> {
         let path = directory.path().to_owned();
         let Some(identity) = directory.identity() else {
-            return Err(RecoverError::Nobody { path });
+            return Err(RecoverError::NoMember { path });
         };
-        let is_heir_silent = directory.boot_record(BootRecord::HeirSilent)?.is_some();
-        if let Some(heir) = directory.heir()?.filter(|_| !is_heir_silent) {
-            return Err(RecoverError::HasHeir { cluster: heir.cluster });
+        let is_recovered_cluster_silent = directory.boot_record(BootRecord::HeirSilent)?.is_some();
+        if let Some(heir) = directory.heir()?.filter(|_| !is_recovered_cluster_silent) {
+            return Err(RecoverError::AlreadyRecovered { cluster: heir.cluster });
         }
-        if identity.standing != Standing::Member
-            && !is_heir_silent
+        if identity.standing != MembershipStatus::Member
+            && !is_recovered_cluster_silent
             && directory.boot_record(BootRecord::RolledBack)?.is_none()
         {
             return Err(RecoverError::Removed { path });
@@ -100,7 +100,7 @@ impl Survivor {
             &database.members,
             |from, to| log.read(from, to, READ_BYTES_MAX),
         )?;
-        if membership.is_buried(identity.member_id.0) {
+        if membership.has_tombstone(identity.member_id.0) {
             return Err(RecoverError::Removed { path });
         }
         if membership.stored.nodes().next().is_none() {
@@ -116,14 +116,14 @@ impl Survivor {
     }
 
     /// Summarizes the survivor's data.
-    pub fn findings(&self) -> Findings {
+    pub fn findings(&self) -> SurvivorSummary {
         let own = self.identity.member_id;
         let members = listed(&self.membership.stored, &self.database.members);
         let (own, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| it.id == own);
         let last = self.last();
         let applied = self.database.position.map_or(0, |position| position.index);
         let committed = self.log.state().committed.map_or(0, |position| position.index);
-        Findings {
+        SurvivorSummary {
             cluster: self.identity.cluster_id,
             member: own.into_iter().next().unwrap_or_else(|| MemberInfo {
                 id: self.identity.member_id,

@@ -31,9 +31,9 @@ impl Follower {
 
 /// When each follower last made progress.
 #[derive(Default)]
-pub(super) struct CatchUps(BTreeMap<MemberId, Seen>);
+pub(super) struct CatchUpTracker(BTreeMap<MemberId, LastProgress>);
 
-struct Seen {
+struct LastProgress {
     follower: Follower,
     changed: Instant,
     /// Log entries that the follower needed were purged for lack of disk space, and it has neither accepted entries
@@ -43,12 +43,13 @@ struct Seen {
     is_starved: bool,
 }
 
-impl CatchUps {
+impl CatchUpTracker {
     /// Records the state of all connected followers and returns the one furthest behind that is not stuck.
     pub(super) fn slowest(&mut self, followers: &[Follower], now: Instant) -> Option<Follower> {
         self.0.retain(|member, _| followers.iter().any(|follower| follower.member == *member));
         for &follower in followers {
-            let new = Seen { follower, changed: now, is_given_up: false, is_starved: false };
+            let new =
+                LastProgress { follower, changed: now, is_given_up: false, is_starved: false };
             let seen = self.0.entry(follower.member).or_insert(new);
             let snapshot_index = |follower: Follower| follower.snapshot.map(|it| it.index);
             seen.is_given_up &= snapshot_index(seen.follower) == snapshot_index(follower);
@@ -57,7 +58,7 @@ impl CatchUps {
                 seen.changed = now;
             }
         }
-        let advances = |seen: &&Seen| {
+        let advances = |seen: &&LastProgress| {
             !seen.is_given_up && (seen.follower.is_installing || now - seen.changed < STUCK_AFTER)
         };
         self.0.values().filter(advances).map(|seen| seen.follower).min_by_key(Follower::has)
@@ -92,13 +93,13 @@ mod tests {
         }
     }
 
-    fn needed_after(all: &mut CatchUps, follower: Follower, now: Instant) -> Option<u64> {
+    fn needed_after(all: &mut CatchUpTracker, follower: Follower, now: Instant) -> Option<u64> {
         all.slowest(&[follower], now)?.has()
     }
 
     #[test]
     fn the_log_is_kept_while_a_transfer_advances_or_is_installed_and_not_when_it_is_stuck() {
-        let (mut all, start) = (CatchUps::default(), Instant::now());
+        let (mut all, start) = (CatchUpTracker::default(), Instant::now());
         assert_eq!(needed_after(&mut all, receiving(7, 0), start), Some(7));
         assert_eq!(needed_after(&mut all, receiving(7, 1), start + 2 * STUCK_AFTER), Some(7));
         assert_eq!(needed_after(&mut all, receiving(7, 1), start + 3 * STUCK_AFTER), None);
@@ -111,7 +112,7 @@ mod tests {
 
     #[test]
     fn abandoned_follower_gets_another_chance_with_its_next_snapshot() {
-        let (mut all, now) = (CatchUps::default(), Instant::now());
+        let (mut all, now) = (CatchUpTracker::default(), Instant::now());
         all.slowest(&[receiving(7, 0)], now);
         all.give_up(MemberId(2));
         assert_eq!(needed_after(&mut all, receiving(7, 1), now), None);

@@ -9,7 +9,7 @@ use super::snapshot_index;
 use crate::harness::{
     Plan, answered, cluster, config, get, introduce, leader, listeners, put, until,
 };
-use crate::{Answer, Hooks, Node};
+use crate::{CallFuture, Hooks, Node};
 
 /// Holds up the installation of a snapshot until the sender of the channel is dropped.
 struct SlowInstallation(Mutex<mpsc::Receiver<()>>);
@@ -21,7 +21,7 @@ impl Hooks for SlowInstallation {
         let _ = tokio::task::block_in_place(|| self.0.lock().recv());
     }
 
-    fn call(&self, _: MemberId, _: u8, _: Bytes) -> Answer<'_> {
+    fn call(&self, _: MemberId, _: u8, _: Bytes) -> CallFuture<'_> {
         Box::pin(std::future::ready(Err(Error::NotCapable)))
     }
 

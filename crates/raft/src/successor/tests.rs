@@ -6,7 +6,7 @@ use api::etcdserverpb::alarm_request::AlarmAction;
 use api::etcdserverpb::{AlarmRequest, AlarmType};
 use store::{MemberId, Op};
 
-use super::{Candidate, best};
+use super::{SuccessorCandidate, best};
 use crate::harness::{Member, PATIENCE, cluster, leader, put, until};
 
 /// Enough repetitions that a random choice cannot pass by chance.
@@ -16,7 +16,7 @@ const DRAWS: usize = 32;
 const ATTEMPTS_MAX: usize = 5;
 
 fn of(known: &[(u64, Option<u64>, u64)], draws: &[u32]) -> Option<u64> {
-    let candidates = known.iter().map(|(id, silence_ms, progress)| Candidate {
+    let candidates = known.iter().map(|(id, silence_ms, progress)| SuccessorCandidate {
         id: *id,
         silence: silence_ms.map(Duration::from_millis),
         progress: *progress,
@@ -99,13 +99,19 @@ async fn is_given_to_the_living() -> bool {
     .await;
 
     alarm(&leading, AlarmAction::Activate, other).await;
-    until("only the healthy member to be chosen", || draws(&leading, &[]) == [Some(one)] || !leads()).await;
+    until("only the healthy member to be chosen", || {
+        draws(&leading, &[]) == [Some(one)] || !leads()
+    })
+    .await;
     alarm(&leading, AlarmAction::Deactivate, other).await;
 
     members.pop().expect("the other").node.shutdown().await;
-    until("no successor instead of the dead member", || draws(&leading, &[one]) == [None] || !leads())
+    until("no successor instead of the dead member", || {
+        draws(&leading, &[one]) == [None] || !leads()
+    })
+    .await;
+    until("only the live member to be chosen", || draws(&leading, &[]) == [Some(one)] || !leads())
         .await;
-    until("only the live member to be chosen", || draws(&leading, &[]) == [Some(one)] || !leads()).await;
 
     let is_given = leads() && leading.node.resign(&[]).await.is_ok();
     if is_given {

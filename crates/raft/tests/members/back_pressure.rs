@@ -5,7 +5,7 @@ use std::sync::{Arc, Condvar, Mutex};
 use crate::common::{Plan, config, listeners, until};
 use api::Error;
 use api::etcdserverpb::PutRequest;
-use quorate_raft::{Answer, Hooks, Node};
+use quorate_raft::{CallFuture, Hooks, Node};
 use store::{Change, MemberId, Op};
 
 /// The gap between commit and applied index at which etcd rejects requests, and the proposals sent to reach it.
@@ -34,7 +34,7 @@ impl Hooks for Slow {
         });
     }
     fn replaced(&self) {}
-    fn call(&self, _: MemberId, _: u8, _: bytes::Bytes) -> Answer<'_> {
+    fn call(&self, _: MemberId, _: u8, _: bytes::Bytes) -> CallFuture<'_> {
         Box::pin(std::future::ready(Err(Error::Stopped)))
     }
     fn fatal(&self, reason: quorate_raft::StopReason) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::common::{
-    PATIENCE, Plan, Recorder, cluster, config, get, is_of_an_election, leader, listen_at,
+    PATIENCE, Plan, Recorder, cluster, config, get, is_election_error, leader, listen_at,
     listeners, publish, put, remove, start, until,
 };
 use api::etcdserverpb::PutRequest;
@@ -53,7 +53,7 @@ async fn any_of_three_members_serves_any_request_and_sees_every_write() {
         let new = (old + 1) % 3;
         match members[old].node.move_leader(members[new].node.member_id()).await {
             Ok(()) => break (old, new),
-            Err(error) if is_of_an_election(&error) && Instant::now() < deadline => {}
+            Err(error) if is_election_error(&error) && Instant::now() < deadline => {}
             Err(error) => panic!("a voter that is up: {error}"),
         }
     };

@@ -14,8 +14,7 @@ async fn a_wiped_disk_is_refused_by_a_member_that_never_met_it() {
         put(&member.node, "k", "v").await;
     }
     for member in &members {
-        until("all incarnations to be recorded", || member.node.incarnations_recorded() == 3)
-            .await;
+        until("all incarnations to be recorded", || member.node.incarnations_recorded() == 3).await;
     }
     let leading = members.remove(leader(&members).await);
     let (wiped, other) = (members.pop().expect("a follower"), members.pop().expect("the other"));
@@ -23,7 +22,8 @@ async fn a_wiped_disk_is_refused_by_a_member_that_never_met_it() {
         member.node.shutdown().await;
     }
     // Delete the other member's local pins, so that only the membership identifies data directories.
-    std::fs::remove_file(other.directory.path().join("member/pins")).expect("the member has pinned a peer");
+    std::fs::remove_file(other.directory.path().join("member/pins"))
+        .expect("the member has pinned a peer");
     let (wiped_url, other_url, directory) = (wiped.url, other.url, other.directory);
     drop((wiped.node, other.node, wiped.directory));
     let listener = listen_at(&other_url).await;
@@ -64,7 +64,7 @@ async fn directory_with_another_incarnation_than_the_membership_does_not_start()
     drop(member.node);
     let config = config(&plan, directory.path(), listen_at(&url).await, &url);
     match Node::start(config, Arc::<Recorder>::default()).await {
-        Err(error @ StartError::Disowned(_)) => {
+        Err(error @ StartError::IncarnationMismatch(_)) => {
             assert!(!error.to_string().contains('\n'), "{error}");
         }
         Err(error) => panic!("{error}"),

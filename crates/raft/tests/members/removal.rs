@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::common::{
-    Member, PATIENCE, Plan, Recorder, cluster, config, get, introduce, is_of_an_election, leader,
+    Member, PATIENCE, Plan, Recorder, cluster, config, get, introduce, is_election_error, leader,
     listeners, publish, put, remove, start, until,
 };
 use quorate_raft::{Node, StartError};
@@ -96,7 +96,7 @@ async fn leader_that_removes_itself_responds_and_stops() {
             Ok(()) => break leading,
             // The leader changed before the request arrived.
             Err(error)
-                if is_of_an_election(&error)
+                if is_election_error(&error)
                     && members.iter().all(|member| !member.node.was_removed(id))
                     && Instant::now() < deadline => {}
             Err(error) => panic!("two started members are left: {error}"),
@@ -126,7 +126,8 @@ async fn a_learner_that_was_removed_while_it_was_down_finds_out() {
     let (listener, _) = listeners(1).await.pop().expect("one socket");
     let hooks = Arc::<Recorder>::default();
     let config = config(&plan, learner.directory.path(), listener, &learner.url);
-    let again = Node::start(config, hooks.clone()).await.expect("the learner does not know of its removal");
+    let again =
+        Node::start(config, hooks.clone()).await.expect("the learner does not know of its removal");
     until("the learner to stop", || hooks.fatal().is_some()).await;
     again.shutdown().await;
     tokio::time::timeout(Duration::from_secs(20), put(&first, "after", "v")).await.expect("alone");

@@ -95,7 +95,7 @@ fn write_in_the_background(node: &Node) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leader_with_a_hung_disk_transfers_leadership_without_waiting_for_it() {
     let members = cluster(3).await;
-    let old = given_away(&members).await;
+    let old = stall_until_transfer(&members).await;
     let (other, _) = &members[(old + 1) % 3];
     // The majority writes, with one disk still hanging.
     tokio::time::timeout(NOTICED_IN, put(&other.node, "k", "v")).await.expect("two are enough");
@@ -112,7 +112,7 @@ async fn leader_with_a_hung_disk_transfers_leadership_without_waiting_for_it() {
 }
 
 /// Hangs the leader's disk until that causes a leadership transfer, and returns the former leader's index.
-async fn given_away(members: &[(Member, Disk)]) -> usize {
+async fn stall_until_transfer(members: &[(Member, Disk)]) -> usize {
     for _ in 0..ATTEMPTS_MAX {
         let old = leader(members).await;
         let ((member, disk), (other, _)) = (&members[old], &members[(old + 1) % 3]);

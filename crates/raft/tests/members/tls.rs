@@ -8,7 +8,7 @@ use crate::common::{
 use quorate_raft::{Config, PeerListener};
 use tempfile::TempDir;
 use tls::make::{Authority, Request, Usage, Validity};
-use tls::{Client, ClientAuth, ClientFiles, Door, Policy, Server, ServerFiles};
+use tls::{AcceptPolicy, Client, ClientAuth, ClientFiles, Policy, Server, ServerFiles};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -65,7 +65,7 @@ impl Issued {
     /// The same member with TLS.
     fn secure(&self, config: Config, takes_plain: bool) -> Config {
         let door = |listener: PeerListener| PeerListener {
-            door: Door::tls(self.server(), takes_plain),
+            door: AcceptPolicy::tls(self.server(), takes_plain),
             origin_check: Some(|_| Box::pin(async { Vec::new() })),
             ..listener
         };

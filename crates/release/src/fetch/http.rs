@@ -12,21 +12,21 @@ use tokio::io::AsyncWriteExt;
 use tokio::time::sleep;
 
 use super::limits::BACKOFF_MAX;
-use super::part::Part;
+use super::part::PartialDownload;
 use super::source::shown;
 use super::{FetchError, Limits, Progress, Proxies, Request, seconds};
 
 /// Why one attempt ended without all bytes.
 enum Failure {
     /// A transient error: retry.
-    Passing(String),
+    Transient(String),
     /// A permanent error: do not retry.
     Final(FetchError),
 }
 
 /// The state of a download, kept across attempts.
 struct Transfer<'a> {
-    part: &'a Part,
+    part: &'a PartialDownload,
     file: File,
     bytes: u64,
     /// The content's `ETag` or `Last-Modified` value, for `If-Range`.
@@ -37,7 +37,7 @@ struct Transfer<'a> {
 pub(super) async fn download(
     url: &Url,
     request: &Request,
-    part: &Part,
+    part: &PartialDownload,
     progress: &mut dyn Progress,
 ) -> Result<(), FetchError> {
     let limits = &request.limits;
@@ -48,7 +48,7 @@ pub(super) async fn download(
         let why = match transfer.attempt(&client, url, limits, progress).await {
             Ok(()) => return Ok(()),
             Err(Failure::Final(error)) => return Err(error),
-            Err(Failure::Passing(why)) => why,
+            Err(Failure::Transient(why)) => why,
         };
         if attempt == limits.attempts_max {
             let why = format!("{why} (gave up after {attempt} attempts)");
@@ -63,7 +63,7 @@ pub(super) async fn download(
 }
 
 impl<'a> Transfer<'a> {
-    async fn new(part: &'a Part) -> Result<Self, FetchError> {
+    async fn new(part: &'a PartialDownload) -> Result<Self, FetchError> {
         let file = OpenOptions::new()
             .append(true)
             .open(part.path())
@@ -105,7 +105,9 @@ impl<'a> Transfer<'a> {
             StatusCode::PARTIAL_CONTENT => {
                 if content_range(response.headers()).is_none_or(|(start, _)| start != self.bytes) {
                     self.restart().await?;
-                    return Err(Failure::Passing("the server sent a different byte range than requested".to_owned()));
+                    return Err(Failure::Transient(
+                        "the server sent a different byte range than requested".to_owned(),
+                    ));
                 }
                 progress.note(&format!("resuming at {} bytes", self.bytes));
                 Ok(content_range(response.headers()).and_then(|(_, total)| total))
@@ -117,10 +119,10 @@ impl<'a> Transfer<'a> {
             }
             StatusCode::RANGE_NOT_SATISFIABLE if self.bytes > 0 => {
                 self.restart().await?;
-                Err(Failure::Passing("the server refused to resume".to_owned()))
+                Err(Failure::Transient("the server refused to resume".to_owned()))
             }
             _ if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS => {
-                Err(Failure::Passing(format!("the server responded with {status}")))
+                Err(Failure::Transient(format!("the server responded with {status}")))
             }
             _ => Err(Failure::Final(cannot(url, format!("the server responded with {status}")))),
         }
@@ -146,9 +148,10 @@ impl<'a> Transfer<'a> {
             progress.at(self.bytes, bytes_total);
         }
         match bytes_total {
-            Some(total) if self.bytes < total => {
-                Err(Failure::Passing(format!("the body ended at {} of {total} bytes", self.bytes)))
-            }
+            Some(total) if self.bytes < total => Err(Failure::Transient(format!(
+                "the body ended at {} of {total} bytes",
+                self.bytes
+            ))),
             _ => Ok(()),
         }
     }
@@ -205,7 +208,7 @@ fn redirect(attempt: Attempt<'_>, redirects_max: usize) -> reqwest::redirect::Ac
 fn judge(url: &Url, error: reqwest::Error) -> Failure {
     let why = reason(&error);
     let is_final = error.is_redirect() || error.is_builder() || tls::is_certificate_error(&error);
-    if is_final { Failure::Final(cannot(url, why)) } else { Failure::Passing(why) }
+    if is_final { Failure::Final(cannot(url, why)) } else { Failure::Transient(why) }
 }
 
 /// The innermost causes in one line; reqwest's own text repeats the URL, with its query.

@@ -27,7 +27,7 @@ pub use source::Source;
 
 use crate::archive::{self, ArchiveError};
 use crate::{Release, Releases, Sum};
-use part::Part;
+use part::PartialDownload;
 
 /// The file in an installed release that records its full checksum; the release ID has only the first digits.
 const SUM_FILE: &str = ".sum";
@@ -76,7 +76,7 @@ pub async fn fetch(
         progress.note(&format!("release {} is already installed", release.id));
         return Ok(release);
     }
-    let part = Part::create(releases.dir(), lock)?;
+    let part = PartialDownload::create(releases.dir(), lock)?;
     let timed_out = |_| FetchError::Unreachable {
         source_shown: request.source.to_string(),
         why: format!("timed out after {}", seconds(total)),
@@ -91,7 +91,7 @@ pub async fn fetch(
 
 async fn transfer(
     request: &Request,
-    part: &Part,
+    part: &PartialDownload,
     progress: &mut dyn Progress,
 ) -> Result<(), FetchError> {
     match &request.source {
@@ -138,7 +138,11 @@ fn check_same_sum(release: &Release, sum: &Sum) -> Result<(), FetchError> {
     )))
 }
 
-fn install(request: &Request, releases: &Releases, part: &Part) -> Result<Release, FetchError> {
+fn install(
+    request: &Request,
+    releases: &Releases,
+    part: &PartialDownload,
+) -> Result<Release, FetchError> {
     let found = sum_of(part.path(), request.sum.as_ref())?;
     if let Some(expected) = request.sum.as_ref().filter(|sum| **sum != found) {
         return Err(FetchError::SumDiffers {

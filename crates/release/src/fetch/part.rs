@@ -8,13 +8,13 @@ use super::FetchError;
 use crate::Lock;
 
 /// `DIR/.fetch.part`, removed on drop. It exists only under the fetch lock, so a fixed name is safe.
-pub(super) struct Part {
+pub(super) struct PartialDownload {
     path: PathBuf,
     /// Released after the file is removed, so that another fetch's file is never removed.
     _lock: Lock,
 }
 
-impl Part {
+impl PartialDownload {
     /// Creates the empty file, replacing any that a killed fetch left behind.
     pub(super) fn create(dir: &Path, lock: Lock) -> Result<Self, FetchError> {
         let path = dir.join(".fetch.part");
@@ -34,7 +34,7 @@ impl Part {
     }
 }
 
-impl Drop for Part {
+impl Drop for PartialDownload {
     fn drop(&mut self) {
         // The error cannot be reported from `drop`; the next fetch removes the file.
         let _ = fs::remove_file(&self.path);

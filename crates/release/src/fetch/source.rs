@@ -8,7 +8,7 @@ use reqwest::Url;
 use tokio::fs::{self, File, OpenOptions};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::part::Part;
+use super::part::PartialDownload;
 use super::{FetchError, Limits, Progress};
 
 /// Bytes copied at a time.
@@ -72,7 +72,7 @@ pub(super) fn shown(url: &Url) -> String {
 /// Copies a local file into `part`, so that the verified data is also the unpacked data even if the source changes.
 pub(super) async fn copy(
     path: &Path,
-    part: &Part,
+    part: &PartialDownload,
     limits: &Limits,
     progress: &mut dyn Progress,
 ) -> Result<(), FetchError> {

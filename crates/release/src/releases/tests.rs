@@ -151,7 +151,10 @@ fn a_crash_between_the_two_link_updates_leaves_a_runnable_release() {
     // A crash during a rollback: `current` was written, `previous` was not.
     releases.point(Link::Current, &id("b")).unwrap();
     assert_eq!(state(&releases), (Some("b".into()), None));
-    assert!(!releases.switch(&id("b")).unwrap().is_change(), "repeating the switch changes nothing");
+    assert!(
+        !releases.switch(&id("b")).unwrap().is_change(),
+        "repeating the switch changes nothing"
+    );
 }
 
 #[test]

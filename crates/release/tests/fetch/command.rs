@@ -8,7 +8,7 @@ use std::sync::{Arc, Barrier};
 use serde_json::Value;
 
 use crate::server::Server;
-use crate::{Place, archive, archive_of, names};
+use crate::{ReleasesDir, archive, archive_of, names};
 
 fn command(place: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate-release"));
@@ -41,7 +41,7 @@ fn assert_fails(output: &Output, code: i32, why: &str) {
 fn fetch_switch_list_and_rollback_work_as_commands() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
-    let place = Place::new();
+    let place = ReleasesDir::new();
     let dir = place.dir();
     let output = run(dir, &["fetch", "--source", &server.url("q"), "--sum", &sum]);
     let fetched = answer(&output);
@@ -63,7 +63,7 @@ fn each_kind_of_failure_has_its_exit_code() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
     let missing = Server::start(|exchange| exchange.answer("404 Not Found", &[], b""));
-    let place = Place::new();
+    let place = ReleasesDir::new();
     let fetch =
         |source: &str, sum: &str| run(place.dir(), &["fetch", "--source", source, "--sum", sum]);
     assert_fails(&fetch(&server.url("q"), "abc"), 2, "3 digits");
@@ -91,7 +91,7 @@ fn a_checksum_may_be_a_whole_line_of_tool_output() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
     for text in [format!("{}  q.tar.gz\r\n", sum.to_uppercase()), format!("SHA256 (q) = {sum}")] {
-        let place = Place::new();
+        let place = ReleasesDir::new();
         let output = run(place.dir(), &["fetch", "--source", &server.url("q"), "--sum", &text]);
         assert_eq!(answer(&output)["id"], sum[..12]);
     }
@@ -101,7 +101,7 @@ fn a_checksum_may_be_a_whole_line_of_tool_output() {
 fn empty_juju_proxy_variables_are_ignored() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
-    let place = Place::new();
+    let place = ReleasesDir::new();
     let mut command = command(place.dir(), &["fetch", "--source", &server.url("q"), "--sum", &sum]);
     for name in ["HTTP", "HTTPS", "NO"] {
         command.env(format!("JUJU_CHARM_{name}_PROXY"), "");
@@ -120,7 +120,7 @@ fn two_processes_that_fetch_the_same_release_transfer_it_once() {
         }
         exchange.whole(&[], &bytes);
     });
-    let place = Place::new();
+    let place = ReleasesDir::new();
     let url = server.url("q");
     let start =
         || command(place.dir(), &["fetch", "--source", &url, "--sum", &sum]).spawn().unwrap();
@@ -145,7 +145,7 @@ fn a_killed_fetch_does_not_affect_the_next_one() {
         }
         _ => exchange.whole(&[], &bytes),
     });
-    let place = Place::new();
+    let place = ReleasesDir::new();
     let arguments = ["fetch", "--source", &server.url("q"), "--sum", &sum];
     let mut child = command(place.dir(), &arguments).spawn().unwrap();
     reached.wait();

@@ -61,12 +61,12 @@ fn noise(bytes: usize) -> Vec<u8> {
 }
 
 /// A temporary releases directory with one release installed and current.
-struct Place {
+struct ReleasesDir {
     _temp: TempDir,
     releases: Releases,
 }
 
-impl Place {
+impl ReleasesDir {
     fn new() -> Self {
         let temp = tempfile::tempdir().unwrap();
         let releases = Releases::new(temp.path().join("unit"));
@@ -122,7 +122,7 @@ fn request(source: &str, sum: &str) -> Request {
     }
 }
 
-fn run(request: &Request, place: &Place) -> Result<Release, FetchError> {
+fn run(request: &Request, place: &ReleasesDir) -> Result<Release, FetchError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(release::fetch(request, &place.releases, &mut Silent))
 }
@@ -134,7 +134,7 @@ fn fetched(server: &Server, sum: &str) {
 
 #[track_caller]
 fn fetched_as(request: &Request, sum: &str) {
-    let place = Place::new();
+    let place = ReleasesDir::new();
     let release = run(request, &place).unwrap();
     assert_eq!(release.id.as_str(), &sum[..12]);
     assert_eq!(release.version().as_deref(), Some("9.0.0"));
@@ -146,7 +146,7 @@ fn fetched_as(request: &Request, sum: &str) {
 
 #[track_caller]
 fn fails_with(request: &Request, code: u8, why: &str) {
-    let place = Place::new();
+    let place = ReleasesDir::new();
     let error = run(request, &place).unwrap_err();
     let text = error.to_string();
     assert_eq!(error.exit_code(), code, "{text}");
@@ -165,7 +165,7 @@ fn a_good_archive_becomes_a_release() {
 fn an_installed_release_is_not_fetched_again() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
-    let place = Place::new();
+    let place = ReleasesDir::new();
     let request = request(&server.url("q"), &sum);
     assert_eq!(run(&request, &place).unwrap(), run(&request, &place).unwrap());
     assert_eq!(server.heads().len(), 1);
@@ -353,7 +353,7 @@ fn a_proxy_is_used_except_for_no_proxy_hosts() {
     let proxy = Server::start(move |exchange| exchange.whole(&[], &bytes));
     let mut request = request("http://release.invalid/q.tar.gz", &sum);
     request.proxies.http = Some(proxy.url(""));
-    let place = Place::new();
+    let place = ReleasesDir::new();
     run(&request, &place).unwrap();
     assert!(proxy.heads()[0].starts_with("get http://release.invalid/q.tar.gz "));
     request.proxies.no_proxy = Some("10.0.0.0/8,.invalid".to_owned());
@@ -369,7 +369,7 @@ fn a_local_file_is_verified_like_any_other() {
     fs::write(&path, &*bytes).unwrap();
     let path = path.to_str().unwrap();
     for source in [path.to_owned(), format!("file://{path}")] {
-        let place = Place::new();
+        let place = ReleasesDir::new();
         let release = run(&request(&source, &sum), &place).unwrap();
         assert_eq!(release.id.as_str(), &sum[..12]);
         fails_with(&request(&source, &"0".repeat(40)), 4, "SHA-1");
@@ -390,7 +390,7 @@ fn only_a_local_file_with_allow_unverified_needs_no_checksum() {
     let mut local = request(path.to_str().unwrap(), "");
     fails_with(&local, 2, "--allow-unverified");
     local.is_unverified_allowed = true;
-    assert_eq!(run(&local, &Place::new()).unwrap().id.as_str(), &sum[..12]);
+    assert_eq!(run(&local, &ReleasesDir::new()).unwrap().id.as_str(), &sum[..12]);
     let mut remote = request("http://127.0.0.1:1/q", "");
     remote.is_unverified_allowed = true;
     fails_with(&remote, 2, "needs a checksum");
@@ -408,7 +408,7 @@ fn a_verified_archive_that_is_not_a_release_is_refused() {
 fn leftovers_of_a_killed_fetch_are_harmless() {
     let (bytes, sum) = archive();
     let server = Server::start(move |exchange| exchange.whole(&[], &bytes));
-    let place = Place::new();
+    let place = ReleasesDir::new();
     fs::write(place.dir().join(".fetch.part"), vec![1; 500_000]).unwrap();
     let staging = place.dir().join("releases/.staging-1");
     fs::create_dir(&staging).unwrap();

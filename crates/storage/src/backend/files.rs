@@ -69,7 +69,7 @@ pub(super) fn open_directory(directory: &Path) -> Result<(u64, PathBuf), Backend
 ///
 /// # Errors
 /// When the directory cannot be listed.
-pub(super) fn in_force(directory: &Path) -> Result<Option<(u64, PathBuf)>, BackendError> {
+pub(super) fn current_state(directory: &Path) -> Result<Option<(u64, PathBuf)>, BackendError> {
     let names = if directory.is_dir() { list(directory)? } else { Vec::new() };
     let number = names.iter().filter_map(|name| state_number(name)).max();
     Ok(number.map(|number| (number, state_path(directory, number))))
@@ -80,7 +80,7 @@ pub(super) fn in_force(directory: &Path) -> Result<Option<(u64, PathBuf)>, Backe
 /// # Errors
 /// If the header is invalid or cannot be read.
 pub(super) fn check(directory: &Path) -> Result<(), BackendError> {
-    let Some((_, path)) = in_force(directory)? else { return Ok(()) };
+    let Some((_, path)) = current_state(directory)? else { return Ok(()) };
     let mut start = Vec::new();
     let opened = fs::File::open(&path)
         .and_then(|file| file.take(WRITE_VERSION_AT as u64 + 1).read_to_end(&mut start));
@@ -104,7 +104,7 @@ fn state_number(name: &str) -> Option<u64> {
     name.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?.parse().ok()
 }
 
-fn is_leftover(name: &str, in_force: Option<u64>) -> bool {
+fn is_leftover(name: &str, current_state: Option<u64>) -> bool {
     if [INCOMING_PREFIX, SCRATCH_PREFIX].iter().any(|prefix| name.starts_with(prefix))
         || name.ends_with(SHARED_SUFFIX)
     {
@@ -114,7 +114,7 @@ fn is_leftover(name: &str, in_force: Option<u64>) -> bool {
         .iter()
         .find_map(|suffix| name.strip_suffix(suffix))
         .map_or(name.to_owned(), |base| format!("{base}{SUFFIX}"));
-    state_number(&base).is_some_and(|number| Some(number) != in_force)
+    state_number(&base).is_some_and(|number| Some(number) != current_state)
 }
 
 pub(super) fn remove(path: &Path) -> Result<(), BackendError> {
@@ -143,11 +143,11 @@ fn make_empty(directory: &Path) -> Result<PathBuf, BackendError> {
     let connection = schema::create(&incoming)
         .map_err(|error| BackendError::sqlite("making", &incoming, &error))?;
     drop(connection);
-    put_in_force(directory, &incoming, 1)
+    make_current(directory, &incoming, 1)
 }
 
 /// Activates a complete, closed database: fsyncs it and renames it to its final name.
-pub(super) fn put_in_force(
+pub(super) fn make_current(
     directory: &Path,
     incoming: &Path,
     number: u64,

@@ -153,7 +153,10 @@ pub(super) fn read_row(row: &Row<'_>) -> rusqlite::Result<StoredRow> {
 /// Returns `next` if it follows `last`. A damaged page can show a row twice or in the wrong place.
 pub(crate) fn in_order(last: Revision, next: Revision) -> rusqlite::Result<Revision> {
     if next <= last {
-        return Err(damaged(0, &format!("rows are out of order: revision {next} follows revision {last}")));
+        return Err(damaged(
+            0,
+            &format!("rows are out of order: revision {next} follows revision {last}"),
+        ));
     }
     Ok(next)
 }

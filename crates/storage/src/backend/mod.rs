@@ -1,6 +1,7 @@
 //! The database: the store's rows and the applied position, written asynchronously to client responses.
 
 pub(crate) mod auth;
+mod builder;
 pub(crate) mod checksum;
 mod copy;
 pub(crate) mod digest;
@@ -22,7 +23,6 @@ pub(crate) mod tests;
 pub(crate) mod transaction;
 pub(crate) mod v2;
 mod verify;
-mod whole;
 mod writer;
 
 use std::path::{Path, PathBuf};
@@ -34,6 +34,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 
+pub use builder::{BulkRow, DatabaseBuilder, DatabaseMetadata};
 use digest::Digests;
 pub use error::BackendError;
 pub use pending::{Batch, Batching};
@@ -42,12 +43,11 @@ use readers::Generation;
 use revisions::Revisions;
 pub use stored::StoredState;
 use verify::Verification;
-pub use whole::{DatabaseStanding, WholeDatabase, WholeRow};
-use writer::{Order, Writer};
+use writer::{Writer, WriterRequest};
 
 use store::Change;
 
-use crate::log::ShortOfRoom;
+use crate::log::LowSpaceObserver;
 use crate::position::LogPosition;
 use crate::snapshot::{SnapshotReader, SnapshotWriter};
 
@@ -73,7 +73,7 @@ pub struct BackendOptions {
     /// When enqueued batches are committed.
     pub batching: Batching,
     /// Called when disk space is low, so that the caller can free space outside the database.
-    pub on_short: Option<ShortOfRoom>,
+    pub on_short: Option<LowSpaceObserver>,
 }
 
 impl BackendOptions {
@@ -119,15 +119,15 @@ struct Inner {
 struct Shared {
     view: RwLock<View>,
     queue: Queue,
-    state: Mutex<Known>,
+    state: Mutex<WriterStatus>,
     directory: PathBuf,
     on_fatal: Option<FailureObserver>,
     commit_observer: Option<CommitObserver>,
-    on_short: Option<ShortOfRoom>,
+    on_short: Option<LowSpaceObserver>,
     /// Pages of the database, used and free, as of the last commit.
     allocated_bytes: AtomicU64,
     /// Free disk space at the writer's last check.
-    room_bytes: AtomicU64,
+    free_space_bytes: AtomicU64,
     /// Numbers the files being made: databases being received, exports.
     incoming: AtomicU64,
     /// Simulates a small disk in tests.
@@ -144,7 +144,7 @@ struct View {
     generation: Arc<Generation>,
 }
 
-struct Known {
+struct WriterStatus {
     durable: Option<LogPosition>,
     membership: Option<Bytes>,
     health: Health,
@@ -222,7 +222,7 @@ impl Backend {
                 generation,
             }),
             queue: Queue::new(options.batching),
-            state: Mutex::new(Known {
+            state: Mutex::new(WriterStatus {
                 durable: None,
                 membership: membership.map(Bytes::from),
                 health: Health::Good,
@@ -232,7 +232,7 @@ impl Backend {
             commit_observer: options.commit_observer,
             on_short: options.on_short,
             allocated_bytes: AtomicU64::new(0),
-            room_bytes: AtomicU64::new(u64::MAX),
+            free_space_bytes: AtomicU64::new(u64::MAX),
             incoming: AtomicU64::new(1),
             #[cfg(test)]
             pages_max: AtomicU64::new(u64::from(u32::MAX - 1)),
@@ -271,7 +271,10 @@ impl Backend {
     pub fn enqueue(&self, batch: Batch) {
         let removals = batch.changes.iter().filter(|it| matches!(it, Change::RowsRemoved(_)));
         let removals = removals.count();
-        assert!(removals == 0 || removals == batch.changes.len(), "a batch with removals contains no other changes");
+        assert!(
+            removals == 0 || removals == batch.changes.len(),
+            "a batch with removals contains no other changes"
+        );
         let shared = &self.0.shared;
         let _taken = shared.queue.push(batch, &shared.view);
     }
@@ -292,7 +295,7 @@ impl Backend {
     /// # Errors
     /// `done` gets one when the writer has stopped.
     pub fn flush(&self, done: FlushDone) {
-        self.0.shared.queue.order(Order::Flush(done));
+        self.0.shared.queue.order(WriterRequest::Flush(done));
     }
 
     /// Syncs the committed transactions, even while a full disk blocks further commits. That is enough to learn how
@@ -317,7 +320,7 @@ impl Backend {
     /// # Errors
     /// `done` gets one if there is no disk space for moving pages, or the writer has stopped.
     pub fn shrink(&self, done: FlushDone) {
-        self.0.shared.queue.order(Order::Shrink(done));
+        self.0.shared.queue.order(WriterRequest::Shrink(done));
     }
 
     /// Freezes the state as of the last commit, for reading. Writes and further snapshots go on
@@ -358,7 +361,7 @@ impl Backend {
             // The receiver waits below.
             let _ = sender.send(outcome);
         });
-        self.0.shared.queue.order(Order::Install(Box::new(received), done));
+        self.0.shared.queue.order(WriterRequest::Install(Box::new(received), done));
         receiver.recv().unwrap_or(Err(BackendError::Closed))
     }
 
@@ -366,11 +369,11 @@ impl Backend {
     pub fn health(&self) -> Health {
         let shared = &self.0.shared;
         let health = shared.state.lock().health.clone();
-        let room = shared.room_bytes.load(Ordering::Relaxed);
+        let room = shared.free_space_bytes.load(Ordering::Relaxed);
         // The queue is bounded, so its size matters only when free space is low.
         if health == Health::Good
             && room < WAITING_MATTERS_BYTES
-            && 2 * shared.queue.waiting().bytes as u64 + shared.room_kept_bytes() > room
+            && 2 * shared.queue.waiting().bytes as u64 + shared.reserve_bytes() > room
         {
             return Health::DiskFull;
         }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use parking_lot::{Condvar, Mutex};
 use store::{Change, Record, Revision, Row, RowKind};
 
-use super::writer::Order;
+use super::writer::WriterRequest;
 use super::{BackendError, FlushDone, View};
 use crate::position::LogPosition;
 
@@ -51,14 +51,14 @@ const QUEUE_BYTES_MAX: usize = 2 * COMMIT_BYTES;
 
 /// The size of queued batches, in rows and bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Weight {
+pub(super) struct BatchSize {
     pub rows: usize,
     pub bytes: usize,
     /// How many of the rows are deletions.
     removals: usize,
 }
 
-impl Weight {
+impl BatchSize {
     fn of(batch: &Batch) -> Self {
         let mut weight = Self::default();
         for change in &batch.changes {
@@ -174,9 +174,9 @@ pub(super) struct Queue {
 struct State {
     batches: VecDeque<(Instant, Batch)>,
     /// The size of `batches`, plus the batches that the writer has taken but not committed.
-    waiting: Weight,
+    waiting: BatchSize,
     /// With the number of batches that were queued before each.
-    orders: VecDeque<(u64, Order)>,
+    orders: VecDeque<(u64, WriterRequest)>,
     /// Callbacks that wait for a sync of the committed transactions.
     syncs: Vec<FlushDone>,
     /// How many batches were ever queued, and how many were taken or discarded.
@@ -194,7 +194,7 @@ pub(super) enum Work {
     /// Commit these. Non-empty.
     Commit(Vec<Batch>),
     /// Everything queued before the order is committed.
-    Order(Order),
+    WriterRequest(WriterRequest),
     /// Sync the committed transactions, then call these callbacks.
     Sync(Vec<FlushDone>),
     /// Nothing is due, so background work can run.
@@ -211,7 +211,7 @@ impl Queue {
     /// Adds a batch and makes its rows readable in `view`; blocks while the queue is full.
     /// Returns false when the writer has ended.
     pub fn push(&self, batch: Batch, view: &parking_lot::RwLock<View>) -> bool {
-        let weight = Weight::of(&batch);
+        let weight = BatchSize::of(&batch);
         let mut state = self.state.lock();
         while !state.closed && state.is_full(weight) {
             self.drained.wait(&mut state);
@@ -234,11 +234,11 @@ impl Queue {
     /// Whether `push` would not block now.
     pub fn has_room_for(&self, batch: &Batch) -> bool {
         let state = self.state.lock();
-        state.closed || !state.is_full(Weight::of(batch))
+        state.closed || !state.is_full(BatchSize::of(batch))
     }
 
     /// Queues an order. It runs after all batches that are queued now.
-    pub fn order(&self, order: Order) {
+    pub fn order(&self, order: WriterRequest) {
         let mut state = self.state.lock();
         if state.closed {
             drop(state);
@@ -287,7 +287,7 @@ impl Queue {
                 return Work::Sync(std::mem::take(&mut state.syncs));
             }
             if let Some(order) = state.take_order() {
-                return Work::Order(order);
+                return Work::WriterRequest(order);
             }
             let deadline = state.batches.front().map(|(since, _)| *since + self.batching.delay);
             let urgent = state.closing || !state.orders.is_empty() || state.is_due(self.batching);
@@ -306,7 +306,7 @@ impl Queue {
     }
 
     /// Records that taken batches were committed, and wakes blocked callers.
-    pub fn committed(&self, weight: Weight) {
+    pub fn committed(&self, weight: BatchSize) {
         self.state.lock().waiting.remove(weight);
         self.drained.notify_all();
     }
@@ -328,7 +328,7 @@ impl Queue {
         let mut state = self.state.lock();
         state.batches.clear();
         state.taken = state.pushed;
-        state.waiting = Weight::default();
+        state.waiting = BatchSize::default();
         drop(state);
         self.drained.notify_all();
     }
@@ -348,14 +348,14 @@ impl Queue {
     }
 
     /// The size of all uncommitted batches.
-    pub fn waiting(&self) -> Weight {
+    pub fn waiting(&self) -> BatchSize {
         self.state.lock().waiting
     }
 }
 
 impl State {
     /// A batch longer than the bound passes when nothing else waits.
-    fn is_full(&self, more: Weight) -> bool {
+    fn is_full(&self, more: BatchSize) -> bool {
         let rows = self.waiting.rows;
         let bytes = self.waiting.bytes;
         (rows > 0 && rows + more.rows > QUEUE_ROWS_MAX)
@@ -368,7 +368,7 @@ impl State {
 
     /// The next order, once everything queued before it was taken. What is queued after it does
     /// not hold it up.
-    fn take_order(&mut self) -> Option<Order> {
+    fn take_order(&mut self) -> Option<WriterRequest> {
         let (before, _) = self.orders.front()?;
         if self.taken < *before {
             return None;
@@ -378,9 +378,9 @@ impl State {
 
     fn take_batches(&mut self, batching: Batching) -> Vec<Batch> {
         let mut taken = Vec::new();
-        let mut weight = Weight::default();
+        let mut weight = BatchSize::default();
         while let Some((_, batch)) = self.batches.pop_front() {
-            weight.add(Weight::of(&batch));
+            weight.add(BatchSize::of(&batch));
             self.taken += 1;
             taken.push(batch);
             if weight.fills_transaction(batching) {
@@ -392,9 +392,9 @@ impl State {
 }
 
 /// Rows and bytes of batches that were taken together.
-pub(super) fn weight_of(batches: &[Batch]) -> Weight {
-    let mut weight = Weight::default();
-    batches.iter().for_each(|batch| weight.add(Weight::of(batch)));
+pub(super) fn weight_of(batches: &[Batch]) -> BatchSize {
+    let mut weight = BatchSize::default();
+    batches.iter().for_each(|batch| weight.add(BatchSize::of(batch)));
     weight
 }
 

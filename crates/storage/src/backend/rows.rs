@@ -16,10 +16,10 @@ use std::sync::LazyLock;
 use rusqlite::{Connection, OptionalExtension, Statement, params};
 use store::Revision;
 
+use super::builder::BulkRow;
 use super::history::damaged;
 use super::tables::Tables;
 use super::transaction::kind_number;
-use super::whole::WholeRow;
 use super::{checksum, digest};
 
 /// Bytes of a record that stay in its row. Together with the integer columns they need no overflow page.
@@ -32,7 +32,7 @@ const TAIL_BYTES_MAX: usize = 2000;
 const CUT_BYTES_MAX: usize = 2 * OVERFLOW_BYTES;
 
 /// Rows per multi-row insert statement.
-const ROWS_TOGETHER: usize = 32;
+const ROWS_PER_INSERT: usize = 32;
 
 pub(super) const VERSIONS: &str = "
     CREATE TABLE version(
@@ -137,17 +137,17 @@ fn sum(revision: Revision, kind: i64, record: &[u8]) -> i32 {
 /// Writes many rows, as [`insert`] does with each.
 pub(super) fn insert_all(
     tables: &Tables,
-    rows: &[WholeRow<impl AsRef<[u8]>>],
+    rows: &[BulkRow<impl AsRef<[u8]>>],
 ) -> rusqlite::Result<()> {
-    let mut newest = if rows.len() < ROWS_TOGETHER { None } else { Some(newest(tables)?) };
+    let mut newest = if rows.len() < ROWS_PER_INSERT { None } else { Some(newest(tables)?) };
     let mut rest = rows;
-    while let Some((together, others)) = rest.split_first_chunk::<ROWS_TOGETHER>() {
+    while let Some((together, others)) = rest.split_first_chunk::<ROWS_PER_INSERT>() {
         // A statement for many rows does not say which of them existed, so it gets only rows that cannot exist.
         let are_new = newest < Some(together[0].revision)
             && together.is_sorted_by(|one, next| one.revision < next.revision);
         if are_new && together.iter().all(|row| tail_bytes(row.record.as_ref().len()) == 0) {
             insert_together(tables, together)?;
-            (newest, rest) = (Some(together[ROWS_TOGETHER - 1].revision), others);
+            (newest, rest) = (Some(together[ROWS_PER_INSERT - 1].revision), others);
         } else {
             insert_one(tables, &rest[0])?;
             (newest, rest) = (newest.max(Some(rest[0].revision)), &rest[1..]);
@@ -165,17 +165,17 @@ fn newest(connection: &Connection) -> rusqlite::Result<Revision> {
         .map(Option::unwrap_or_default)
 }
 
-fn insert_one(tables: &Tables, row: &WholeRow<impl AsRef<[u8]>>) -> rusqlite::Result<()> {
+fn insert_one(tables: &Tables, row: &BulkRow<impl AsRef<[u8]>>) -> rusqlite::Result<()> {
     insert(tables, row.revision, kind_number(row.kind), row.record.as_ref())
 }
 
 /// Inserts the rows with one statement, so that SQLite seeks their position only once.
 fn insert_together(
     tables: &Tables,
-    rows: &[WholeRow<impl AsRef<[u8]>>; ROWS_TOGETHER],
+    rows: &[BulkRow<impl AsRef<[u8]>>; ROWS_PER_INSERT],
 ) -> rusqlite::Result<()> {
     static SQL: LazyLock<String> = LazyLock::new(|| {
-        let places = ["(?, ?, ?, ?, ?)"; ROWS_TOGETHER].join(", ");
+        let places = ["(?, ?, ?, ?, ?)"; ROWS_PER_INSERT].join(", ");
         format!("INSERT OR IGNORE INTO version VALUES {places}")
     });
     let mut statement = tables.prepare_cached(&SQL)?;
@@ -187,7 +187,7 @@ fn insert_together(
         statement.raw_bind_parameter(first + 3, row.record.as_ref())?;
         statement.raw_bind_parameter(first + 4, sum(row.revision, kind, row.record.as_ref()))?;
     }
-    if statement.raw_execute()? != ROWS_TOGETHER {
+    if statement.raw_execute()? != ROWS_PER_INSERT {
         return Err(damaged(0, "the rows of table version are out of order"));
     }
     tables.update_digest(digest::VERSIONS, |digest| {

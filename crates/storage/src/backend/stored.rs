@@ -38,7 +38,7 @@ impl Backend {
     /// When it cannot be read, or is none of this product's.
     pub fn look(directory: &Path) -> Result<Option<StoredState>, BackendError> {
         files::check(directory)?;
-        let Some((_, path)) = files::in_force(directory)? else { return Ok(None) };
+        let Some((_, path)) = files::current_state(directory)? else { return Ok(None) };
         let at = |error| BackendError::sqlite_read("reading", &path, &error);
         let connection = schema::open_reader(&path)?;
         // A normal close would checkpoint the write-ahead file, which changes the database.
@@ -55,7 +55,7 @@ impl Backend {
     /// # Errors
     /// When it cannot be read or written.
     pub fn copy(from: &Path, to: &Path) -> Result<(), BackendError> {
-        let Some((number, path)) = files::in_force(from)? else { return Ok(()) };
+        let Some((number, path)) = files::current_state(from)? else { return Ok(()) };
         let copy = files::state_path(to, number);
         for (from, to) in [(path.clone(), copy.clone()), (wal_path(&path), wal_path(&copy))] {
             match fs::copy(&from, &to) {
@@ -76,7 +76,7 @@ impl Backend {
     /// # Panics
     /// When the revision would go back.
     pub fn raise_revision(directory: &Path, revision: i64) -> Result<(), BackendError> {
-        let Some((_, path)) = files::in_force(directory)? else { return Ok(()) };
+        let Some((_, path)) = files::current_state(directory)? else { return Ok(()) };
         let at = |error: rusqlite::Error| BackendError::sqlite("writing", &path, &error);
         let connection = Tables::new(schema::open_writer(&path)?, Baseline::default());
         let current: Option<i64> = schema::meta(&connection, schema::META_CURRENT).map_err(at)?;

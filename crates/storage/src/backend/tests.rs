@@ -562,7 +562,9 @@ fn every_transaction_is_observed_once() {
     let temporary = directory();
     let (sender, receiver) = mpsc::channel();
     let backend = Backend::open(BackendOptions {
-        commit_observer: Some(Arc::new(move |took| sender.send(took).expect("the receiver is alive"))),
+        commit_observer: Some(Arc::new(move |took| {
+            sender.send(took).expect("the receiver is alive")
+        })),
         ..BackendOptions::new(temporary.path())
     })
     .unwrap();
@@ -583,7 +585,9 @@ fn transaction_commits_at_the_configured_row_count() {
     let temporary = directory();
     let (sender, receiver) = mpsc::channel();
     let backend = Backend::open(BackendOptions {
-        commit_observer: Some(Arc::new(move |took| sender.send(took).expect("the receiver is alive"))),
+        commit_observer: Some(Arc::new(move |took| {
+            sender.send(took).expect("the receiver is alive")
+        })),
         batching: Batching { delay: Duration::from_secs(86_400), rows: 2 },
         ..BackendOptions::new(temporary.path())
     })

@@ -7,7 +7,7 @@ use store::{Change, Revision, RowKind};
 
 use super::pending::{Batch, COMMIT_ROWS};
 use super::tables::{Table, Tables};
-use super::{WholeRow, auth, rows, schema, v2};
+use super::{BulkRow, auth, rows, schema, v2};
 use crate::position::LogPosition;
 
 /// An open transaction, which commits early when a long deletion makes it long.
@@ -18,7 +18,7 @@ pub(super) struct Transaction<'a> {
     /// Newest main revision written.
     current: Option<i64>,
     /// Rows that are buffered because a multi-row insert costs half as much.
-    versions: Vec<WholeRow<&'a [u8]>>,
+    versions: Vec<BulkRow<&'a [u8]>>,
     v2: v2::Changes,
     rows: usize,
 }
@@ -36,7 +36,7 @@ impl<'a> Transaction<'a> {
             Change::Row(row) => {
                 self.current = self.current.max(Some(row.revision.main));
                 let (revision, kind, record) = (row.revision, row.kind, row.record.as_bytes());
-                self.versions.push(WholeRow { revision, kind, record });
+                self.versions.push(BulkRow { revision, kind, record });
                 Ok(())
             }
             Change::RowsRemoved(revisions) => self.remove_rows(revisions),

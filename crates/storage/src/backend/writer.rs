@@ -1,7 +1,7 @@
 //! The writer's thread: one connection, one transaction at a time, off the reply path.
 
+mod free_space;
 mod migrate;
-mod room;
 mod shrink;
 mod vacuum;
 
@@ -15,7 +15,7 @@ use rusqlite::Connection;
 use store::{Change, Revision};
 
 use super::error::BackendError;
-use super::files::{put_in_force, remove_state};
+use super::files::{make_current, remove_state};
 use super::migration::Migration;
 use super::pending::{Batch, Work, weight_of};
 use super::readers::{Generation, wal_path};
@@ -25,7 +25,7 @@ use super::transaction::Transaction;
 use super::{FlushDone, Shared, schema};
 use crate::position::LogPosition;
 use crate::snapshot::Received;
-use room::Room;
+use free_space::FreeSpace;
 use shrink::Shrinking;
 
 /// The write-ahead file is fsynced and checkpointed when it holds this many bytes of pages. Kept small, because a
@@ -39,7 +39,7 @@ const NICE: i32 = 5;
 const PAGE_BYTES: u64 = 4096;
 
 /// A request to the writer other than a commit.
-pub(super) enum Order {
+pub(super) enum WriterRequest {
     /// Commit and sync.
     Flush(FlushDone),
     /// Return all free pages to the file system.
@@ -48,7 +48,7 @@ pub(super) enum Order {
     Install(Box<Received>, Box<dyn FnOnce(Result<(), BackendError>) + Send>),
 }
 
-impl Order {
+impl WriterRequest {
     pub fn refuse(self, error: BackendError) {
         match self {
             Self::Flush(done) | Self::Shrink(done) => done(Err(error)),
@@ -68,7 +68,7 @@ pub(super) struct Writer {
     committed: Option<LogPosition>,
     /// Pages in the write-ahead file at the last checkpoint, complete or not.
     checkpointed_pages: u64,
-    room: Room,
+    free_space: FreeSpace,
     /// There may be rows to migrate or free pages to release.
     housekeeping: bool,
     vacuum: vacuum::Schedule,
@@ -108,7 +108,7 @@ impl Writer {
             wal_pages: Arc::default(),
             committed,
             checkpointed_pages: 0,
-            room: Room::default(),
+            free_space: FreeSpace::default(),
             housekeeping: false,
             vacuum: vacuum::Schedule::default(),
             shrinking: Shrinking::default(),
@@ -117,7 +117,7 @@ impl Writer {
         writer.watch_wal()?;
         writer.sync()?;
         writer.note_size()?;
-        writer.look_at_room();
+        writer.check_free_space();
         Ok(writer)
     }
 
@@ -157,13 +157,13 @@ impl Writer {
                     self.shrink_step()?;
                 }
                 Work::Sync(waiting) => self.sync_for(waiting)?,
-                Work::Order(Order::Shrink(done)) => self.begin_to_shrink(done),
-                Work::Order(Order::Flush(done)) => {
+                Work::WriterRequest(WriterRequest::Shrink(done)) => self.begin_to_shrink(done),
+                Work::WriterRequest(WriterRequest::Flush(done)) => {
                     let outcome = self.sync();
                     done(outcome.clone().map(|()| self.committed));
                     outcome?;
                 }
-                Work::Order(Order::Install(received, done)) => {
+                Work::WriterRequest(WriterRequest::Install(received, done)) => {
                     let outcome = self.install(*received);
                     done(outcome.clone());
                     outcome?;
@@ -173,7 +173,7 @@ impl Writer {
                     self.housekeeping = self.tidy_step()?;
                     self.vacuum.stepped(self.housekeeping, Instant::now());
                 }
-                Work::Idle => self.make_room()?,
+                Work::Idle => self.reclaim_space()?,
                 Work::Close => return self.sync(),
             }
         }
@@ -182,9 +182,10 @@ impl Writer {
     /// When the next background work is due, if there is any.
     fn spare_time_wanted(&self) -> Option<Instant> {
         if !self.housekeeping && !self.shrinking.is_wanted() {
-            return self.room.look_again_at;
+            return self.free_space.recheck_at;
         }
-        let is_urgent = self.shrinking.is_wanted() || self.is_migrating() || self.room.is_short();
+        let is_urgent =
+            self.shrinking.is_wanted() || self.is_migrating() || self.free_space.is_short();
         Some(self.vacuum.due_at().filter(|_| !is_urgent).unwrap_or_else(Instant::now))
     }
 
@@ -203,7 +204,7 @@ impl Writer {
     fn commit(&mut self, mut batches: &[Batch]) -> Result<bool, BackendError> {
         let mut is_log_short = false;
         while !batches.is_empty() {
-            let count = self.room.fitting(batches);
+            let count = self.free_space.fitting(batches);
             let begin = Instant::now();
             match self.transaction(&batches[..count]) {
                 Ok(()) => {
@@ -241,9 +242,10 @@ impl Writer {
         self.shared.queue.committed(weight_of(batches));
         self.sync_and_checkpoint()?;
         self.note_size()?;
-        self.look_at_room();
+        self.check_free_space();
         // Resume a migration that a long read or a full disk has interrupted.
-        self.housekeeping |= self.is_migrating() && !self.room.is_short() && !self.is_log_long();
+        self.housekeeping |=
+            self.is_migrating() && !self.free_space.is_short() && !self.is_log_long();
         if self.housekeeping {
             self.vacuum.committed(Instant::now());
         }
@@ -369,7 +371,7 @@ impl Writer {
     fn install(&mut self, received: Received) -> Result<(), BackendError> {
         let directory = &self.shared.directory;
         let number = self.shared.view.read().generation.number + 1;
-        let path = put_in_force(directory, &received.path, number)?;
+        let path = make_current(directory, &received.path, number)?;
         let connection = schema::open_writer(&path)?;
         let wal = open_wal(&connection, &path)?;
         let generation = Arc::new(Generation::open(number, &path)?);

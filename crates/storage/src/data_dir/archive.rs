@@ -7,10 +7,10 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::claim::{self, Purpose};
+use super::claim::{self, IncarnationPurpose};
 use super::{
-    DataDir, DataDirError, IDENTITY, Identity, LOG, MEMBER, Note, kin, log_place, replacement,
-    sealed,
+    DataDir, DataDirError, IDENTITY, Identity, LOG, MEMBER, Note, log_location, related_clusters,
+    replacement, sealed,
 };
 
 /// Archives that [`DataDir::prune_archives`] keeps, the newest ones.
@@ -35,7 +35,7 @@ fn age(name: &str) -> Option<u64> {
 
 /// Evidence that a directory has held a member or sent a join request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Past {
+pub struct PriorMembership {
     /// The cluster of the last member. `None` if there was only a join request, or the archive's identity is
     /// unreadable.
     pub cluster: Option<u64>,
@@ -70,7 +70,9 @@ impl DataDir {
     /// When the directory or the archive cannot be read.
     pub fn unreplaced_archive(&self) -> Result<Option<PathBuf>, DataDirError> {
         let Some(newest) = self.archives()?.pop() else { return Ok(None) };
-        let Some(heir) = kin::read(&newest, kin::HEIR)? else { return Ok(None) };
+        let Some(heir) = related_clusters::read(&newest, related_clusters::SUCCESSOR)? else {
+            return Ok(None);
+        };
         let has_data = |member: &Path| member.join(Note::Peers.file()).exists();
         let is_replaced = self.identity().is_some_and(|identity| {
             identity.cluster_id != heir.cluster || has_data(&self.path.join(MEMBER))
@@ -109,7 +111,7 @@ impl DataDir {
     ///
     /// # Errors
     /// When the directory or the newest archive cannot be read.
-    pub fn past(&self) -> Result<Option<Past>, DataDirError> {
+    pub fn past(&self) -> Result<Option<PriorMembership>, DataDirError> {
         match self.archives()?.pop() {
             Some(newest) => {
                 let cluster = match identity_in(&newest) {
@@ -118,11 +120,12 @@ impl DataDir {
                     Err(DataDirError::Damaged { .. } | DataDirError::Newer { .. }) => None,
                     Err(error) => return Err(error),
                 };
-                Ok(Some(Past { cluster }))
+                Ok(Some(PriorMembership { cluster }))
             }
             None => {
-                let has_claimed = claim::read(&self.path.join(MEMBER), Purpose::Claim)?.is_some();
-                Ok(has_claimed.then_some(Past { cluster: None }))
+                let has_claimed =
+                    claim::read(&self.path.join(MEMBER), IncarnationPurpose::Claim)?.is_some();
+                Ok(has_claimed.then_some(PriorMembership { cluster: None }))
             }
         }
     }
@@ -135,7 +138,7 @@ impl DataDir {
         let archives = self.archives()?;
         for archive in &archives[..archives.len().saturating_sub(ARCHIVES_KEPT)] {
             if let Ok(Some(identity)) = identity_in(archive) {
-                log_place::delete(&archive.join(LOG), &identity)?;
+                log_location::delete(&archive.join(LOG), &identity)?;
             }
             fs::remove_dir_all(archive)
                 .map_err(|error| DataDirError::io("deleting", archive, &error))?;

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use super::archive::{identity_in, listed};
-use super::{BootRecord, DATABASE, DataDir, DataDirError, LOG, MEMBER, log_place};
+use super::{BootRecord, DATABASE, DataDir, DataDirError, LOG, MEMBER, log_location};
 use crate::files::free_bytes;
 
 /// The disk of a data directory, as a new member of one cluster would find it.
@@ -54,7 +54,7 @@ impl DataDir {
             }
             deleted += data_bytes(archive);
             if let Some(identity) = identity_in(archive)? {
-                log_place::delete(&archive.join(LOG), &identity)?;
+                log_location::delete(&archive.join(LOG), &identity)?;
             }
             for folder in [DATABASE, LOG].map(|name| archive.join(name)) {
                 match fs::remove_dir_all(&folder) {
@@ -80,7 +80,7 @@ fn is_redundant(member: &Path, cluster: u64) -> bool {
 /// The size of the database and the log; a log on another disk does not count.
 fn data_bytes(member: &Path) -> u64 {
     let folders = [DATABASE, LOG].map(|name| member.join(name));
-    let here = folders.iter().filter(|folder| !log_place::is_elsewhere(folder));
+    let here = folders.iter().filter(|folder| !log_location::is_elsewhere(folder));
     let files = here.flat_map(fs::read_dir).flatten().flatten();
     files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
 }

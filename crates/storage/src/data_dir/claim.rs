@@ -14,14 +14,14 @@ const INCARNATION: &str = "incarnation ";
 
 /// What the incarnation was generated for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum IncarnationPurpose {
     /// Joining an existing cluster.
     Claim,
     /// Bootstrapping a new cluster.
     Founding,
 }
 
-impl Purpose {
+impl IncarnationPurpose {
     /// The name of the file.
     pub(super) fn file(self) -> &'static str {
         match self {
@@ -39,7 +39,10 @@ impl Purpose {
 }
 
 /// Reads the incarnation stored in the directory `member`, if any.
-pub(super) fn read(member: &Path, purpose: Purpose) -> Result<Option<Incarnation>, DataDirError> {
+pub(super) fn read(
+    member: &Path,
+    purpose: IncarnationPurpose,
+) -> Result<Option<Incarnation>, DataDirError> {
     let path = member.join(purpose.file());
     let Some(text) = sealed::read(&path)? else { return Ok(None) };
     let mut lines = text.lines();
@@ -56,7 +59,7 @@ pub(super) fn read(member: &Path, purpose: Purpose) -> Result<Option<Incarnation
 /// Stores the incarnation durably.
 pub(super) fn write(
     member: &Path,
-    purpose: Purpose,
+    purpose: IncarnationPurpose,
     incarnation: Incarnation,
 ) -> Result<(), DataDirError> {
     let text = format!("{}\n{INCARNATION}{incarnation}\n", purpose.title());

@@ -8,8 +8,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::claim::Purpose;
-use super::kin::HEIR;
+use super::claim::IncarnationPurpose;
+use super::related_clusters::SUCCESSOR;
 use super::staged::{UNFINISHED, database_of_etcd};
 use super::{DATABASE, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PINS, archive, replacement};
 
@@ -55,8 +55,10 @@ pub(super) fn check(path: &Path) -> Result<(), DataDirError> {
     }
     let known = |name: &String| {
         is_harmless(name)
-            || [LOCK, PINS, LOG, DATABASE, HEIR].contains(&name.as_str())
-            || [Purpose::Claim, Purpose::Founding].iter().any(|drawn| drawn.file() == name)
+            || [LOCK, PINS, LOG, DATABASE, SUCCESSOR].contains(&name.as_str())
+            || [IncarnationPurpose::Claim, IncarnationPurpose::Founding]
+                .iter()
+                .any(|drawn| drawn.file() == name)
             || super::BootRecord::EARLY.iter().any(|record| record.file() == name)
             || name.ends_with(super::sealed::UNFINISHED_SUFFIX)
     };

@@ -48,7 +48,7 @@ impl FromStr for Incarnation {
 
 /// Whether the directory's member still belongs to its cluster, as far as this directory knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum MembershipStatus {
     /// It is a member, or about to become one.
     Member,
     /// It learnt that it was removed. It must not run again under this id.
@@ -57,7 +57,7 @@ pub enum Standing {
     Left,
 }
 
-impl Standing {
+impl MembershipStatus {
     fn as_str(self) -> &'static str {
         match self {
             Self::Member => "member",
@@ -83,7 +83,7 @@ pub struct Identity {
     /// A raft log was created, so a missing log means data loss.
     pub has_log: bool,
     /// Whether the member still belongs to its cluster.
-    pub standing: Standing,
+    pub standing: MembershipStatus,
 }
 
 const TITLE: &str = "quorate identity";
@@ -117,7 +117,8 @@ impl Identity {
             line.map(str::trim).ok_or_else(|| damaged(&format!("the {name} line is missing")))
         };
         let number = |text: &str| {
-            u64::from_str_radix(text, 16).map_err(|_| damaged(&format!("{text:?} is not a valid number")))
+            u64::from_str_radix(text, 16)
+                .map_err(|_| damaged(&format!("{text:?} is not a valid number")))
         };
         Ok(Self {
             cluster_id: number(field("cluster")?)?,
@@ -130,8 +131,9 @@ impl Identity {
                 "none" => false,
                 _ => return Err(damaged("the log field must be \"begun\" or \"none\"")),
             },
-            standing: Standing::parse(field("state")?)
-                .ok_or_else(|| damaged("the state field must be \"member\", \"removed\" or \"left\""))?,
+            standing: MembershipStatus::parse(field("state")?).ok_or_else(|| {
+                damaged("the state field must be \"member\", \"removed\" or \"left\"")
+            })?,
         })
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rustix::fs::{Access, access};
 
-use super::{DataDir, DataDirError, MEMBER, foreign, log_place};
+use super::{DataDir, DataDirError, MEMBER, foreign, log_location};
 use crate::log::Log;
 
 impl DataDir {
@@ -26,7 +26,7 @@ impl DataDir {
         let log = found.log_directory();
         match (dedicated, found.identity()) {
             (Some(root), Some(identity)) if fs::symlink_metadata(&log).is_ok() => {
-                log_place::settle(&log, root, &identity)?;
+                log_location::settle(&log, root, &identity)?;
             }
             (Some(root), _) => check_is_writable(root)?,
             (None, _) => {}

@@ -24,12 +24,12 @@ mod error;
 mod foreign;
 mod identity;
 mod inspect;
-mod kin;
-mod log_place;
+mod log_location;
 mod notes;
 mod pins;
 mod record;
 mod refused;
+mod related_clusters;
 mod replacement;
 mod sealed;
 mod staged;
@@ -45,15 +45,15 @@ use parking_lot::Mutex;
 use rustix::fs::FlockOperation;
 use store::MemberId;
 
-pub use archive::{ARCHIVES_KEPT, Past};
+pub use archive::{ARCHIVES_KEPT, PriorMembership};
 pub use archive_space::DiskSpace;
-use claim::Purpose;
+use claim::IncarnationPurpose;
 pub use error::{DataDirError, PinMismatch};
-pub use identity::{Identity, Incarnation, Standing};
-pub use kin::KnownCluster;
+pub use identity::{Identity, Incarnation, MembershipStatus};
 pub use notes::Note;
 use pins::Pins;
 pub use record::BootRecord;
+pub use related_clusters::KnownCluster;
 pub use replacement::Replacement;
 pub use staged::StagedDir;
 
@@ -135,15 +135,15 @@ impl DataDir {
             return Err(DataDirError::HasIdentity { path: self.path.clone() });
         }
         let member = self.path.join(MEMBER);
-        let known = match claim::read(&member, Purpose::Claim)? {
+        let known = match claim::read(&member, IncarnationPurpose::Claim)? {
             Some(claimed) => Some(claimed),
-            None => claim::read(&member, Purpose::Founding)?,
+            None => claim::read(&member, IncarnationPurpose::Founding)?,
         };
         let incarnation = match known {
             Some(known) => known,
             None => self.draw()?,
         };
-        let standing = Standing::Member;
+        let standing = MembershipStatus::Member;
         let identity = Identity { cluster_id, member_id, incarnation, has_log: false, standing };
         self.write_identity(&identity)?;
         *current = Some(identity);
@@ -156,7 +156,7 @@ impl DataDir {
     /// # Errors
     /// When the directory has an identity, or the file cannot be read or written.
     pub fn claimant(&self) -> Result<Incarnation, DataDirError> {
-        self.drawn_for(Purpose::Claim)
+        self.incarnation_for(IncarnationPurpose::Claim)
     }
 
     /// Like [`Self::claimant`], for a directory that offers to bootstrap a cluster. Peers recognize it by this
@@ -165,7 +165,7 @@ impl DataDir {
     /// # Errors
     /// As [`Self::claimant`].
     pub fn founder(&self) -> Result<Incarnation, DataDirError> {
-        self.drawn_for(Purpose::Founding)
+        self.incarnation_for(IncarnationPurpose::Founding)
     }
 
     /// Whether this directory has offered to bootstrap a cluster. If it has an identity but has not, it joined an
@@ -173,11 +173,11 @@ impl DataDir {
     ///
     /// # Errors
     /// When that cannot be read.
-    pub fn has_offered_to_found(&self) -> Result<bool, DataDirError> {
-        Ok(claim::read(&self.path.join(MEMBER), Purpose::Founding)?.is_some())
+    pub fn has_offered_to_bootstrap(&self) -> Result<bool, DataDirError> {
+        Ok(claim::read(&self.path.join(MEMBER), IncarnationPurpose::Founding)?.is_some())
     }
 
-    fn drawn_for(&self, purpose: Purpose) -> Result<Incarnation, DataDirError> {
+    fn incarnation_for(&self, purpose: IncarnationPurpose) -> Result<Incarnation, DataDirError> {
         // Held, so that the identity is not created meanwhile.
         let current = self.identity.lock();
         if current.is_some() {
@@ -203,12 +203,12 @@ impl DataDir {
     ///
     /// # Errors
     /// When it belongs to no member, or cannot be written.
-    pub fn retire(&self, standing: Standing) -> Result<(), DataDirError> {
+    pub fn retire(&self, standing: MembershipStatus) -> Result<(), DataDirError> {
         let mut current = self.identity.lock();
         let Some(identity) = current.as_mut() else {
             return Err(DataDirError::NoIdentity { path: self.path.clone() });
         };
-        if identity.standing == Standing::Member && standing != Standing::Member {
+        if identity.standing == MembershipStatus::Member && standing != MembershipStatus::Member {
             let retired = Identity { standing, ..*identity };
             self.write_identity(&retired)?;
             *identity = retired;
@@ -250,9 +250,9 @@ impl DataDir {
         };
         let log = self.log_directory();
         if let Some(root) = dedicated {
-            log_place::settle(&log, root, identity)?;
+            log_location::settle(&log, root, identity)?;
         }
-        if log_place::is_elsewhere(&log) && self.log_lock.lock().is_none() {
+        if log_location::is_elsewhere(&log) && self.log_lock.lock().is_none() {
             // A copy of this directory leads to the same log.
             *self.log_lock.lock() = Some(lock(&log, &log.join(LOCK))?);
         }

@@ -31,7 +31,9 @@ impl Pins {
             return Err(DataDirError::Newer { path: path.to_owned() });
         }
         let pins = lines
-            .map(|line| parse_line(line).ok_or_else(|| damaged(&format!("{line:?} is not a valid pin"))))
+            .map(|line| {
+                parse_line(line).ok_or_else(|| damaged(&format!("{line:?} is not a valid pin")))
+            })
             .collect::<Result<_, _>>()?;
         Ok(Self { path: path.to_owned(), pins })
     }

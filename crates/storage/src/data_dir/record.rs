@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::claim::{self, Purpose};
+use super::claim::{self, IncarnationPurpose};
 use super::{DATABASE, DataDir, DataDirError, Incarnation, MEMBER, sealed};
 
 /// Where a backup is unpacked. Because of its suffix, the data directory still counts as empty.
@@ -85,7 +85,7 @@ impl DataDir {
     /// # Errors
     /// When that cannot be written.
     pub fn adopt_claim(&self, incarnation: Incarnation) -> Result<(), DataDirError> {
-        claim::write(&self.path.join(MEMBER), Purpose::Claim, incarnation)
+        claim::write(&self.path.join(MEMBER), IncarnationPurpose::Claim, incarnation)
     }
 
     /// A free path to restore a backup to; what an earlier attempt left there is removed.

@@ -17,11 +17,11 @@ use std::path::{Path, PathBuf};
 
 use store::MemberId;
 
-use super::identity::{Identity, Incarnation, Standing};
-use super::kin::{self, KnownCluster};
+use super::identity::{Identity, Incarnation, MembershipStatus};
+use super::related_clusters::{self, KnownCluster};
 use super::{
     BootRecord, DATABASE, DataDir, DataDirError, IDENTITY, LOCK, LOG, MEMBER, PRIVATE, lock,
-    log_place, sealed,
+    log_location, sealed,
 };
 use crate::backend::{Backend, BackendError};
 use crate::files::free_bytes;
@@ -33,7 +33,7 @@ pub(super) const UNFINISHED: &str = "member.recovering";
 const KEPT_PREFIX: &str = "member.before-recovery-";
 
 /// Disk space for the new log, and for the database's growth while the rest of the old log is applied.
-const ROOM_BESIDE_COPY_BYTES: u64 = 64 << 20;
+const COPY_HEADROOM_BYTES: u64 = 64 << 20;
 
 /// Whether a name in the data directory is that of a folder that was replaced.
 pub(super) fn is_kept(name: &str) -> bool {
@@ -75,8 +75,8 @@ impl Replacement {
 
 impl DataDir {
     /// How many more bytes of disk space a replacement needs; 0 if there is enough.
-    pub fn room_missing(&self, database_bytes: u64) -> u64 {
-        (database_bytes + ROOM_BESIDE_COPY_BYTES).saturating_sub(free_bytes(&self.path))
+    pub fn missing_space_bytes(&self, database_bytes: u64) -> u64 {
+        (database_bytes + COPY_HEADROOM_BYTES).saturating_sub(free_bytes(&self.path))
     }
 
     /// Starts a replacement for the same member in another cluster, with a copy of its database and no log.
@@ -105,11 +105,11 @@ impl DataDir {
         // Write the identity before creating an external log directory, because cleanup finds that through it.
         sealed::write(&path.join(IDENTITY), &identity.to_text())?;
         let parent = KnownCluster { cluster: own.cluster_id, peer_urls };
-        kin::write(&path, kin::PARENT, &parent)?;
-        if let Some(root) = log_place::root(&self.log_directory())? {
+        related_clusters::write(&path, related_clusters::PARENT, &parent)?;
+        if let Some(root) = log_location::root(&self.log_directory())? {
             // The symlink is missing because the log has not been created yet.
             let begins = Identity { has_log: false, ..identity };
-            log_place::settle(&path.join(LOG), &root, &begins)?;
+            log_location::settle(&path.join(LOG), &root, &begins)?;
         }
         Backend::copy(&self.database_directory(), &database)?;
         Ok(Replacement { path, identity, lock })
@@ -157,7 +157,7 @@ impl DataDir {
 }
 
 fn identity(cluster_id: u64, member_id: MemberId, incarnation: Incarnation) -> Identity {
-    let standing = Standing::Member;
+    let standing = MembershipStatus::Member;
     Identity { cluster_id, member_id, incarnation, has_log: true, standing }
 }
 
@@ -170,7 +170,7 @@ pub(super) fn remove_unfinished(data_dir: &Path) -> Result<(), DataDirError> {
     let path = data_dir.join(UNFINISHED);
     let identity = path.join(IDENTITY);
     if let Ok(Some(text)) = sealed::read(&identity) {
-        log_place::delete(&path.join(LOG), &Identity::parse(&text, &identity)?)?;
+        log_location::delete(&path.join(LOG), &Identity::parse(&text, &identity)?)?;
     }
     match fs::remove_dir_all(&path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {

@@ -18,12 +18,12 @@ use store::MemberId;
 
 use super::{
     DATABASE, DataDir, DataDirError, IDENTITY, Identity, Incarnation, LOCK, LOG, MEMBER, PRIVATE,
-    foreign, lock, log_place, sealed,
+    foreign, lock, log_location, sealed,
 };
 
 pub(super) const UNFINISHED: &str = "unfinished";
 const SCRATCH: &str = "scratch";
-const OF_ETCD_PREFIX: &str = "member.etcd-";
+const ETCD_ARCHIVE_PREFIX: &str = "member.etcd-";
 
 /// A data directory under construction. If it is dropped before [`Self::put_in_place`], it is removed.
 pub struct StagedDir {
@@ -107,7 +107,7 @@ impl StagedDir {
         let directory = self.directory();
         let identity = directory.create_identity(cluster_id, member_id)?;
         if let Some(root) = dedicated {
-            log_place::settle(&directory.log_directory(), root, &identity)?;
+            log_location::settle(&directory.log_directory(), root, &identity)?;
         }
         Ok(identity)
     }
@@ -129,8 +129,8 @@ impl StagedDir {
     ///
     /// # Errors
     /// On an I/O error. If the etcd member was already archived, [`Self::resume`] completes the operation.
-    pub fn put_in_place_of_etcd(mut self, now_s: u64) -> Result<PathBuf, DataDirError> {
-        let aside = self.path.join(format!("{OF_ETCD_PREFIX}{now_s}"));
+    pub fn replace_etcd_member(mut self, now_s: u64) -> Result<PathBuf, DataDirError> {
+        let aside = self.path.join(format!("{ETCD_ARCHIVE_PREFIX}{now_s}"));
         rename(&self.path.join(MEMBER), &aside)?;
         // From here on, the next start completes the operation if this process does not.
         let directory = self.directory.take();
@@ -140,7 +140,7 @@ impl StagedDir {
         Ok(aside)
     }
 
-    /// Completes a [`Self::put_in_place_of_etcd`] that was interrupted between its two renames. Returns whether
+    /// Completes a [`Self::replace_etcd_member`] that was interrupted between its two renames. Returns whether
     /// there was one.
     ///
     /// # Errors
@@ -160,7 +160,7 @@ impl StagedDir {
     /// # Errors
     /// When the directory cannot be read.
     pub fn waits(path: &Path) -> Result<bool, DataDirError> {
-        let is_aside = |name: &String| name.starts_with(OF_ETCD_PREFIX);
+        let is_aside = |name: &String| name.starts_with(ETCD_ARCHIVE_PREFIX);
         Ok(!foreign::is_there(&path.join(MEMBER))?
             && foreign::is_there(&path.join(UNFINISHED).join(MEMBER).join(IDENTITY))?
             && foreign::names(path)?.iter().any(is_aside))
@@ -208,7 +208,7 @@ fn remove_contents(unfinished: &Path) -> Result<(), DataDirError> {
     if let Ok(Some(text)) = sealed::read(&identity)
         && let Ok(identity) = Identity::parse(&text, &identity)
     {
-        log_place::delete(&member.join(LOG), &identity)?;
+        log_location::delete(&member.join(LOG), &identity)?;
     }
     match fs::remove_dir_all(unfinished) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -324,7 +324,7 @@ mod tests {
         fs::create_dir(place.path().join(MEMBER)).expect("made");
         let made = StagedDir::begin(place.path()).expect("begun");
         made.identify(1, MemberId(2), None).expect("written");
-        let aside = made.put_in_place_of_etcd(9).expect("renamed");
+        let aside = made.replace_etcd_member(9).expect("renamed");
         assert_eq!(aside, place.path().join("member.etcd-9"));
         assert_eq!(names(place.path()), [MEMBER, "member.etcd-9"]);
         assert_eq!(member_of(place.path()), Some(MemberId(2)));

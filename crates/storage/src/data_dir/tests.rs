@@ -342,13 +342,16 @@ fn retired_directory_keeps_its_first_membership_state() {
     let temporary = directory();
     {
         let data = DataDir::open(temporary.path()).unwrap();
-        assert!(matches!(data.retire(Standing::Left), Err(DataDirError::NoIdentity { .. })));
+        assert!(matches!(
+            data.retire(MembershipStatus::Left),
+            Err(DataDirError::NoIdentity { .. })
+        ));
         data.create_identity(7, MEMBER_ONE).unwrap();
-        data.retire(Standing::Left).unwrap();
-        data.retire(Standing::Removed).unwrap();
+        data.retire(MembershipStatus::Left).unwrap();
+        data.retire(MembershipStatus::Removed).unwrap();
     }
     let identity = DataDir::open(temporary.path()).unwrap().identity().unwrap();
-    assert_eq!(identity.standing, Standing::Left);
+    assert_eq!(identity.standing, MembershipStatus::Left);
 }
 
 #[test]
@@ -374,7 +377,7 @@ fn data_from_before_a_recovery_is_restored_until_the_successor_has_its_own() {
     let open = || DataDir::open(temporary.path()).unwrap();
     open().create_identity(7, MEMBER_ONE).unwrap();
     open().write_note(Note::Peers, "http://b:1\n").unwrap();
-    open().leave_to(&KnownCluster { cluster: 8, peer_urls: Vec::new() }).unwrap();
+    open().record_successor(&KnownCluster { cluster: 8, peer_urls: Vec::new() }).unwrap();
     for successor in [None, Some(MemberId(2))] {
         let archive = open().archive(100).unwrap();
         successor.inspect(|id| assert!(open().create_identity(8, *id).is_ok()));
@@ -402,13 +405,13 @@ fn prior_membership_is_visible_to_every_process() {
     let past = || DataDir::open(temporary.path()).unwrap().past().unwrap();
     assert_eq!(past(), None);
     DataDir::open(temporary.path()).unwrap().claimant().unwrap();
-    assert_eq!(past(), Some(Past { cluster: None }), "it knows of a cluster");
+    assert_eq!(past(), Some(PriorMembership { cluster: None }), "it knows of a cluster");
     let data = DataDir::open(temporary.path()).unwrap();
     data.create_identity(7, MEMBER_ONE).unwrap();
     let archive = data.archive(100).unwrap();
-    assert_eq!(past(), Some(Past { cluster: Some(7) }));
+    assert_eq!(past(), Some(PriorMembership { cluster: Some(7) }));
     fs::write(archive.join("identity"), "torn").unwrap();
-    assert_eq!(past(), Some(Past { cluster: None }));
+    assert_eq!(past(), Some(PriorMembership { cluster: None }));
 }
 
 #[test]

@@ -67,7 +67,7 @@ impl Faulty {
         self.0.lock().refuse_durable_writes = true;
     }
 
-    pub fn set_room(&self, bytes: Option<u64>) {
+    pub fn set_free_space(&self, bytes: Option<u64>) {
         self.0.lock().room = bytes;
     }
 

@@ -12,7 +12,7 @@ use crate::files::{BLOCK_BYTES, File};
 const RECORDS_BYTES_MAX: usize = 64 << 10;
 
 /// Buffer size: the partial block, the records, and the padding of their last block.
-const ROOM_BYTES: usize = RECORDS_BYTES_MAX + 2 * BLOCK_BYTES;
+const BUFFER_BYTES: usize = RECORDS_BYTES_MAX + 2 * BLOCK_BYTES;
 
 /// The block at the end of the active segment, with room for the records that follow.
 pub(super) struct Blocks {
@@ -26,7 +26,7 @@ pub(super) struct Blocks {
 
 impl Blocks {
     pub fn new() -> Self {
-        let memory = vec![0; ROOM_BYTES + BLOCK_BYTES];
+        let memory = vec![0; BUFFER_BYTES + BLOCK_BYTES];
         let begin = memory.as_ptr().align_offset(BLOCK_BYTES);
         Self { memory, begin, held: 0 }
     }

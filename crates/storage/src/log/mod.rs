@@ -44,7 +44,7 @@ pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 pub type SyncObserver = Arc<dyn Fn(Duration) + Send + Sync>;
 
 /// Called whenever disk space is found to be low. Must be quick.
-pub type ShortOfRoom = Arc<dyn Fn() + Send + Sync>;
+pub type LowSpaceObserver = Arc<dyn Fn() + Send + Sync>;
 
 /// Size of a full segment, bytes.
 const SEGMENT_BYTES_DEFAULT: u64 = 16 << 20;
@@ -82,7 +82,7 @@ pub struct LogOptions {
     /// Called for every fsync.
     pub sync_observer: Option<SyncObserver>,
     /// Called when low disk space forces a shorter segment, so that the caller can purge the log.
-    pub on_short: Option<ShortOfRoom>,
+    pub on_short: Option<LowSpaceObserver>,
 }
 
 impl LogOptions {
@@ -388,7 +388,7 @@ impl Log {
     }
 
     /// Whether disk space is too low for full-size segments. The caller should then purge all that it can.
-    pub fn is_short_of_room(&self) -> bool {
+    pub fn is_low_on_space(&self) -> bool {
         self.0.shared.spares.is_short()
     }
 

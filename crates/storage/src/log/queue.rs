@@ -64,12 +64,12 @@ struct State {
 
 /// What is written and synced together.
 #[derive(Default)]
-pub(super) struct Taken {
+pub(super) struct JobBatch {
     pub jobs: Vec<Job>,
     pub committed: Option<LogPosition>,
 }
 
-impl Taken {
+impl JobBatch {
     /// Whether the batch is empty because another thread has taken all jobs.
     pub fn is_empty(&self) -> bool {
         self.jobs.is_empty() && self.committed.is_none()
@@ -125,11 +125,11 @@ impl Queue {
 
     /// Takes the queued job if there is exactly one; otherwise leaves all jobs to the log's thread. As with
     /// [`Self::take`], the caller must hold the writer's lock.
-    pub fn take_only(&self) -> Option<Taken> {
+    pub fn take_only(&self) -> Option<JobBatch> {
         let mut state = self.state.lock();
         if state.jobs.len() == 1 {
             let jobs = state.jobs.pop_front().into_iter().collect();
-            return Some(Taken { jobs, committed: state.committed.take() });
+            return Some(JobBatch { jobs, committed: state.committed.take() });
         }
         drop(state);
         self.filled.notify_one();
@@ -138,9 +138,9 @@ impl Queue {
 
     /// Takes the next batch, which may be empty. The caller must hold the writer's lock, which preserves the job
     /// order.
-    pub fn take(&self) -> Taken {
+    pub fn take(&self) -> JobBatch {
         let mut state = self.state.lock();
-        let mut taken = Taken { jobs: Vec::with_capacity(state.jobs.len()), committed: None };
+        let mut taken = JobBatch { jobs: Vec::with_capacity(state.jobs.len()), committed: None };
         taken.committed = state.committed.take();
         let mut bytes = 0;
         while let Some(job) = state.jobs.pop_front() {

@@ -34,7 +34,8 @@ pub(super) fn read_span(
             .ok_or_else(|| corrupt(offset, "the file was truncated"))?
             .try_into()
             .expect("the slice has the requested length");
-        let header = Header::parse(&header_bytes).ok_or_else(|| corrupt(offset, "invalid record header"))?;
+        let header =
+            Header::parse(&header_bytes).ok_or_else(|| corrupt(offset, "invalid record header"))?;
         let index = header.position.index;
         if header.kind == Kind::Entry && (from..to).contains(&index) {
             let payload = window

@@ -174,14 +174,14 @@ impl Scan {
         match synced_record_after(window, sequence, offset, capacity)
             .map_err(|error| LogError::io("reading", path, error))?
         {
-            Later::None if offset == 0 => Ok(End::Empty),
-            Later::None => Ok(End::Open),
-            Later::At(later) => Err(corrupt(&format!(
+            LaterRecord::None if offset == 0 => Ok(End::Empty),
+            LaterRecord::None => Ok(End::Open),
+            LaterRecord::At(later) => Err(corrupt(&format!(
                 "invalid record, followed by a record from a later write at byte {later}"
             ))),
-            Later::Unsure => {
-                Err(corrupt("invalid record, followed by too many possible records to rule out corruption"))
-            }
+            LaterRecord::Unsure => Err(corrupt(
+                "invalid record, followed by too many possible records to rule out corruption",
+            )),
         }
     }
 
@@ -243,7 +243,8 @@ impl Scan {
             });
         }
         self.summary.last = Some(position);
-        let segment = self.view.segments.get_mut(&sequence).expect("the current segment is in the map");
+        let segment =
+            self.view.segments.get_mut(&sequence).expect("the current segment is in the map");
         segment.index_max = segment.index_max.max(Some(position.index));
         if self.last_mark == 0 || found.offset >= self.last_mark + MARK_DISTANCE_BYTES {
             self.last_mark = found.offset;
@@ -261,9 +262,7 @@ impl Scan {
         Err(LogError::Corrupt {
             path: path.to_owned(),
             offset: 0,
-            reason: format!(
-                "entries up to {before} belong in earlier segments, which are missing"
-            ),
+            reason: format!("entries up to {before} belong in earlier segments, which are missing"),
         })
     }
 
@@ -278,7 +277,8 @@ fn read_record(
     offset: u64,
 ) -> std::io::Result<Option<Found>> {
     let Some(bytes) = window.get(offset, HEADER_BYTES)? else { return Ok(None) };
-    let header_bytes: [u8; HEADER_BYTES] = bytes.try_into().expect("the slice has the requested length");
+    let header_bytes: [u8; HEADER_BYTES] =
+        bytes.try_into().expect("the slice has the requested length");
     let Some(header) = Header::parse(&header_bytes) else { return Ok(None) };
     let payload = window.get(offset + HEADER_BYTES as u64, header.length as usize)?;
     Ok(payload.filter(|payload| is_intact(sequence, &header_bytes, payload)).map(|payload| Found {
@@ -298,7 +298,7 @@ fn keep(kind: Kind, payload: &[u8]) -> Bytes {
 
 /// The result of searching for a record that was written after `offset` had been synced.
 #[derive(Debug, PartialEq, Eq)]
-enum Later {
+enum LaterRecord {
     None,
     At(u64),
     /// There are too many record-like byte sequences to check in reasonable time.
@@ -315,11 +315,12 @@ fn synced_record_after(
     sequence: u64,
     offset: u64,
     capacity: u64,
-) -> std::io::Result<Later> {
+) -> std::io::Result<LaterRecord> {
     let mut budget = capacity.saturating_mul(CANDIDATE_ROUNDS_MAX);
     let mut at = offset + ALIGNMENT as u64;
     while let Some(bytes) = window.get(at, HEADER_BYTES)? {
-        let header_bytes: [u8; HEADER_BYTES] = bytes.try_into().expect("the slice has the requested length");
+        let header_bytes: [u8; HEADER_BYTES] =
+            bytes.try_into().expect("the slice has the requested length");
         let candidate = Header::parse(&header_bytes).filter(|header| {
             let batch = u64::from(header.batch);
             header.kind != Kind::Header && batch > offset && batch <= at
@@ -328,16 +329,16 @@ fn synced_record_after(
             && let Some(payload) = window.get(at + HEADER_BYTES as u64, header.length as usize)?
         {
             let Some(left) = budget.checked_sub(payload.len() as u64) else {
-                return Ok(Later::Unsure);
+                return Ok(LaterRecord::Unsure);
             };
             budget = left;
             if is_intact(sequence, &header_bytes, payload) {
-                return Ok(Later::At(at));
+                return Ok(LaterRecord::At(at));
             }
         }
         at += ALIGNMENT as u64;
     }
-    Ok(Later::None)
+    Ok(LaterRecord::None)
 }
 
 /// The state that a fresh log starts from.

@@ -11,14 +11,14 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use super::format::SPARE_SUFFIX;
-use super::{FIRST_SEGMENT_BYTES, ShortOfRoom};
+use super::{FIRST_SEGMENT_BYTES, LowSpaceObserver};
 use crate::files::{File, Fs, is_full};
 
 /// Spares are kept up to the bytes of this many full segments; purged ones beyond that are deleted.
 const SPARES_MAX: u64 = 2;
 /// A spare takes at most this fraction of the free disk space, because the database needs space too. It is never
 /// shortened below the size of a first segment.
-const ROOM_PART: u64 = 4;
+const FREE_SPACE_DIVISOR: u64 = 4;
 /// One step of zero-writing, bytes.
 const FILL_STEP_BYTES: usize = 256 << 10;
 /// Pause before the next attempt while the disk is full.
@@ -44,7 +44,7 @@ pub(super) struct Spares {
     directory: PathBuf,
     /// Size of a full segment, bytes.
     segment_bytes: u64,
-    on_short: Option<ShortOfRoom>,
+    on_short: Option<LowSpaceObserver>,
 }
 
 struct State {
@@ -93,7 +93,7 @@ impl Spares {
         fs: Arc<dyn Fs>,
         directory: &Path,
         segment_bytes: u64,
-        on_short: Option<ShortOfRoom>,
+        on_short: Option<LowSpaceObserver>,
     ) -> io::Result<Arc<Self>> {
         let mut state = State {
             ready: Vec::new(),
@@ -254,7 +254,7 @@ impl Spares {
     }
 
     fn keep_or_delete(&self, file: Spare) -> io::Result<()> {
-        let room = self.fs.free_bytes(&self.directory) / ROOM_PART;
+        let room = self.fs.free_bytes(&self.directory) / FREE_SPACE_DIVISOR;
         let number = {
             let mut state = self.state.lock();
             let kept: u64 = state.ready.iter().map(|spare| spare.capacity).sum();
@@ -280,7 +280,7 @@ impl Spares {
 
     /// The capacity of the next spare, reduced to fit the free disk space.
     fn affordable(&self, wanted: u64, needed: u64) -> u64 {
-        let room = self.fs.free_bytes(&self.directory) / ROOM_PART;
+        let room = self.fs.free_bytes(&self.directory) / FREE_SPACE_DIVISOR;
         let least = needed.max(FIRST_SEGMENT_BYTES);
         let mut capacity = wanted;
         while capacity > room && capacity / 2 >= least {
@@ -300,7 +300,7 @@ impl Spares {
                 self.note_shortage(capacity < wanted);
                 self.add(Spare { file, path, capacity });
             }
-            Err(error) if is_full(&error) => self.wait_for_room(&unfinished),
+            Err(error) if is_full(&error) => self.wait_for_space(&unfinished),
             // Closing while filling: the next process removes the unfinished file.
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => self.fail("preparing a segment", &error),
@@ -316,7 +316,7 @@ impl Spares {
     }
 
     /// Deletes the unfinished spare, so that the database can use the remaining disk space, and pauses.
-    fn wait_for_room(&self, unfinished: &Path) {
+    fn wait_for_space(&self, unfinished: &Path) {
         // The file may not even have been made; another attempt empties it anyway.
         let _ = self.fs.remove(unfinished);
         self.note_shortage(true);

@@ -44,7 +44,7 @@ pub(super) struct Span {
     pub index_end: u64,
 }
 
-struct Held {
+struct CachedEntry {
     record: LogRecord,
     /// The job that writes it; it may leave memory once that one is synced.
     job: u64,
@@ -55,7 +55,7 @@ pub(super) struct View {
     pub purged: Option<LogPosition>,
     pub last: Option<LogPosition>,
     /// The newest entries without a gap up to `last`; those not yet synced are always here.
-    tail: VecDeque<Held>,
+    tail: VecDeque<CachedEntry>,
     tail_bytes: usize,
     tail_bytes_max: usize,
     synced_job: u64,
@@ -67,7 +67,7 @@ pub(super) struct View {
 }
 
 /// Memory an entry takes beside its payload, bytes.
-const HELD_BYTES: usize = size_of::<Held>();
+const CACHED_ENTRY_BYTES: usize = size_of::<CachedEntry>();
 
 impl View {
     pub fn new(
@@ -99,8 +99,8 @@ impl View {
                 assert_eq!(record.position.index, last.index + 1, "entries must be consecutive");
             }
             self.last = Some(record.position);
-            self.tail_bytes += record.payload.len() + HELD_BYTES;
-            self.tail.push_back(Held { record: record.clone(), job: self.jobs });
+            self.tail_bytes += record.payload.len() + CACHED_ENTRY_BYTES;
+            self.tail.push_back(CachedEntry { record: record.clone(), job: self.jobs });
         }
         self.evict();
         self.jobs
@@ -113,7 +113,7 @@ impl View {
             if keep.is_some_and(|keep| held.record.position.index <= keep.index) {
                 break;
             }
-            self.tail_bytes -= held.record.payload.len() + HELD_BYTES;
+            self.tail_bytes -= held.record.payload.len() + CACHED_ENTRY_BYTES;
             self.tail.pop_back();
         }
         self.last = self.last.min(keep.max(self.purged));
@@ -152,7 +152,7 @@ impl View {
 
     fn pop_front(&mut self) {
         if let Some(held) = self.tail.pop_front() {
-            self.tail_bytes -= held.record.payload.len() + HELD_BYTES;
+            self.tail_bytes -= held.record.payload.len() + CACHED_ENTRY_BYTES;
         }
     }
 
@@ -228,7 +228,8 @@ impl View {
     pub fn take_purged(&mut self, upto: u64) -> Vec<Segment> {
         let mut taken = Vec::new();
         while self.segments.len() > 1 {
-            let (&sequence, segment) = self.segments.first_key_value().expect("there is more than one segment");
+            let (&sequence, segment) =
+                self.segments.first_key_value().expect("there is more than one segment");
             if segment.index_max.is_some_and(|max| max > upto) {
                 break;
             }

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 
 use super::blocks::Blocks;
 use super::format::{Draft, Kind, SEAL_BYTES, Summary, encode, record_bytes, segment_name};
-use super::queue::{Job, Taken};
+use super::queue::{Job, JobBatch};
 use super::recovery::{End, Recovered};
 use super::spares::{Pace, Spare, write_zeros};
 use super::view::{MARK_DISTANCE_BYTES, Mark, Segment};
@@ -178,7 +178,7 @@ impl Writer {
     }
 
     /// Writes and syncs a batch, then calls its callbacks.
-    pub fn batch(&mut self, taken: Taken) {
+    pub fn batch(&mut self, taken: JobBatch) {
         if taken.is_empty() {
             return;
         }
@@ -208,7 +208,7 @@ impl Writer {
         }
     }
 
-    fn write_batch(&mut self, taken: &Taken) -> io::Result<()> {
+    fn write_batch(&mut self, taken: &JobBatch) -> io::Result<()> {
         if let Some(position) = taken.committed {
             self.put(&Draft { kind: Kind::Committed, tag: 0, position, payload: &[] })?;
             self.summary.committed = Some(position);

@@ -42,8 +42,8 @@ pub(super) fn take(mut payload: &[u8]) -> Result<(&str, &[u8]), BackendError> {
     let cut = || damaged("a v2 key is truncated");
     let length = payload.try_get_u32_le().map_err(|_| cut())? as usize;
     let (path, node) = payload.split_at_checked(length).ok_or_else(cut)?;
-    let path =
-        std::str::from_utf8(path).map_err(|_| damaged("the path of a v2 key is not valid UTF-8"))?;
+    let path = std::str::from_utf8(path)
+        .map_err(|_| damaged("the path of a v2 key is not valid UTF-8"))?;
     Node::from_bytes(node).map_err(|error| damaged(error.to_string()))?;
     Ok((path, node))
 }

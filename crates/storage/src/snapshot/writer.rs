@@ -148,11 +148,13 @@ impl SnapshotWriter {
             RECORD_AUTH => self.take_auth(payload),
             RECORD_DOWNGRADE => self.take_downgrade(payload),
             RECORD_USER => {
-                let user = auth::user(payload).ok_or_else(|| damaged("a user record is malformed"))?;
+                let user =
+                    auth::user(payload).ok_or_else(|| damaged("a user record is malformed"))?;
                 self.run(|connection| auth::insert_user(connection, &user.name, payload))
             }
             RECORD_ROLE => {
-                let role = auth::role(payload).ok_or_else(|| damaged("a role record is malformed"))?;
+                let role =
+                    auth::role(payload).ok_or_else(|| damaged("a role record is malformed"))?;
                 self.run(|connection| auth::insert_role(connection, &role.name, payload))
             }
             RECORD_V2_NODE => {
@@ -186,8 +188,8 @@ impl SnapshotWriter {
 
     fn take_meta(&self, mut payload: &[u8]) -> Result<(), BackendError> {
         let (compacted, current) = (payload.get_i64_le(), payload.get_i64_le());
-        let version =
-            std::str::from_utf8(payload).map_err(|_| damaged("the cluster version is not valid UTF-8"))?;
+        let version = std::str::from_utf8(payload)
+            .map_err(|_| damaged("the cluster version is not valid UTF-8"))?;
         self.run(|connection| {
             if compacted > 0 {
                 schema::set_meta(connection, schema::META_COMPACTED, compacted)?;

@@ -5,7 +5,7 @@ use api::Error;
 use api::authpb::Permission;
 use bytes::Bytes;
 
-use super::rights::Rights;
+use super::rights::EffectivePermissions;
 use super::user::place_of;
 use super::{Account, Auth, AuthChange, AuthInfo, AuthOp, PasswordHash, ROOT, Role, Token, User};
 
@@ -261,7 +261,7 @@ impl Auth {
     fn put_user(&mut self, user: User, changes: &mut Vec<AuthChange>) {
         let name = user.name.clone();
         changes.push(AuthChange::User(user.clone()));
-        self.users.insert(name.clone(), Account { user, rights: Rights::default() });
+        self.users.insert(name.clone(), Account { user, rights: EffectivePermissions::default() });
         self.refresh(&name);
     }
 

@@ -11,18 +11,18 @@ use api::etcdserverpb::{
 };
 
 use super::origin::AuthInfo;
-use super::rights::{Act, Rights};
+use super::rights::{AccessType, EffectivePermissions};
 use super::{Account, Auth};
 use crate::command::Op;
 use crate::ids::LeaseId;
 use crate::store::Store;
 
 /// The authenticated user of a request; `None` for an anonymous request.
-type Who<'a> = Option<&'a AuthInfo>;
+type RequestUser<'a> = Option<&'a AuthInfo>;
 
 impl Auth {
     /// Returns the user's merged key permissions.
-    fn rights(&self, who: Who<'_>) -> Result<&Rights, Error> {
+    fn rights(&self, who: RequestUser<'_>) -> Result<&EffectivePermissions, Error> {
         let info = who.ok_or(Error::UserEmpty)?;
         if info.revision < self.revision {
             return Err(Error::AuthOldRevision);
@@ -32,7 +32,13 @@ impl Auth {
         Ok(&account.rights)
     }
 
-    fn check(&self, who: Who<'_>, act: Act, key: &[u8], range_end: &[u8]) -> Result<(), Error> {
+    fn check(
+        &self,
+        who: RequestUser<'_>,
+        act: AccessType,
+        key: &[u8],
+        range_end: &[u8],
+    ) -> Result<(), Error> {
         if !self.enabled || self.rights(who)?.allow(act, key, range_end) {
             return Ok(());
         }
@@ -43,23 +49,33 @@ impl Auth {
     ///
     /// # Errors
     /// While enabled: `UserEmpty` without a user, `AuthOldRevision`, `PermissionDenied`.
-    pub fn check_read(&self, who: Who<'_>, key: &[u8], range_end: &[u8]) -> Result<(), Error> {
-        self.check(who, Act::Read, key, range_end)
+    pub fn check_read(
+        &self,
+        who: RequestUser<'_>,
+        key: &[u8],
+        range_end: &[u8],
+    ) -> Result<(), Error> {
+        self.check(who, AccessType::Read, key, range_end)
     }
 
     /// Whether the user may write the whole range.
     ///
     /// # Errors
     /// As [`Self::check_read`].
-    pub fn check_write(&self, who: Who<'_>, key: &[u8], range_end: &[u8]) -> Result<(), Error> {
-        self.check(who, Act::Write, key, range_end)
+    pub fn check_write(
+        &self,
+        who: RequestUser<'_>,
+        key: &[u8],
+        range_end: &[u8],
+    ) -> Result<(), Error> {
+        self.check(who, AccessType::Write, key, range_end)
     }
 
     /// Checks that the user may read the keys of a range request.
     ///
     /// # Errors
     /// As [`Self::check_read`].
-    pub fn check_range(&self, who: Who<'_>, request: &RangeRequest) -> Result<(), Error> {
+    pub fn check_range(&self, who: RequestUser<'_>, request: &RangeRequest) -> Result<(), Error> {
         self.check_read(who, &request.key, &request.range_end)
     }
 
@@ -69,7 +85,7 @@ impl Auth {
     /// As [`Self::check_read`].
     pub fn check_delete_range(
         &self,
-        who: Who<'_>,
+        who: RequestUser<'_>,
         request: &DeleteRangeRequest,
     ) -> Result<(), Error> {
         self.check_write(who, &request.key, &request.range_end)?;
@@ -83,7 +99,12 @@ impl Auth {
     ///
     /// # Errors
     /// As [`Self::check_read`].
-    pub fn may_watch(&self, who: Who<'_>, key: &[u8], range_end: &[u8]) -> Result<(), Error> {
+    pub fn may_watch(
+        &self,
+        who: RequestUser<'_>,
+        key: &[u8],
+        range_end: &[u8],
+    ) -> Result<(), Error> {
         let key = if key.is_empty() { b"\0" } else { key };
         self.check_read(who, key, range_end)
     }
@@ -93,7 +114,7 @@ impl Auth {
     ///
     /// # Errors
     /// While enabled: `UserEmpty` without a user, `UserNotFound`, `PermissionDenied`.
-    pub fn check_admin(&self, who: Who<'_>) -> Result<(), Error> {
+    pub fn check_admin(&self, who: RequestUser<'_>) -> Result<(), Error> {
         if !self.enabled {
             return Ok(());
         }
@@ -104,7 +125,7 @@ impl Auth {
     ///
     /// # Errors
     /// While enabled: `UserEmpty` without a user, `UserNotFound`.
-    pub fn check_any_user(&self, who: Who<'_>) -> Result<(), Error> {
+    pub fn check_any_user(&self, who: RequestUser<'_>) -> Result<(), Error> {
         if self.enabled {
             self.account(who)?;
         }
@@ -115,7 +136,7 @@ impl Auth {
     ///
     /// # Errors
     /// As [`Self::check_admin`].
-    pub fn check_user_get(&self, who: Who<'_>, name: &str) -> Result<(), Error> {
+    pub fn check_user_get(&self, who: RequestUser<'_>, name: &str) -> Result<(), Error> {
         match who {
             Some(info) if *info.user == *name => Ok(()),
             _ => self.check_admin(who),
@@ -126,13 +147,13 @@ impl Auth {
     ///
     /// # Errors
     /// As [`Self::check_admin`].
-    pub fn check_role_get(&self, who: Who<'_>, role: &str) -> Result<(), Error> {
+    pub fn check_role_get(&self, who: RequestUser<'_>, role: &str) -> Result<(), Error> {
         let own =
             who.and_then(|info| self.user(&info.user)).is_some_and(|user| user.has_role(role));
         if own { Ok(()) } else { self.check_admin(who) }
     }
 
-    fn account(&self, who: Who<'_>) -> Result<&Account, Error> {
+    fn account(&self, who: RequestUser<'_>) -> Result<&Account, Error> {
         let info = who.filter(|info| !info.user.is_empty()).ok_or(Error::UserEmpty)?;
         self.users.get(&*info.user).ok_or(Error::UserNotFound)
     }
@@ -146,7 +167,7 @@ impl Store {
     }
 
     /// Checks a client's permission for a command against the state at the command's log position.
-    pub(crate) fn check_permitted(&self, who: Who<'_>, op: &Op) -> Result<(), Error> {
+    pub(crate) fn check_permitted(&self, who: RequestUser<'_>, op: &Op) -> Result<(), Error> {
         if !self.auth.enabled {
             return Ok(());
         }
@@ -179,12 +200,16 @@ impl Store {
     ///
     /// # Errors
     /// As [`Auth::check_read`].
-    pub fn check_put_permitted(&self, who: Who<'_>, request: &PutRequest) -> Result<(), Error> {
+    pub fn check_put_permitted(
+        &self,
+        who: RequestUser<'_>,
+        request: &PutRequest,
+    ) -> Result<(), Error> {
         if !self.auth.enabled {
             return Ok(());
         }
         self.auth.check_write(who, &request.key, b"")?;
-        self.check_lease_keys(who, Act::Write, LeaseId(request.lease))?;
+        self.check_lease_keys(who, AccessType::Write, LeaseId(request.lease))?;
         if request.prev_kv {
             self.auth.check_read(who, &request.key, b"")?;
         }
@@ -196,7 +221,11 @@ impl Store {
     ///
     /// # Errors
     /// As [`Auth::check_read`].
-    pub fn check_txn_permitted(&self, who: Who<'_>, request: &TxnRequest) -> Result<(), Error> {
+    pub fn check_txn_permitted(
+        &self,
+        who: RequestUser<'_>,
+        request: &TxnRequest,
+    ) -> Result<(), Error> {
         if !self.auth.enabled {
             return Ok(());
         }
@@ -207,11 +236,11 @@ impl Store {
         ops.try_for_each(|op| self.check_op(who, op))
     }
 
-    fn check_compare(&self, who: Who<'_>, compare: &Compare) -> Result<(), Error> {
+    fn check_compare(&self, who: RequestUser<'_>, compare: &Compare) -> Result<(), Error> {
         self.auth.check_read(who, &compare.key, &compare.range_end)
     }
 
-    fn check_op(&self, who: Who<'_>, op: &RequestOp) -> Result<(), Error> {
+    fn check_op(&self, who: RequestUser<'_>, op: &RequestOp) -> Result<(), Error> {
         match &op.request {
             Some(Request::RequestRange(range)) => self.auth.check_range(who, range),
             Some(Request::RequestPut(put)) => self.check_put_permitted(who, put),
@@ -225,16 +254,20 @@ impl Store {
     ///
     /// # Errors
     /// As [`Auth::check_read`].
-    pub fn check_lease_revoke(&self, who: Who<'_>, lease: LeaseId) -> Result<(), Error> {
-        self.check_lease(who, Act::Write, lease)
+    pub fn check_lease_revoke(&self, who: RequestUser<'_>, lease: LeaseId) -> Result<(), Error> {
+        self.check_lease(who, AccessType::Write, lease)
     }
 
     /// Checks permission to renew a lease: the user needs write access to all attached keys.
     ///
     /// # Errors
     /// As [`Auth::check_read`].
-    pub fn check_lease_keep_alive(&self, who: Who<'_>, lease: LeaseId) -> Result<(), Error> {
-        self.check_lease(who, Act::Write, lease)
+    pub fn check_lease_keep_alive(
+        &self,
+        who: RequestUser<'_>,
+        lease: LeaseId,
+    ) -> Result<(), Error> {
+        self.check_lease(who, AccessType::Write, lease)
     }
 
     /// Checks permission for `LeaseTimeToLive`, which reveals key names: the user needs read access to all attached
@@ -242,24 +275,33 @@ impl Store {
     ///
     /// # Errors
     /// As [`Auth::check_read`].
-    pub fn check_lease_time_to_live(&self, who: Who<'_>, lease: LeaseId) -> Result<(), Error> {
-        self.check_lease(who, Act::Read, lease)
+    pub fn check_lease_time_to_live(
+        &self,
+        who: RequestUser<'_>,
+        lease: LeaseId,
+    ) -> Result<(), Error> {
+        self.check_lease(who, AccessType::Read, lease)
     }
 
     /// Checks permission to list leases: the user needs read access to the keys attached to every lease.
     ///
     /// # Errors
     /// As [`Auth::check_read`].
-    pub fn check_leases(&self, who: Who<'_>) -> Result<(), Error> {
+    pub fn check_leases(&self, who: RequestUser<'_>) -> Result<(), Error> {
         if !self.auth.enabled || self.auth.rights(who)?.is_root() {
             return Ok(());
         }
         let mut leases = self.leases.all().into_iter();
-        leases.try_for_each(|(lease, _)| self.check_lease_keys(who, Act::Read, lease))
+        leases.try_for_each(|(lease, _)| self.check_lease_keys(who, AccessType::Read, lease))
     }
 
     /// Requires an existing user even if the lease has no keys or does not exist.
-    fn check_lease(&self, who: Who<'_>, act: Act, lease: LeaseId) -> Result<(), Error> {
+    fn check_lease(
+        &self,
+        who: RequestUser<'_>,
+        act: AccessType,
+        lease: LeaseId,
+    ) -> Result<(), Error> {
         if !self.auth.enabled {
             return Ok(());
         }
@@ -268,7 +310,12 @@ impl Store {
     }
 
     /// Looks the user up once for all keys: a lease can have very many, and every put with the lease runs this check.
-    fn check_lease_keys(&self, who: Who<'_>, act: Act, lease: LeaseId) -> Result<(), Error> {
+    fn check_lease_keys(
+        &self,
+        who: RequestUser<'_>,
+        act: AccessType,
+        lease: LeaseId,
+    ) -> Result<(), Error> {
         if !self.auth.enabled || lease == LeaseId::NONE {
             return Ok(());
         }

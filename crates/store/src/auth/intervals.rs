@@ -13,12 +13,12 @@ pub(crate) enum End {
 
 /// A half-open key interval.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Stretch {
+pub(crate) struct KeyInterval {
     pub start: Bytes,
     pub end: End,
 }
 
-impl Stretch {
+impl KeyInterval {
     /// Converts a request's key and range_end: an empty range_end means one key, a zero byte means all keys from `key`
     /// on. A single key ends at the next possible key, because an empty range_end must never be treated as unbounded
     /// (GHSA-xg4h-6gfc-h4m8).
@@ -40,16 +40,16 @@ impl Stretch {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Intervals {
     /// Ascending, with a gap of at least one key between neighbouring intervals.
-    stretches: Vec<Stretch>,
+    stretches: Vec<KeyInterval>,
 }
 
 impl Intervals {
     /// The union of the intervals.
-    pub fn union(stretches: impl IntoIterator<Item = Stretch>) -> Self {
+    pub fn union(stretches: impl IntoIterator<Item = KeyInterval>) -> Self {
         let mut sorted: Vec<_> =
             stretches.into_iter().filter(|stretch| !stretch.is_empty()).collect();
         sorted.sort_unstable_by(|a, b| a.start.cmp(&b.start));
-        let mut merged: Vec<Stretch> = Vec::with_capacity(sorted.len());
+        let mut merged: Vec<KeyInterval> = Vec::with_capacity(sorted.len());
         for next in sorted {
             match merged.last_mut() {
                 Some(last) if reaches(&last.end, &next.start) => {
@@ -123,7 +123,7 @@ mod tests {
     }
 
     fn set(grants: &[(Vec<u8>, Vec<u8>)]) -> Intervals {
-        Intervals::union(grants.iter().map(|(key, end)| Stretch::from_wire(key, end)))
+        Intervals::union(grants.iter().map(|(key, end)| KeyInterval::from_wire(key, end)))
     }
 
     fn any_range() -> impl Strategy<Value = (Vec<u8>, Vec<u8>)> {
@@ -174,7 +174,7 @@ mod tests {
 
     fn wire(ranges: &[(&str, &str)]) -> Intervals {
         Intervals::union(
-            ranges.iter().map(|(key, end)| Stretch::from_wire(key.as_bytes(), end.as_bytes())),
+            ranges.iter().map(|(key, end)| KeyInterval::from_wire(key.as_bytes(), end.as_bytes())),
         )
     }
 

@@ -19,7 +19,7 @@ pub use op::{AuthOp, Token};
 pub use origin::{AuthInfo, Origin};
 pub use user::{PasswordHash, Role, User};
 
-use rights::Rights;
+use rights::EffectivePermissions;
 
 /// Name of the user that must exist before authentication is enabled, and of the role that may do
 /// everything.
@@ -39,7 +39,7 @@ pub struct Auth {
 /// A user and the merged permissions of its roles, cached so that a check is a lookup.
 struct Account {
     user: User,
-    rights: Rights,
+    rights: EffectivePermissions,
 }
 
 impl Default for Auth {
@@ -90,7 +90,7 @@ impl Auth {
             AuthChange::Enabled(enabled) => self.enabled = enabled,
             AuthChange::Revision(revision) => self.revision = revision,
             AuthChange::User(user) => {
-                let account = Account { rights: Rights::default(), user };
+                let account = Account { rights: EffectivePermissions::default(), user };
                 self.users.insert(account.user.name.clone(), account);
             }
             AuthChange::UserRemoved(name) => {
@@ -116,10 +116,10 @@ impl Auth {
     fn refresh(&mut self, name: &str) {
         let Some(account) = self.users.get_mut(name) else { return };
         account.rights = if account.user.is_root() {
-            Rights::of_root()
+            EffectivePermissions::of_root()
         } else {
             let roles = account.user.roles.iter().filter_map(|role| self.roles.get(role));
-            Rights::merge(roles.flat_map(|role| &role.permissions))
+            EffectivePermissions::merge(roles.flat_map(|role| &role.permissions))
         };
     }
 }

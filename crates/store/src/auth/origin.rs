@@ -61,7 +61,9 @@ impl Origin {
 
     /// Decodes an origin from the front of `bytes` and advances past it.
     pub(crate) fn decode(bytes: &mut Bytes) -> Result<Self, CommandError> {
-        let damaged = || CommandError::Body("the command's origin is truncated or not valid UTF-8".to_owned());
+        let damaged = || {
+            CommandError::Body("the command's origin is truncated or not valid UTF-8".to_owned())
+        };
         match bytes.try_get_u8().map_err(|_| damaged())? {
             BY_MEMBER => Ok(Self::Member),
             BY_CLIENT => Ok(Self::Client(None)),

@@ -3,7 +3,7 @@
 use super::entry::{Entry, NewVersion, Replaced};
 use super::heads::Heads;
 use super::leaf::Leaf;
-use super::tally::{Tally, Turn};
+use super::tally::{CountChange, KeyCountLog};
 
 /// Maximum children of a branch. A count visits up to this many per level, and millions of keys need three levels.
 const CHILDREN_MAX: usize = 64;
@@ -28,7 +28,7 @@ pub(super) struct Branch {
     /// Main revision of the last key creation or deletion. `live` is the key count at this and all later revisions.
     changed: i64,
     /// Key counts at revisions before `changed`.
-    tally: Box<Tally>,
+    tally: Box<KeyCountLog>,
 }
 
 struct Child {
@@ -41,7 +41,7 @@ pub(super) struct SetOutcome {
     /// The live version before.
     pub replaced: Option<Replaced>,
     /// Set if the key was created or deleted.
-    pub turn: Option<Turn>,
+    pub turn: Option<CountChange>,
     /// The new right sibling, if the node was split.
     pub right: Option<Node>,
 }
@@ -133,8 +133,12 @@ impl Branch {
             }
         }
         // Within a revision, sort creations before deletions so that the running count never goes negative.
-        turns.sort_unstable_by_key(|turn: &Turn| (turn.main, !turn.appeared));
-        let tally = if over_leaves { Tally::of(&turns, from) } else { Tally::new(changed, live) };
+        turns.sort_unstable_by_key(|turn: &CountChange| (turn.main, !turn.appeared));
+        let tally = if over_leaves {
+            KeyCountLog::of(&turns, from)
+        } else {
+            KeyCountLog::new(changed, live)
+        };
         Self { heads: heads_of(&children), children, live, changed, tally: Box::new(tally) }
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::tally::Turn;
+use super::tally::CountChange;
 use crate::ids::{LeaseId, Revision};
 use crate::record::{Record, RecordView};
 
@@ -230,12 +230,12 @@ impl Entry {
     }
 
     /// Appends the key's creations and deletions that have not been compacted, oldest first.
-    pub(super) fn turns(&self, turns: &mut Vec<Turn>) {
+    pub(super) fn turns(&self, turns: &mut Vec<CountChange>) {
         let mut exists = false;
         for version in self.versions() {
             if version.is_deletion() == exists {
                 exists = !exists;
-                turns.push(Turn { main: version.main, appeared: exists });
+                turns.push(CountChange { main: version.main, appeared: exists });
             }
         }
     }
@@ -275,7 +275,7 @@ impl Entry {
 
     /// One step of CLOCK eviction: clears the reference bit if it is set, otherwise drops the record. Returns the bytes
     /// freed, or `None` if nothing was dropped.
-    pub fn pass_hand(&mut self) -> Option<usize> {
+    pub fn eviction_pass(&mut self) -> Option<usize> {
         let size = self.size.get_mut();
         if *size & READ != 0 {
             *size &= !READ;
@@ -372,8 +372,8 @@ mod tests {
     fn recently_read_record_survives_one_eviction_pass() {
         let mut entry = entry();
         assert!(entry.read().is_some());
-        assert_eq!(entry.pass_hand(), None);
-        assert!(entry.pass_hand().is_some());
+        assert_eq!(entry.eviction_pass(), None);
+        assert!(entry.eviction_pass().is_some());
         assert!(entry.record().is_none() && entry.is_live() && entry.size() > 0);
     }
 }

@@ -3,7 +3,7 @@
 use super::branch::{Node, SetOutcome};
 use super::entry::{At, Entry, NewVersion, Replaced};
 use super::heads::Heads;
-use super::tally::Turn;
+use super::tally::CountChange;
 
 /// Most keys in one leaf. An insertion moves half of that on average (4 KB), a count skips that
 /// many keys at once.
@@ -77,7 +77,7 @@ impl Leaf {
             }
         };
         let main = self.entries[position].revision().main;
-        let turn = (self.live != live).then_some(Turn { main, appeared: self.live > live });
+        let turn = (self.live != live).then_some(CountChange { main, appeared: self.live > live });
         let right = right.map(|position| Node::Leaf(self.split_off(position)));
         SetOutcome { replaced, turn, right }
     }
@@ -173,7 +173,7 @@ impl Leaf {
     }
 
     /// Appends all key creations and deletions that have not been compacted, key by key.
-    pub fn turns(&self, turns: &mut Vec<Turn>) {
+    pub fn turns(&self, turns: &mut Vec<CountChange>) {
         self.entries.iter().for_each(|entry| entry.turns(turns));
     }
 
@@ -203,10 +203,10 @@ impl Leaf {
     }
 
     /// Runs CLOCK eviction over the whole leaf. Returns the bytes freed.
-    pub fn pass_hand(&mut self) -> usize {
+    pub fn eviction_pass(&mut self) -> usize {
         let mut freed = 0;
         for entry in &mut self.entries {
-            if let Some(bytes) = entry.pass_hand() {
+            if let Some(bytes) = entry.eviction_pass() {
                 freed += bytes;
                 self.hot -= 1;
             }

@@ -159,7 +159,7 @@ impl Index {
             steps_left -= 1;
             let leaf = self.root.leaf_mut(&self.hand);
             if leaf.hot() > 0 {
-                self.hot_bytes -= leaf.pass_hand() as u64;
+                self.hot_bytes -= leaf.eviction_pass() as u64;
             }
             match self.root.next_leaf(&self.hand) {
                 Some(next) => self.hand = next.into(),

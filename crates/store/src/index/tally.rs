@@ -4,7 +4,7 @@ use prost::encoding::{decode_varint, encode_varint};
 
 /// A key creation or deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Turn {
+pub(super) struct CountChange {
     /// Main revision.
     pub main: i64,
     /// True for a creation, false for a deletion.
@@ -13,7 +13,7 @@ pub(super) struct Turn {
 
 /// A log of key creations and deletions, typically one or two bytes each: the revision delta and the direction.
 /// Overwrites are not recorded, so most writes add nothing.
-pub(super) struct Tally {
+pub(super) struct KeyCountLog {
     /// Checkpoints from which `steps` can be decoded, ascending. Never empty; counts before the first are unknown.
     marks: Vec<Mark>,
     steps: Vec<u8>,
@@ -36,14 +36,14 @@ const MARK_BYTES: usize = 128;
 /// `steps` grows by its length divided by this: doubling would leave a third of the memory unused.
 const GROWTH_PART: usize = 8;
 
-impl Tally {
+impl KeyCountLog {
     /// Begins with `live` keys once `main` had been applied.
     pub fn new(main: i64, live: u64) -> Self {
         Self { marks: vec![Mark { main, live, offset: 0 }], steps: Vec::new(), last: main }
     }
 
     /// Builds a tally that starts at revision `from`. `turns` lists all creations and deletions in order.
-    pub fn of(turns: &[Turn], from: i64) -> Self {
+    pub fn of(turns: &[CountChange], from: i64) -> Self {
         let known = turns.partition_point(|turn| turn.main <= from);
         let mut live = turns[..known].iter().fold(0, |live, turn| turn.applied_to(live));
         let mut tally = Self::new(from, live);
@@ -61,8 +61,13 @@ impl Tally {
     }
 
     /// Records a creation or deletion, which must not be older than the last. `live` is the count before it.
-    pub fn record(&mut self, turn: Turn, live: u64) {
-        assert!(turn.main >= self.last, "key change at revision {} recorded after revision {}", turn.main, self.last);
+    pub fn record(&mut self, turn: CountChange, live: u64) {
+        assert!(
+            turn.main >= self.last,
+            "key change at revision {} recorded after revision {}",
+            turn.main,
+            self.last
+        );
         let offset = self.steps.len();
         if offset - self.marks[self.marks.len() - 1].offset >= MARK_BYTES {
             self.marks.push(Mark { main: self.last, live, offset });
@@ -80,11 +85,11 @@ impl Tally {
         let after = self.marks.partition_point(|mark| mark.main <= main);
         let mark = &self.marks[after.checked_sub(1)?];
         let mut steps = &self.steps[mark.offset..];
-        let mut turn = Turn { main: mark.main, appeared: false };
+        let mut turn = CountChange { main: mark.main, appeared: false };
         let mut live = mark.live;
         while !steps.is_empty() {
             let step = decode_varint(&mut steps).expect("written by `record`");
-            turn = Turn { main: turn.main + (step >> 1) as i64, appeared: step & 1 == 1 };
+            turn = CountChange { main: turn.main + (step >> 1) as i64, appeared: step & 1 == 1 };
             if turn.main > main {
                 break;
             }
@@ -111,7 +116,7 @@ impl Tally {
 /// Maximum length of one varint in `steps`.
 const STEP_BYTES_MAX: usize = 10;
 
-impl Turn {
+impl CountChange {
     pub fn applied_to(self, live: u64) -> u64 {
         if self.appeared { live + 1 } else { live - 1 }
     }
@@ -136,15 +141,15 @@ mod tests {
             let (mut main, mut live) = (2, 0);
             for (distance, appeared) in distances {
                 main += distance;
-                let turn = Turn { main, appeared: appeared || live == 0 };
+                let turn = CountChange { main, appeared: appeared || live == 0 };
                 live = turn.applied_to(live);
                 turns.push(turn);
                 counts.push((main, live));
             }
             let expected = |main: i64| counts[counts.partition_point(|(at, _)| *at <= main) - 1].1;
-            let mut grown = Tally::new(0, 0);
+            let mut grown = KeyCountLog::new(0, 0);
             turns.iter().zip(&counts).for_each(|(turn, (_, live))| grown.record(*turn, *live));
-            let mut later = Tally::of(&turns, from);
+            let mut later = KeyCountLog::of(&turns, from);
             for main in (0..main + 2).step_by(7) {
                 prop_assert_eq!(grown.at(main), Some(expected(main)));
                 prop_assert_eq!(later.at(main), (main >= from).then(|| expected(main)));
@@ -160,8 +165,9 @@ mod tests {
 
     #[test]
     fn forgotten_revisions_release_memory() {
-        let mut tally = Tally::new(0, 0);
-        (0..10_000).for_each(|n| tally.record(Turn { main: n + 1, appeared: true }, n as u64));
+        let mut tally = KeyCountLog::new(0, 0);
+        (0..10_000)
+            .for_each(|n| tally.record(CountChange { main: n + 1, appeared: true }, n as u64));
         assert!(tally.steps.capacity() < 12_000, "a byte each, and an eighth");
         tally.forget(10_000);
         assert!(tally.steps.capacity() <= MARK_BYTES);

@@ -18,7 +18,7 @@ use output::Output;
 pub(crate) use output::row_len;
 pub use pieces::RangePieces;
 use sorted::Sorted;
-pub use view::Quick;
+pub use view::QuickReadLimits;
 pub(crate) use view::{Direct, Shared, View};
 use walk::Walk;
 
@@ -35,7 +35,7 @@ pub(crate) const CHUNK_ROWS_MAX: usize = 1000;
 pub(crate) enum Stop {
     /// The read failed.
     Failed(ReadError),
-    /// The read exceeds the [`Quick`] limits or needs the database.
+    /// The read exceeds the [`QuickReadLimits`] limits or needs the database.
     NotQuick,
 }
 
@@ -52,7 +52,7 @@ impl From<HistoryError> for Stop {
 }
 
 impl Stop {
-    /// Converts to a [`ReadError`]. Only for reads without [`Quick`] limits: panics on `NotQuick`.
+    /// Converts to a [`ReadError`]. Only for reads without [`QuickReadLimits`] limits: panics on `NotQuick`.
     pub fn into_error(self) -> ReadError {
         match self {
             Self::Failed(error) => error,
@@ -79,9 +79,15 @@ pub(crate) fn encode_at<V: View>(
     request: &RangeRequest,
     main: i64,
     now: i64,
-    bounds: Quick,
+    bounds: QuickReadLimits,
 ) -> Result<Bytes, Stop> {
-    encode(view, request, &header(now).expect("the header callback always returns a header"), bounds, |_| Ok((main, now)))
+    encode(
+        view,
+        request,
+        &header(now).expect("the header callback always returns a header"),
+        bounds,
+        |_| Ok((main, now)),
+    )
 }
 
 /// Lists the rows of a range as of `main` without copying them. Returns `more` and `count`.
@@ -121,7 +127,7 @@ fn encode<V: View>(
     view: &V,
     request: &RangeRequest,
     header: &ResponseHeader,
-    bounds: Quick,
+    bounds: QuickReadLimits,
     when: impl FnOnce(&Store) -> Result<(i64, i64), Error>,
 ) -> Result<Bytes, Stop> {
     let mut output = Output::new(bounds.bytes_max);

@@ -27,19 +27,19 @@ pub(crate) trait View {
     fn load(&self, revision: Revision) -> Result<Record, Stop>;
 
     /// The size limits of a response read through this view.
-    fn bounds(&self) -> Quick;
+    fn bounds(&self) -> QuickReadLimits;
 }
 
 /// Size limits of a quick read, which completes under a single lock acquisition.
 #[derive(Clone, Copy, Debug)]
-pub struct Quick {
+pub struct QuickReadLimits {
     /// Maximum number of rows.
     pub rows_max: usize,
     /// Maximum response size in bytes. A single row may exceed it.
     pub bytes_max: usize,
 }
 
-impl Quick {
+impl QuickReadLimits {
     pub(crate) const UNLIMITED: Self = Self { rows_max: usize::MAX, bytes_max: usize::MAX };
 }
 
@@ -48,11 +48,15 @@ impl Quick {
 pub(crate) struct Direct<'a> {
     store: &'a Store,
     history: Option<&'a dyn History>,
-    bounds: Quick,
+    bounds: QuickReadLimits,
 }
 
 impl<'a> Direct<'a> {
-    pub fn new(store: &'a Store, history: Option<&'a dyn History>, bounds: Quick) -> Self {
+    pub fn new(
+        store: &'a Store,
+        history: Option<&'a dyn History>,
+        bounds: QuickReadLimits,
+    ) -> Self {
         Self { store, history, bounds }
     }
 }
@@ -75,7 +79,7 @@ impl View for Direct<'_> {
         Ok(history.load(revision)?)
     }
 
-    fn bounds(&self) -> Quick {
+    fn bounds(&self) -> QuickReadLimits {
         self.bounds
     }
 }
@@ -132,7 +136,7 @@ impl View for Shared<'_> {
         })
     }
 
-    fn bounds(&self) -> Quick {
-        Quick::UNLIMITED
+    fn bounds(&self) -> QuickReadLimits {
+        QuickReadLimits::UNLIMITED
     }
 }

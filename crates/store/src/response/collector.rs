@@ -14,7 +14,7 @@ use crate::apply::{Reply, header};
 use crate::history::{History, HistoryError};
 use crate::index::Replaced;
 use crate::pins::Pin;
-use crate::range::{self, Quick, Stop, View};
+use crate::range::{self, QuickReadLimits, Stop, View};
 use crate::read_error::ReadError;
 
 /// Memory of a copied pair in addition to its encoding, bytes.
@@ -109,7 +109,7 @@ impl Collector {
         now: i64,
         bytes_left: usize,
     ) -> Result<RangeResponse, Stop> {
-        let limits = Quick { rows_max: bytes_left / PAIR_BYTES, bytes_max: bytes_left };
+        let limits = QuickReadLimits { rows_max: bytes_left / PAIR_BYTES, bytes_max: bytes_left };
         // One row may exceed `bytes_max`. Later operations then do not copy one in vain too.
         self.inline_bytes_left = Some(0);
         let encoded = range::encode_at(view, request, main, now, limits)?;

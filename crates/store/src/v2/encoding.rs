@@ -9,10 +9,10 @@ use bytes::{Buf, BufMut};
 use thiserror::Error;
 
 use super::event::{Action, Event};
-use super::ids::{Index, Moment};
+use super::ids::{Index, UnixNanos};
 use super::node::{Content, Node};
 use super::path::Path;
-use super::request::{Expected, New, Reach, Request, Write};
+use super::request::{DeleteScope, Expected, New, Request, Write};
 
 /// Bytes from the log, the database or a snapshot do not have the documented form.
 #[derive(Clone, Copy, Debug, Error, PartialEq, Eq)]
@@ -102,7 +102,7 @@ impl Part for Index {
     }
 }
 
-impl Part for Moment {
+impl Part for UnixNanos {
     fn put(&self, to: &mut Vec<u8>) {
         to.put_i64_le(self.0);
     }
@@ -120,7 +120,9 @@ impl Part for Arc<str> {
         let length = from.try_get_u32_le().map_err(cut)? as usize;
         let (text, rest) = from.split_at_checked(length).ok_or_else(|| cut(()))?;
         *from = rest;
-        std::str::from_utf8(text).map(Self::from).map_err(|_| Malformed("a string is not valid UTF-8"))
+        std::str::from_utf8(text)
+            .map(Self::from)
+            .map_err(|_| Malformed("a string is not valid UTF-8"))
     }
 }
 
@@ -168,7 +170,7 @@ impl Part for Action {
     }
 }
 
-impl Part for Reach {
+impl Part for DeleteScope {
     fn put(&self, to: &mut Vec<u8>) {
         to.put_u8(match self {
             Self::File => 0,

@@ -1,6 +1,6 @@
 //! The result of a v2 write, used for its response, the event history and watchers.
 
-use super::ids::{Index, Moment};
+use super::ids::{Index, UnixNanos};
 use super::node::Node;
 use super::path::Path;
 
@@ -73,7 +73,7 @@ pub struct Event {
     /// Only the TTL was refreshed, so watchers are not notified.
     pub is_refresh: bool,
     /// When the write was proposed. The remaining TTL in responses is computed from this time.
-    pub at: Moment,
+    pub at: UnixNanos,
 }
 
 impl Event {

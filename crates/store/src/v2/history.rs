@@ -69,7 +69,7 @@ impl History {
 mod tests {
     use super::*;
     use crate::v2::event::Action;
-    use crate::v2::ids::Moment;
+    use crate::v2::ids::UnixNanos;
     use crate::v2::node::{Content, Node};
 
     fn event(index: u64, value_bytes: usize) -> Arc<Event> {
@@ -81,7 +81,7 @@ mod tests {
             node,
             previous: None,
             is_refresh: false,
-            at: Moment(0),
+            at: UnixNanos(0),
         })
     }
 

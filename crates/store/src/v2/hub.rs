@@ -161,7 +161,10 @@ impl Future for Wait {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let mut waiters = self.hub.0.lock();
-        let waiter = waiters.by_place.get_mut(&self.key).expect("the waiter stays registered until this Wait is dropped");
+        let waiter = waiters
+            .by_place
+            .get_mut(&self.key)
+            .expect("the waiter stays registered until this Wait is dropped");
         if let Some(answer) = &waiter.answer {
             return Poll::Ready(answer.clone());
         }

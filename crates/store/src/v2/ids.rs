@@ -21,11 +21,11 @@ impl fmt::Display for Index {
 
 /// A time in nanoseconds since the Unix epoch, from the clock of the member that proposes the write or serves the read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Moment(pub i64);
+pub struct UnixNanos(pub i64);
 
 const SECOND_NS: i64 = 1_000_000_000;
 
-impl Moment {
+impl UnixNanos {
     /// This time plus `seconds`; `None` on overflow (past the year 2262), meaning "never".
     pub fn after_s(self, seconds: u64) -> Option<Self> {
         let ns = i64::try_from(seconds).ok()?.checked_mul(SECOND_NS)?;
@@ -45,15 +45,15 @@ mod tests {
 
     #[test]
     fn remaining_ttl_rounds_up_to_whole_seconds() {
-        let now = Moment(5);
-        let left = |ns| Moment(5 + ns).seconds_from(now);
+        let now = UnixNanos(5);
+        let left = |ns| UnixNanos(5 + ns).seconds_from(now);
         let cases = [0, 1, SECOND_NS, SECOND_NS + 1, -1, -SECOND_NS, -SECOND_NS - 1].map(left);
         assert_eq!(cases, [0, 1, 1, 2, 0, -1, -1]);
     }
 
     #[test]
     fn overflowing_ttl_never_expires() {
-        let now = Moment(1_797_859_762 * SECOND_NS);
+        let now = UnixNanos(1_797_859_762 * SECOND_NS);
         assert_eq!(now.after_s(0), Some(now));
         assert!(now.after_s(7_000_000_000).is_some());
         for seconds in [8_000_000_000, 10_000_000_000, u64::MAX] {

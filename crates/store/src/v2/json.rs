@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 
 use super::error::Error;
 use super::event::{Action, Event};
-use super::ids::{Index, Moment};
+use super::ids::{Index, UnixNanos};
 use super::listing::Listing;
 use super::node::{Content, Node};
 use super::path::Path;
@@ -133,7 +133,7 @@ impl Json {
     }
 
     /// Writes the fields of a node that precede its children.
-    fn open(&mut self, path: &Path, node: &Node, is_gone: bool, now: Moment) {
+    fn open(&mut self, path: &Path, node: &Node, is_gone: bool, now: UnixNanos) {
         self.text.push('{');
         if !path.is_root() {
             self.string("key", path.as_str());
@@ -225,7 +225,7 @@ fn may_need_escape(byte: u8) -> bool {
 }
 
 /// Formats as `2026-12-21T13:29:24.0368Z`: trailing zeros of the fraction are dropped, and so is a zero fraction.
-pub fn rfc3339(moment: Moment) -> String {
+pub fn rfc3339(moment: UnixNanos) -> String {
     let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(moment.0));
     let time = time.expect("64 bits reach from 1677 to 2262");
     let (date, (hour, minute, second, ns)) = (time.date(), time.to_hms_nano());
@@ -247,7 +247,7 @@ mod tests {
             (951_782_400_000_000_001, "2000-02-29T00:00:00.000000001Z"),
             (i64::MAX, "2262-04-11T23:47:16.854775807Z"),
         ] {
-            assert_eq!(rfc3339(Moment(ns)), expected);
+            assert_eq!(rfc3339(UnixNanos(ns)), expected);
         }
     }
 

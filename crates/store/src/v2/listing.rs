@@ -3,7 +3,7 @@
 use std::ops::Bound;
 
 use super::error::Error;
-use super::ids::{Index, Moment};
+use super::ids::{Index, UnixNanos};
 use super::node::Node;
 use super::path::Path;
 use super::tree::Tree;
@@ -17,7 +17,7 @@ pub struct Listing {
     /// The tree's index.
     pub index: Index,
     /// The time of the read, from which remaining TTLs are computed.
-    pub at: Moment,
+    pub at: UnixNanos,
 }
 
 impl Tree {
@@ -26,7 +26,7 @@ impl Tree {
     ///
     /// # Errors
     /// `KeyNotFound`, and `NotADirectory` when an ancestor of `path` is a file.
-    pub fn get(&self, path: &Path, recursive: bool, now: Moment) -> Result<Listing, Error> {
+    pub fn get(&self, path: &Path, recursive: bool, now: UnixNanos) -> Result<Listing, Error> {
         let node = self.find(path)?;
         let mut nodes = vec![(path.clone(), node.clone())];
         let mut next = node.is_directory().then(|| Bound::Excluded(path.clone()));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::ids::{Index, Moment};
+use super::ids::{Index, UnixNanos};
 
 /// A file or a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub struct Node {
     /// Index of the last write to the node; for a directory, the write that created it.
     pub modified: Index,
     /// When the node and all its descendants expire.
-    pub expires: Option<Moment>,
+    pub expires: Option<UnixNanos>,
 }
 
 impl Node {

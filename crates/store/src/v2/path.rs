@@ -47,7 +47,8 @@ impl Path {
             }
         }
         if parts.len() > PARTS_MAX {
-            let cause = format!("the key has {} path segments; the limit is {PARTS_MAX}", parts.len());
+            let cause =
+                format!("the key has {} path segments; the limit is {PARTS_MAX}", parts.len());
             return Err(Error::new(ErrorCode::InvalidField, cause, Index(0)));
         }
         let mut path = String::with_capacity(text.len() + 1);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::ids::{Index, Moment};
+use super::ids::{Index, UnixNanos};
 use super::path::Path;
 
 /// Bytes a write is taken to cost beside path and value, as for a v3 key.
@@ -12,7 +12,7 @@ const WRITE_FIXED_BYTES: u64 = 256;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// When the write was proposed.
-    pub at: Moment,
+    pub at: UnixNanos,
     /// The operation to apply.
     pub write: Write,
 }
@@ -31,7 +31,7 @@ pub enum Write {
     /// Change an existing file if the comparison succeeds.
     CompareAndSwap(Path, Expected, New),
     /// Delete a node.
-    Delete(Path, Reach),
+    Delete(Path, DeleteScope),
     /// Delete a file if the comparison succeeds.
     CompareAndDelete(Path, Expected),
     /// Delete at most this many nodes that have expired by the request's time, earliest first; a directory counts as
@@ -47,7 +47,7 @@ pub struct New {
     /// Create a directory instead of a file. Ignored by updates.
     pub directory: bool,
     /// When the node expires; `None` for no TTL.
-    pub expires: Option<Moment>,
+    pub expires: Option<UnixNanos>,
     /// Only refresh the TTL: the node must exist, its value is kept, and watchers are not notified.
     pub refresh: bool,
 }
@@ -78,7 +78,7 @@ impl Expected {
 
 /// What a deletion is allowed to remove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reach {
+pub enum DeleteScope {
     /// A file.
     File,
     /// A directory too, if it is empty.
@@ -102,9 +102,9 @@ impl Write {
     pub fn delete(path: Path, expected: Expected, dir: bool, recursive: bool) -> Self {
         match (dir, recursive) {
             _ if !expected.is_anything() => Self::CompareAndDelete(path, expected),
-            (_, true) => Self::Delete(path, Reach::Subtree),
-            (true, false) => Self::Delete(path, Reach::EmptyDirectory),
-            (false, false) => Self::Delete(path, Reach::File),
+            (_, true) => Self::Delete(path, DeleteScope::Subtree),
+            (true, false) => Self::Delete(path, DeleteScope::EmptyDirectory),
+            (false, false) => Self::Delete(path, DeleteScope::File),
         }
     }
 

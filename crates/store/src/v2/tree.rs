@@ -8,7 +8,7 @@ use super::encoding::Malformed;
 use super::error::{Error, ErrorCode};
 use super::event::Event;
 use super::history::History;
-use super::ids::{Index, Moment};
+use super::ids::{Index, UnixNanos};
 use super::node::Node;
 use super::path::Path;
 use super::request::Write;
@@ -19,7 +19,7 @@ pub struct Tree {
     /// A directory comes right before everything below it.
     nodes: BTreeMap<Path, Node>,
     /// Nodes with a TTL, earliest expiry first.
-    ends: BTreeSet<(Moment, Path)>,
+    ends: BTreeSet<(UnixNanos, Path)>,
     pub(super) history: History,
     bytes: u64,
 }
@@ -70,12 +70,12 @@ impl Tree {
     }
 
     /// The earliest expiry time of any node. The leader must then propose the deletion.
-    pub fn next_end(&self) -> Option<Moment> {
+    pub fn next_expiry(&self) -> Option<UnixNanos> {
         self.ends.first().map(|(end, _)| *end)
     }
 
     /// The node with the earliest expiry time, if it has expired by `now`.
-    pub(super) fn first_ended(&self, now: Moment) -> Option<Path> {
+    pub(super) fn first_expired(&self, now: UnixNanos) -> Option<Path> {
         self.ends.first().filter(|(end, _)| *end <= now).map(|(_, path)| path.clone())
     }
 

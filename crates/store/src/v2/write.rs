@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use super::error::{Error, ErrorCode};
 use super::event::{Action, Event};
-use super::ids::{Index, Moment};
+use super::ids::{Index, UnixNanos};
 use super::node::{Content, Node};
 use super::path::Path;
-use super::request::{Expected, New, Reach, Request, Write};
+use super::request::{DeleteScope, Expected, New, Request, Write};
 use super::tree::{Applied, Tree};
 
 impl Tree {
@@ -34,7 +34,7 @@ impl Tree {
         applied.map(|applied| vec![applied])
     }
 
-    fn set(&mut self, path: &Path, new: &New, at: Moment) -> Result<Applied, Error> {
+    fn set(&mut self, path: &Path, new: &New, at: UnixNanos) -> Result<Applied, Error> {
         self.check_not_root(path)?;
         let previous = match self.find(path) {
             Ok(node) => Some(node.clone()),
@@ -52,7 +52,7 @@ impl Tree {
         Ok(self.place(Action::Set, path.clone(), content, previous, new, at))
     }
 
-    fn create(&mut self, path: Path, new: &New, at: Moment) -> Result<Applied, Error> {
+    fn create(&mut self, path: Path, new: &New, at: UnixNanos) -> Result<Applied, Error> {
         self.check_not_root(&path)?;
         match self.find(&path) {
             Ok(_) => return Err(self.error(ErrorCode::KeyExists, path.as_str())),
@@ -74,7 +74,7 @@ impl Tree {
         content: Content,
         previous: Option<Node>,
         new: &New,
-        at: Moment,
+        at: UnixNanos,
     ) -> Applied {
         let index = self.index().next();
         let mut written = Vec::new();
@@ -91,7 +91,7 @@ impl Tree {
         self.finish(Event { action, path, node, previous, is_refresh, at }, written, Vec::new())
     }
 
-    fn update(&mut self, path: &Path, new: &New, at: Moment) -> Result<Applied, Error> {
+    fn update(&mut self, path: &Path, new: &New, at: UnixNanos) -> Result<Applied, Error> {
         self.check_not_root(path)?;
         let before = self.find(path)?.clone();
         if before.is_directory() && !new.value.is_empty() {
@@ -105,7 +105,7 @@ impl Tree {
         path: &Path,
         expected: &Expected,
         new: &New,
-        at: Moment,
+        at: UnixNanos,
     ) -> Result<Applied, Error> {
         self.check_not_root(path)?;
         let before = self.compare(path, expected)?;
@@ -119,7 +119,7 @@ impl Tree {
         path: &Path,
         before: Node,
         new: &New,
-        at: Moment,
+        at: UnixNanos,
     ) -> Applied {
         let content = match &before.content {
             Content::File(_) if !new.refresh => Content::File(new.value.clone()),
@@ -134,15 +134,15 @@ impl Tree {
         self.finish(Event { action, path, node, previous, is_refresh, at }, written, Vec::new())
     }
 
-    fn delete(&mut self, path: &Path, reach: Reach, at: Moment) -> Result<Applied, Error> {
+    fn delete(&mut self, path: &Path, reach: DeleteScope, at: UnixNanos) -> Result<Applied, Error> {
         self.check_not_root(path)?;
         if self.find(path)?.is_directory() {
             match reach {
-                Reach::File => return Err(self.error(ErrorCode::NotAFile, path.as_str())),
-                Reach::EmptyDirectory if !self.is_empty(path) => {
+                DeleteScope::File => return Err(self.error(ErrorCode::NotAFile, path.as_str())),
+                DeleteScope::EmptyDirectory if !self.is_empty(path) => {
                     return Err(self.error(ErrorCode::DirectoryNotEmpty, path.as_str()));
                 }
-                Reach::EmptyDirectory | Reach::Subtree => {}
+                DeleteScope::EmptyDirectory | DeleteScope::Subtree => {}
             }
         }
         self.remove(Action::Delete, path, at)
@@ -152,13 +152,13 @@ impl Tree {
         &mut self,
         path: &Path,
         expected: &Expected,
-        at: Moment,
+        at: UnixNanos,
     ) -> Result<Applied, Error> {
         self.compare(path, expected)?;
         self.remove(Action::CompareAndDelete, path, at)
     }
 
-    fn remove(&mut self, action: Action, path: &Path, at: Moment) -> Result<Applied, Error> {
+    fn remove(&mut self, action: Action, path: &Path, at: UnixNanos) -> Result<Applied, Error> {
         let before = self.find(path)?.clone();
         let content = match before.content {
             Content::File(_) => Content::File(Arc::from("")),
@@ -172,10 +172,10 @@ impl Tree {
         Ok(self.finish(event, Vec::new(), removed))
     }
 
-    fn expire(&mut self, count_max: u32, now: Moment) -> Vec<Applied> {
+    fn expire(&mut self, count_max: u32, now: UnixNanos) -> Vec<Applied> {
         let mut applied = Vec::new();
         while applied.len() < count_max as usize
-            && let Some(path) = self.first_ended(now)
+            && let Some(path) = self.first_expired(now)
         {
             let expired = self.remove(Action::Expire, &path, now);
             applied.push(expired.expect("a node with an expiry time exists"));

@@ -22,7 +22,7 @@ const SPANS_MAX: usize = 64;
 const OFFERS_MAX: usize = 1 << 16;
 
 /// The read access to the store's history that watchers need. Calls may block on I/O.
-pub trait Past: Send + Sync {
+pub trait WatchHistory: Send + Sync {
     /// The history below this main revision has been compacted.
     fn compact_revision(&self) -> i64;
 
@@ -171,7 +171,7 @@ impl Hub {
         let mut spans = Vec::new();
         for &(_, slot) in self.ready.range((from, 0)..=(to, u32::MAX)) {
             let watcher = &self.watchers[slot];
-            if !watcher.wish.previous || spans.contains(&watcher.span) {
+            if !watcher.event_options.previous || spans.contains(&watcher.span) {
                 continue;
             }
             if spans.len() == SPANS_MAX {
@@ -263,7 +263,7 @@ impl CatchUp {
     ///
     /// # Errors
     /// When history cannot be read, which is fatal for the member.
-    pub fn read(self, past: &dyn Past) -> Result<Replay, HistoryError> {
+    pub fn read(self, past: &dyn WatchHistory) -> Result<Replay, HistoryError> {
         let (mut events, mut reached) = match self.recent {
             Some(events) => (events, self.to),
             None => scan(past, self.from, self.to, self.bytes_max)?,
@@ -279,7 +279,7 @@ impl CatchUp {
 
 /// Reads whole revisions until `bytes_max` is reached. Returns the events and the last revision read.
 fn scan(
-    past: &dyn Past,
+    past: &dyn WatchHistory,
     from: i64,
     to: i64,
     bytes_max: usize,
@@ -301,7 +301,7 @@ fn scan(
 /// Loads previous versions for whole revisions until they take `bytes_max`: a small deletion can
 /// replace a large value. Returns the number of events covered, at least the first revision's.
 fn resolve_previous(
-    past: &dyn Past,
+    past: &dyn WatchHistory,
     events: &[Arc<Event>],
     wanted: &PreviousWanted,
     bytes_max: usize,
@@ -333,7 +333,7 @@ fn resolve_previous(
 /// The version an event replaced. etcd reads the key at the revision before, so there is none when
 /// that revision is compacted.
 fn previous_of(
-    past: &dyn Past,
+    past: &dyn WatchHistory,
     event: &Event,
     seen: Option<&Event>,
     compacted: i64,

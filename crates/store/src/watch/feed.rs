@@ -87,7 +87,7 @@ impl Hub {
         }
         let begins = watcher.last != main;
         // A previous version that is not in memory is loaded outside the lock, in a catch-up turn.
-        let must_read = cold && watcher.wish.previous;
+        let must_read = cold && watcher.event_options.previous;
         if begins && (must_read || !self.has_room(slot)) {
             self.fall_behind(slot, main);
         } else {

@@ -342,8 +342,9 @@ impl Hub {
         let watcher = &mut self.watchers[slot];
         watcher.last = event.revision().main;
         watcher.quiet = false;
-        let (stream, watch_id, wish) = (watcher.stream, watcher.watch_id, watcher.wish);
-        self.stage(stream, Item::Event { watch_id, event: event.clone(), wish });
+        let (stream, watch_id, event_options) =
+            (watcher.stream, watcher.watch_id, watcher.event_options);
+        self.stage(stream, Item::Event { watch_id, event: event.clone(), event_options });
     }
 
     /// Whether the outbox of the watcher's stream has space for another revision.

@@ -12,7 +12,7 @@
 //!
 //! **Position.** `Hub::position` is the last main revision that was fed. A *synced* watcher has in
 //! its outbox (or has been sent) every event up to the position. An *unsynced* one has them up to
-//! its own `next` and gets the rest from the recent events kept in memory or from [`Past::scan`].
+//! its own `next` and gets the rest from the recent events kept in memory or from [`WatchHistory::scan`].
 //! A watcher changes from one to the other only between two revisions, so that all events of a
 //! revision travel together and none is lost, repeated or reordered.
 //!
@@ -45,7 +45,7 @@ mod span;
 mod tests;
 mod watcher;
 
-pub use catch_up::{CatchUp, Past, Replay};
+pub use catch_up::{CatchUp, Replay, WatchHistory};
 pub use counters::Counters;
 pub use event::Event;
 pub use hub::{Hub, StreamId};

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use super::Limits;
 use super::counters::Counters;
 use super::event::Event;
-use super::watcher::Wish;
+use super::watcher::EventOptions;
 
 /// An entry in the outbox.
 #[derive(Debug)]
@@ -22,7 +22,7 @@ pub(super) enum Item {
         /// The event, shared with all other watchers that receive it.
         event: Arc<Event>,
         /// The watcher's `prev_kv` and `fragment` options.
-        wish: Wish,
+        event_options: EventOptions,
     },
     /// A response without events; of its header only the revision is set.
     Control(Box<WatchResponse>),
@@ -33,7 +33,7 @@ impl Item {
     pub(super) fn cost(&self) -> usize {
         size_of::<Self>()
             + match self {
-                Self::Event { event, wish, .. } => event.field_len(wish.previous),
+                Self::Event { event, event_options, .. } => event.field_len(event_options.previous),
                 Self::Control(response) => {
                     size_of::<WatchResponse>() + response.cancel_reason.len()
                 }

@@ -245,12 +245,12 @@ impl Run {
     /// Takes events of the first one's watcher, whole revisions only, up to `bytes_max` (at least
     /// one revision).
     fn start_of(items: &[Item], bytes_max: usize) -> Self {
-        let Some(Item::Event { watch_id, wish, .. }) = items.first() else {
+        let Some(Item::Event { watch_id, event_options, .. }) = items.first() else {
             unreachable!("called for a queue that begins with an event");
         };
         let mut run = Self {
             watch_id: *watch_id,
-            fragments: wish.fragments,
+            fragments: event_options.fragments,
             items: 0,
             bytes: 0,
             last_revision: 0,
@@ -282,8 +282,8 @@ impl Run {
 
     fn own<'a>(&self, item: &'a Item) -> Option<(&'a Event, bool)> {
         match item {
-            Item::Event { watch_id, event, wish } if *watch_id == self.watch_id => {
-                Some((event, wish.previous))
+            Item::Event { watch_id, event, event_options } if *watch_id == self.watch_id => {
+                Some((event, event_options.previous))
             }
             _ => None,
         }
@@ -312,7 +312,7 @@ fn fitting(events: &[Item], bytes_max: usize) -> usize {
 
 fn field_len(item: &Item) -> usize {
     match item {
-        Item::Event { event, wish, .. } => event.field_len(wish.previous),
+        Item::Event { event, event_options, .. } => event.field_len(event_options.previous),
         Item::Control(_) => 0,
     }
 }
@@ -331,8 +331,8 @@ fn encode_head(header: &ResponseHeader, watch_id: i64, fragment: bool, out: &mut
 }
 
 fn encode_event(item: &Item, out: &mut Vec<u8>) {
-    if let Item::Event { event, wish, .. } = item {
-        event.encode_field(wish.previous, out);
+    if let Item::Event { event, event_options, .. } = item {
+        event.encode_field(event_options.previous, out);
     }
 }
 

@@ -24,7 +24,7 @@ pub(super) enum Progress {
 
 /// How events are written for a watcher.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Wish {
+pub(super) struct EventOptions {
     /// Include the replaced version (`prev_kv`).
     pub(super) previous: bool,
     /// Split large responses (`fragment`).
@@ -45,7 +45,7 @@ pub(super) struct Watcher {
     /// Last main revision of which it was given an event.
     pub(super) last: i64,
     pub(super) progress: Progress,
-    pub(super) wish: Wish,
+    pub(super) event_options: EventOptions,
     no_put: bool,
     no_delete: bool,
     pub(super) progress_notify: bool,
@@ -71,7 +71,7 @@ impl Watcher {
             bookmark_from: if request.start_revision == 0 { start - 1 } else { start },
             last: 0,
             progress: Progress::Synced,
-            wish: Wish { previous: request.prev_kv, fragments: request.fragment },
+            event_options: EventOptions { previous: request.prev_kv, fragments: request.fragment },
             no_put: filters(FilterType::Noput),
             no_delete: filters(FilterType::Nodelete),
             progress_notify: request.progress_notify,

@@ -182,7 +182,11 @@ fn every_operation_responds_and_advances_the_auth_revision_as_in_etcd() {
         assert!(outcome.is_ok() || silent, "{op:?} was refused and changed something");
     }
     assert_eq!(roles_of(&member, "np"), Vec::<String>::new());
-    assert_eq!(member.store.current_revision(), 1, "auth operations do not change the key revision");
+    assert_eq!(
+        member.store.current_revision(),
+        1,
+        "auth operations do not change the key revision"
+    );
 }
 
 /// Newer etcd releases reject a permission that covers no key; 3.5 accepted it.
@@ -346,7 +350,7 @@ fn root_only_commands_do_not_require_the_latest_auth_revision() {
 fn v2_keys_require_the_root_role() {
     let mut member = enabled();
     apply_all(&mut member, [grant("r", Type::Readwrite, "\0", "\0")]);
-    let write = |write| Op::V2(v2::Request { at: v2::Moment(1), write });
+    let write = |write| Op::V2(v2::Request { at: v2::UnixNanos(1), write });
     let set = write(v2::Write::Set(v2::Path::parse("/a").unwrap(), v2::New::default()));
     let (user, root) = (member.user("u"), member.user(ROOT));
     assert_eq!(member.apply_as(Some(&user), set.clone()), Err(Error::PermissionDenied));

@@ -5,7 +5,7 @@ use crate::common::model::Model;
 use api::etcdserverpb::RangeRequest;
 use proptest::prelude::*;
 use prost::Message;
-use quorate_store::{Op, Quick, Store};
+use quorate_store::{Op, QuickReadLimits, Store};
 
 const KEYS: usize = 4000;
 
@@ -124,7 +124,7 @@ fn everything_deleted_and_compacted_leaves_nothing() {
 fn a_quick_range_gives_up_rather_than_take_long_or_wait() {
     let (member, _) = both(u64::MAX);
     let quick = |request: &RangeRequest, rows_max| {
-        let quick = Quick { rows_max, bytes_max: 1 << 20 };
+        let quick = QuickReadLimits { rows_max, bytes_max: 1 << 20 };
         member.store.range_quick(request, &HEADER, quick).unwrap()
     };
     assert!(quick(&all_keys(), 1_000).is_none());
@@ -138,7 +138,7 @@ fn a_quick_range_gives_up_rather_than_take_long_or_wait() {
     let (mut cold, _) = both(0);
     cold.apply_all(&[]);
     let keys = RangeRequest { keys_only: true, ..limited };
-    let quick = Quick { rows_max: 1_000, bytes_max: 1 << 20 };
+    let quick = QuickReadLimits { rows_max: 1_000, bytes_max: 1 << 20 };
     assert!(cold.store.range_quick(&limited_of(&keys), &HEADER, quick).unwrap().is_none());
     assert!(cold.store.range_quick(&keys, &HEADER, quick).unwrap().is_some());
 }
@@ -150,7 +150,7 @@ fn a_quick_range_copies_few_bytes_or_a_single_row() {
     for number in 0..20 {
         member.put(&format!("{number:02}"), &"v".repeat(10_000));
     }
-    let quick = Quick { rows_max: 1_000, bytes_max: 50_000 };
+    let quick = QuickReadLimits { rows_max: 1_000, bytes_max: 50_000 };
     for (sort_order, limit, is_quick) in
         [(0, 0, false), (0, 4, true), (0, 6, false), (0, 1, true), (2, 4, true), (2, 6, false)]
     {
@@ -159,7 +159,7 @@ fn a_quick_range_copies_few_bytes_or_a_single_row() {
         assert_eq!(answer.is_some(), is_quick, "order {sort_order}, {limit} keys");
     }
     let request = RangeRequest { limit: 1, ..all_keys() };
-    let tiny = Quick { rows_max: 1, bytes_max: 1 };
+    let tiny = QuickReadLimits { rows_max: 1, bytes_max: 1 };
     assert!(member.store.range_quick(&request, &HEADER, tiny).unwrap().is_some());
 }
 

@@ -8,7 +8,7 @@ use api::etcdserverpb::{RangeRequest, RangeResponse};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use prost::Message;
-use quorate_store::{Op, Quick, RowKind, Store};
+use quorate_store::{Op, QuickReadLimits, RowKind, Store};
 
 /// Applies `ops` in slices to a member and to the model; with `step_rows`, physical compaction
 /// takes a step after every slice.
@@ -34,7 +34,7 @@ fn assert_same_answers(member: &Member, model: &Model, ranges: &[RangeRequest]) 
     for request in ranges {
         let expected = model.range(request).map(with_our_header);
         assert_eq!(member.range(request), expected, "{request:?}");
-        let quick = Quick { rows_max: 1000, bytes_max: usize::MAX };
+        let quick = QuickReadLimits { rows_max: 1000, bytes_max: usize::MAX };
         let quick = member.store.range_quick(request, &HEADER, quick);
         if let Ok(Some(encoded)) = quick {
             assert_eq!(RangeResponse::decode(encoded).map_err(|_| api::Error::Stopped), expected);

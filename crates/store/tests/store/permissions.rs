@@ -17,13 +17,13 @@ use quorate_store::{AuthInfo, AuthOp, LeaseId, Op, PasswordHash, ROOT};
 type Range = (&'static str, &'static str);
 
 /// The keys at which grants and requests may begin and end.
-const BORDERS: [&str; 6] = ["a", "aa", "ab", "b", "ba", "c"];
+const BOUNDARIES: [&str; 6] = ["a", "aa", "ab", "b", "ba", "c"];
 
 /// Every boundary, its successor key, and keys beyond all boundaries. No grant or request ends between two of these, so
 /// they represent the whole key space.
 fn every_key() -> Vec<Vec<u8>> {
     let mut keys: Vec<Vec<u8>> = vec![b"\0".to_vec(), b"zz".to_vec()];
-    for border in BORDERS {
+    for border in BOUNDARIES {
         keys.push(border.as_bytes().to_vec());
         keys.push([border.as_bytes(), b"\0"].concat());
     }
@@ -87,37 +87,37 @@ impl Model {
         keys.into_iter().all(|key| self.one(key.as_bytes(), write))
     }
 
-    fn may(&self, ask: &Ask) -> bool {
+    fn may(&self, ask: &TestRequest) -> bool {
         match ask {
-            Ask::Range(range) | Ask::Watch(range) => self.all(*range, false),
-            Ask::Put { key, prev_kv, lease } => {
+            TestRequest::Range(range) | TestRequest::Watch(range) => self.all(*range, false),
+            TestRequest::Put { key, prev_kv, lease } => {
                 self.one(key.as_bytes(), true)
                     && (!prev_kv || self.one(key.as_bytes(), false))
                     && self.lease(*lease, true)
             }
-            Ask::Delete { range, prev_kv } => {
+            TestRequest::Delete { range, prev_kv } => {
                 self.all(*range, true) && (!prev_kv || self.all(*range, false))
             }
-            Ask::Txn { compares, success, failure } => {
+            TestRequest::Txn { compares, success, failure } => {
                 compares.iter().all(|range| self.all(*range, false))
                     && success.iter().chain(failure).all(|ask| self.may(ask))
             }
-            Ask::Revoke(lease) | Ask::KeepAlive(lease) => self.lease(*lease, true),
-            Ask::TimeToLive(lease) => self.lease(*lease, false),
-            Ask::Leases => (1..=self.leases.len()).all(|lease| self.lease(lease, false)),
-            Ask::Admin => self.root,
+            TestRequest::Revoke(lease) | TestRequest::KeepAlive(lease) => self.lease(*lease, true),
+            TestRequest::TimeToLive(lease) => self.lease(*lease, false),
+            TestRequest::Leases => (1..=self.leases.len()).all(|lease| self.lease(lease, false)),
+            TestRequest::Admin => self.root,
         }
     }
 }
 
 /// A request whose permissions are checked.
 #[derive(Clone, Debug)]
-enum Ask {
+enum TestRequest {
     Range(Range),
     Watch(Range),
     Put { key: &'static str, prev_kv: bool, lease: usize },
     Delete { range: Range, prev_kv: bool },
-    Txn { compares: Vec<Range>, success: Vec<Ask>, failure: Vec<Ask> },
+    Txn { compares: Vec<Range>, success: Vec<TestRequest>, failure: Vec<TestRequest> },
     Revoke(usize),
     KeepAlive(usize),
     TimeToLive(usize),
@@ -125,7 +125,7 @@ enum Ask {
     Admin,
 }
 
-impl Ask {
+impl TestRequest {
     fn range_request((key, end): Range) -> RangeRequest {
         RangeRequest { key: key.into(), range_end: end.into(), ..Default::default() }
     }
@@ -191,7 +191,7 @@ impl Ask {
     }
 }
 
-fn txn(compares: &[Range], success: &[Ask], failure: &[Ask]) -> TxnRequest {
+fn txn(compares: &[Range], success: &[TestRequest], failure: &[TestRequest]) -> TxnRequest {
     let compare = |(key, end): &Range| Compare {
         key: (*key).into(),
         range_end: (*end).into(),
@@ -199,8 +199,8 @@ fn txn(compares: &[Range], success: &[Ask], failure: &[Ask]) -> TxnRequest {
     };
     TxnRequest {
         compare: compares.iter().map(compare).collect(),
-        success: success.iter().map(Ask::op).collect(),
-        failure: failure.iter().map(Ask::op).collect(),
+        success: success.iter().map(TestRequest::op).collect(),
+        failure: failure.iter().map(TestRequest::op).collect(),
     }
 }
 
@@ -246,7 +246,7 @@ fn member(roles: &[Vec<Grant>], leases: &[Vec<&'static str>]) -> Member {
 }
 
 /// Checks the request on arrival and at apply time, and compares both results with the model.
-fn assert_as_the_model(member: &mut Member, model: &Model, user: &str, ask: &Ask) {
+fn assert_as_the_model(member: &mut Member, model: &Model, user: &str, ask: &TestRequest) {
     let who = member.user(user);
     let expected = if model.may(ask) { Ok(()) } else { Err(Error::PermissionDenied) };
     assert_eq!(ask.check(member, Some(&who)), expected, "{ask:?} on arrival");
@@ -254,7 +254,7 @@ fn assert_as_the_model(member: &mut Member, model: &Model, user: &str, ask: &Ask
     assert_eq!(anonymous, Err(Error::UserEmpty), "{ask:?} without a user");
     let old = AuthInfo { revision: who.revision - 1, ..who.clone() };
     let outdated = ask.check(member, Some(&old));
-    let is_admin = matches!(ask, Ask::Admin);
+    let is_admin = matches!(ask, TestRequest::Admin);
     assert!(is_admin || outdated == Err(Error::AuthOldRevision), "{ask:?} by an old token");
     if let Some(op) = ask.command() {
         let outcome = member.apply_as(Some(&who), op).map(drop);
@@ -270,9 +270,10 @@ fn command_rejected_at_apply_changes_nothing() {
     let mut member = member(&[vec![grant]], &[]);
     let who = member.user("u");
     let before = member.changes.len();
-    let put = |key| Ask::Put { key, prev_kv: false, lease: 0 };
-    let txn = Ask::Txn { compares: vec![], success: vec![put("a"), put("b")], failure: vec![] };
-    for ask in [txn, Ask::Delete { range: ("a", "c"), prev_kv: false }] {
+    let put = |key| TestRequest::Put { key, prev_kv: false, lease: 0 };
+    let txn =
+        TestRequest::Txn { compares: vec![], success: vec![put("a"), put("b")], failure: vec![] };
+    for ask in [txn, TestRequest::Delete { range: ("a", "c"), prev_kv: false }] {
         let outcome = member.apply_as(Some(&who), ask.command().unwrap());
         assert_eq!(outcome, Err(Error::PermissionDenied));
     }
@@ -281,28 +282,32 @@ fn command_rejected_at_apply_changes_nothing() {
 
 fn every_range() -> Vec<Range> {
     let mut ranges = Vec::new();
-    for key in BORDERS {
+    for key in BOUNDARIES {
         ranges.extend(["", "\0"].map(|end| (key, end)));
-        ranges.extend(BORDERS.map(|end| (key, end)));
+        ranges.extend(BOUNDARIES.map(|end| (key, end)));
     }
     ranges.push(("\0", "\0"));
     ranges
 }
 
-fn every_simple_ask() -> Vec<Ask> {
-    let mut asks = vec![Ask::Leases, Ask::Admin];
+fn every_simple_ask() -> Vec<TestRequest> {
+    let mut asks = vec![TestRequest::Leases, TestRequest::Admin];
     for range in every_range() {
-        asks.extend([Ask::Range(range), Ask::Watch(range)]);
-        asks.extend([false, true].map(|prev_kv| Ask::Delete { range, prev_kv }));
-        asks.push(Ask::Txn { compares: vec![range], success: vec![], failure: vec![] });
+        asks.extend([TestRequest::Range(range), TestRequest::Watch(range)]);
+        asks.extend([false, true].map(|prev_kv| TestRequest::Delete { range, prev_kv }));
+        asks.push(TestRequest::Txn { compares: vec![range], success: vec![], failure: vec![] });
     }
-    for key in BORDERS {
+    for key in BOUNDARIES {
         for lease in 0..=2 {
-            asks.extend([false, true].map(|prev_kv| Ask::Put { key, prev_kv, lease }));
+            asks.extend([false, true].map(|prev_kv| TestRequest::Put { key, prev_kv, lease }));
         }
     }
     for lease in 1..=2 {
-        asks.extend([Ask::KeepAlive(lease), Ask::TimeToLive(lease), Ask::Revoke(lease)]);
+        asks.extend([
+            TestRequest::KeepAlive(lease),
+            TestRequest::TimeToLive(lease),
+            TestRequest::Revoke(lease),
+        ]);
     }
     asks
 }
@@ -361,40 +366,42 @@ fn any_roles() -> impl Strategy<Value = Vec<Vec<Grant>>> {
     vec(role, 0..4)
 }
 
-fn any_op(deep: u32) -> impl Strategy<Value = Ask> {
-    let key = || select(BORDERS.to_vec());
+fn any_op(deep: u32) -> impl Strategy<Value = TestRequest> {
+    let key = || select(BOUNDARIES.to_vec());
     let leaf = prop_oneof![
-        any_range().prop_map(Ask::Range),
-        (key(), any::<bool>(), 0_usize..4).prop_map(|(key, prev_kv, lease)| Ask::Put {
+        any_range().prop_map(TestRequest::Range),
+        (key(), any::<bool>(), 0_usize..4).prop_map(|(key, prev_kv, lease)| TestRequest::Put {
             key,
             prev_kv,
             lease
         }),
-        (any_range(), any::<bool>()).prop_map(|(range, prev_kv)| Ask::Delete { range, prev_kv }),
+        (any_range(), any::<bool>())
+            .prop_map(|(range, prev_kv)| TestRequest::Delete { range, prev_kv }),
     ];
     leaf.prop_recursive(deep, 16, 4, |inner| {
-        (vec(any_range(), 0..2), vec(inner.clone(), 0..3), vec(inner, 0..3))
-            .prop_map(|(compares, success, failure)| Ask::Txn { compares, success, failure })
+        (vec(any_range(), 0..2), vec(inner.clone(), 0..3), vec(inner, 0..3)).prop_map(
+            |(compares, success, failure)| TestRequest::Txn { compares, success, failure },
+        )
     })
 }
 
-fn any_ask() -> impl Strategy<Value = Ask> {
+fn any_ask() -> impl Strategy<Value = TestRequest> {
     prop_oneof![
         8 => any_op(3),
-        2 => any_range().prop_map(Ask::Watch),
-        1 => (0_usize..4).prop_map(Ask::Revoke),
-        1 => (0_usize..4).prop_map(Ask::KeepAlive),
-        1 => (0_usize..4).prop_map(Ask::TimeToLive),
-        1 => Just(Ask::Leases),
-        1 => Just(Ask::Admin),
+        2 => any_range().prop_map(TestRequest::Watch),
+        1 => (0_usize..4).prop_map(TestRequest::Revoke),
+        1 => (0_usize..4).prop_map(TestRequest::KeepAlive),
+        1 => (0_usize..4).prop_map(TestRequest::TimeToLive),
+        1 => Just(TestRequest::Leases),
+        1 => Just(TestRequest::Admin),
     ]
 }
 
 /// Each key is attached to at most one lease.
 fn any_leases() -> impl Strategy<Value = Vec<Vec<&'static str>>> {
-    vec(0_usize..4, BORDERS.len()).prop_map(|leases| {
+    vec(0_usize..4, BOUNDARIES.len()).prop_map(|leases| {
         let on = |lease| {
-            let keys = BORDERS.iter().zip(&leases).filter(move |(_, at)| **at == lease);
+            let keys = BOUNDARIES.iter().zip(&leases).filter(move |(_, at)| **at == lease);
             keys.map(|(key, _)| *key).collect()
         };
         (1..4).map(on).collect()

@@ -48,8 +48,7 @@ impl Authority {
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = generate()?;
-        let certificate =
-            params.self_signed(&key).map_err(subject::cannot("a CA certificate"))?;
+        let certificate = params.self_signed(&key).map_err(subject::cannot("a CA certificate"))?;
         Self::from_pem(&certificate.pem(), &key.serialize_pem())
     }
 
@@ -61,13 +60,15 @@ impl Authority {
     pub fn from_pem(cert_pem: &str, key_pem: &str) -> Result<Self, Error> {
         if !inspect(cert_pem)?.is_ca {
             return Err(Error::Material(
-                "the certificate is not a CA certificate, so it cannot issue certificates".to_owned(),
+                "the certificate is not a CA certificate, so it cannot issue certificates"
+                    .to_owned(),
             ));
         }
         let key = key(key_pem)?;
         if !matches(cert_pem, key_pem) {
             return Err(Error::Material(
-                "the CA key does not match the CA certificate: use a matching certificate and key".to_owned(),
+                "the CA key does not match the CA certificate: use a matching certificate and key"
+                    .to_owned(),
             ));
         }
         let certificates = material::certificates(cert_pem.as_bytes()).map_err(Error::Material)?;

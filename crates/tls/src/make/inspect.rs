@@ -3,7 +3,7 @@
 use sha2::{Digest, Sha256};
 
 use super::Usage;
-use crate::facts::{Facts, hex};
+use crate::facts::{CertificateFields, hex};
 use crate::trust::Trust;
 use crate::{Error, material, provider};
 
@@ -74,7 +74,7 @@ pub fn verify_chain(leaf_pem: &str, bundle_pem: &str, usage: Usage, now: i64) ->
         .map_err(|why| Error::Material(format!("the certificate does not verify: {why}")))
 }
 
-fn first(cert_pem: &str) -> Result<Facts, String> {
+fn first(cert_pem: &str) -> Result<CertificateFields, String> {
     let certificates = material::certificates(cert_pem.as_bytes())?;
-    Facts::read(certificates.first().expect("the certificate chain is not empty"))
+    CertificateFields::read(certificates.first().expect("the certificate chain is not empty"))
 }

@@ -15,8 +15,9 @@ const BITS: usize = 2048;
 ///
 /// [`Error::Material`] if the system's random number generator fails.
 pub fn new_rsa_key() -> Result<String, Error> {
-    let failed =
-        |error: &dyn std::fmt::Display| Error::Material(format!("cannot generate an RSA key: {error}"));
+    let failed = |error: &dyn std::fmt::Display| {
+        Error::Material(format!("cannot generate an RSA key: {error}"))
+    };
     let key = PrivateKey::new(&mut SysRng, BITS).map_err(|error| failed(&error))?;
     let text = key.to_pkcs8_pem(LineEnding::LF).map_err(|error| failed(&error))?;
     Ok(text.to_string())

@@ -51,8 +51,9 @@ fn san(name: &str) -> Result<SanType, Error> {
 /// Sets the validity period and a random serial number.
 pub(super) fn valid(params: &mut CertificateParams, validity: Validity) -> Result<(), Error> {
     let time = |second: i64| {
-        OffsetDateTime::from_unix_timestamp(second)
-            .map_err(|_| Error::Material(format!("timestamp {second} is out of range for a certificate")))
+        OffsetDateTime::from_unix_timestamp(second).map_err(|_| {
+            Error::Material(format!("timestamp {second} is out of range for a certificate"))
+        })
     };
     if validity.not_before >= validity.not_after {
         return Err(Error::Material(format!(

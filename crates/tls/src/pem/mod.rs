@@ -204,9 +204,7 @@ fn check_between(text: &[u8], number: usize) -> Result<(), String> {
 }
 
 fn damaged_mark(which: &str, number: usize) -> String {
-    format!(
-        "line {number}: damaged PEM: the {which} line must have five dashes (-) at each end"
-    )
+    format!("line {number}: damaged PEM: the {which} line must have five dashes (-) at each end")
 }
 
 /// Whether the text is a `BEGIN` marker with a known label but altered dashes, as mail programs and word processors

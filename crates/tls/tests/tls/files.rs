@@ -72,7 +72,10 @@ fn invalid_key_file_is_explained() {
             "-----BEGIN PRIVATE KEY-----\nMAA=\n-----END PRIVATE KEY-----\n",
             "the key cannot be used",
         ),
-        (&*fs::read_to_string(site.path("client.key")).unwrap(), "the key does not match the certificate "),
+        (
+            &*fs::read_to_string(site.path("client.key")).unwrap(),
+            "the key does not match the certificate ",
+        ),
     ] {
         let files = ServerFiles { key: site.write("bad.key", content), ..site.server_files() };
         let text = why(&site, files);

@@ -8,7 +8,7 @@ use crate::site::{Site, authority, joined, now, refusal};
 /// An X.509 version 1 certificate, which `openssl x509 -req` creates when given no extensions.
 const VERSION_1: &str = "by-p521-version1";
 /// A certificate with the CA flag.
-const AUTHORITYS: &str = "by-p521-authority";
+const CA_FLAGGED: &str = "by-p521-authority";
 
 fn made(name: &str) -> String {
     let folder = format!("{}/tests/tls/made_by_openssl", env!("CARGO_MANIFEST_DIR"));
@@ -26,7 +26,7 @@ fn site(name: &str) -> Site {
 
 #[tokio::test]
 async fn version_1_and_ca_certificates_are_accepted_from_clients() {
-    for name in [VERSION_1, AUTHORITYS] {
+    for name in [VERSION_1, CA_FLAGGED] {
         let site = site(name);
         for max in [Version::Tls12, Version::Tls13] {
             let policy = Policy { max: Some(max), ..Policy::default() };
@@ -39,7 +39,7 @@ async fn version_1_and_ca_certificates_are_accepted_from_clients() {
 
 #[tokio::test]
 async fn version_1_and_ca_client_certificates_are_fully_verified() {
-    for name in [VERSION_1, AUTHORITYS] {
+    for name in [VERSION_1, CA_FLAGGED] {
         let site = site(name);
         site.write("ca.pem", authority("authority").cert_pem());
         let files = tls::ClientFiles { ca: None, skip_verify: true, ..site.client_files() };
@@ -67,7 +67,7 @@ fn changed(pem: &str, from: &str, to: &str) -> Vec<u8> {
 
 #[tokio::test]
 async fn only_a_ca_certificate_can_issue_others() {
-    for (name, is_let_in) in [(VERSION_1, false), (AUTHORITYS, true)] {
+    for (name, is_let_in) in [(VERSION_1, false), (CA_FLAGGED, true)] {
         let site = site(name);
         let mut above = rcgen::CertificateParams::default();
         above.distinguished_name = rcgen::DistinguishedName::new();
@@ -91,7 +91,7 @@ async fn only_a_ca_certificate_can_issue_others() {
 /// Each of the three leaves is signed with a different hash.
 #[test]
 fn p521_ca_signatures_verify_with_every_hash() {
-    for name in [VERSION_1, AUTHORITYS, "by-p521-p521"] {
+    for name in [VERSION_1, CA_FLAGGED, "by-p521-p521"] {
         let leaf = made(&format!("{name}.pem"));
         verify_chain(&leaf, &made("authority-p521.pem"), Usage::Client, now()).unwrap();
         verify_chain(&leaf, &made("p521.pem"), Usage::Client, now()).unwrap_err();

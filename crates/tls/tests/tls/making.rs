@@ -128,7 +128,10 @@ fn invalid_names_and_times_are_rejected() {
     let house = Authority::new("house", Validity::years(NOW, 10)).unwrap();
     let why = |asked: &Request| house.issue(asked).unwrap_err().to_string();
     for san in ["not a host", "", "a_b c", "https://a", "*.", "a.*.b", "ä.example"] {
-        assert!(why(&request("a", &[san])).contains("neither an IP address nor a DNS name"), "{san}");
+        assert!(
+            why(&request("a", &[san])).contains("neither an IP address nor a DNS name"),
+            "{san}"
+        );
     }
     assert!(why(&request(&"a".repeat(65), &[])).contains("longer than 64"));
     let mut backwards = request("a", &[]);

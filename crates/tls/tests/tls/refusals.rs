@@ -14,7 +14,10 @@ async fn a_client_without_certificate_is_refused() {
     let site = Site::new();
     let files = ClientFiles { cert_and_key: None, ..site.client_files() };
     let client = Client::open(files, Policy::default()).unwrap();
-    assert_eq!(refusal(&site.server(), &client).await, "certificate refused: no certificate was presented");
+    assert_eq!(
+        refusal(&site.server(), &client).await,
+        "certificate refused: no certificate was presented"
+    );
 }
 
 #[tokio::test]
@@ -23,7 +26,10 @@ async fn client_of_another_ca_is_rejected_with_an_alert() {
     site.install("client", &pair(&authority("other"), "client", Usage::Client));
     let (accepted, connected) = shake(&site.server(), &site.client()).await;
     let why = accepted.unwrap_err();
-    assert_eq!(why.to_string(), "certificate refused: the certificate is not signed by a trusted CA");
+    assert_eq!(
+        why.to_string(),
+        "certificate refused: the certificate is not signed by a trusted CA"
+    );
     // With TLS 1.3 the client finishes before the server verifies it, so the client sees the alert on its first read.
     let told = connected.unwrap().read_u8().await.unwrap_err().to_string();
     assert!(told.contains("UnknownCA"), "{told}");
@@ -152,7 +158,9 @@ async fn server_with_the_wrong_name_is_rejected() {
     let (accepted, connected) = shake_as(&server, &client, "elsewhere.example").await;
     let why = connected.unwrap_err().to_string();
     let names = "server.example, localhost, 127.0.0.1";
-    let text = format!(r#"certificate refused: the certificate is not valid for "elsewhere.example"; it has {names}"#);
+    let text = format!(
+        r#"certificate refused: the certificate is not valid for "elsewhere.example"; it has {names}"#
+    );
     assert_eq!(why, text);
     assert!(matches!(accepted.unwrap_err(), HandshakeError::Refused(_)));
     assert!(matches!(

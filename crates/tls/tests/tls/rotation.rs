@@ -5,8 +5,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 use tls::make::Usage;
 use tls::{
-    Client, ClientAuth, ClientFiles, HandshakeError, Policy, RELOAD_INTERVAL, Reloaded, Reloader,
-    Server, ServerFiles, Side, Standing,
+    Client, ClientAuth, ClientFiles, ExpiryStage, HandshakeError, Policy, RELOAD_INTERVAL,
+    Reloaded, Reloader, Server, ServerFiles, Side,
 };
 
 use crate::refusals::revocations;
@@ -171,7 +171,7 @@ async fn reloader_polls_on_request() {
     let longer = tls::make::Validity::days(now(), 20);
     let longer = crate::site::pair_valid(&site.authority, "server", Usage::Server, longer);
     site.install("server", &longer);
-    reloader.look_now();
+    reloader.poll_now();
     while !reloader.problems().is_empty() {
         wait().await;
     }
@@ -189,15 +189,15 @@ fn expiry_reports_the_leaf_and_the_earliest_ca() {
     let expiry = site.server().expiry();
     assert_eq!(expiry.ca, Some(ends));
     assert_eq!(expiry.soonest(), Some(ends));
-    assert_eq!(expiry.standing(now()), Standing::Week);
-    assert_eq!(expiry.standing(ends + 1), Standing::Expired);
-    assert_eq!(expiry.standing(ends - 8 * 24 * 3600), Standing::Month);
-    assert_eq!(expiry.standing(ends - 31 * 24 * 3600), Standing::Fine);
+    assert_eq!(expiry.standing(now()), ExpiryStage::Week);
+    assert_eq!(expiry.standing(ends + 1), ExpiryStage::Expired);
+    assert_eq!(expiry.standing(ends - 8 * 24 * 3600), ExpiryStage::Month);
+    assert_eq!(expiry.standing(ends - 31 * 24 * 3600), ExpiryStage::Fine);
     let files = ServerFiles { client_auth: ClientAuth::None, ..site.server_files() };
     assert_eq!(Server::open(files, Policy::default()).unwrap().expiry().ca, None);
     let nothing = ClientFiles { skip_verify: true, ..ClientFiles::default() };
     let nothing = Client::open(nothing, Policy::default()).unwrap().expiry();
-    assert_eq!(nothing.standing(i64::MAX), Standing::Fine);
+    assert_eq!(nothing.standing(i64::MAX), ExpiryStage::Fine);
 }
 
 /// After replacing a file, a caller can use the time of the last poll to confirm that the file is loaded.
@@ -211,9 +211,9 @@ async fn files_written_before_the_last_poll_are_in_use() {
     let longer = crate::site::pair_valid(&site.authority, "server", Usage::Server, longer);
     site.install("server", &longer);
     let written = SystemTime::now();
-    reloader.look_now();
+    reloader.poll_now();
     let start = Instant::now();
-    while reloader.looked_at() <= Some(written) {
+    while reloader.polled_at() <= Some(written) {
         assert!(start.elapsed() < DEADLINE, "{:?}", reloader.problems());
         tokio::task::yield_now().await;
     }

@@ -62,7 +62,7 @@ pub async fn serve<S, H, F>(
     let io = TokioIo::new(coalescer.clone());
     let mut connection = std::pin::pin!(builder(settings).serve_connection(io, service));
     tokio::select! {
-        () = in_turn_if(|| activity.wakes_in_company(), coalescer.drive(connection.as_mut())) => return,
+        () = in_turn_if(|| activity.is_woken_among_others(), coalescer.drive(connection.as_mut())) => return,
         _ = stop.wait_for(|stop| *stop) => {
             connection.as_mut().graceful_shutdown();
             activity.close();

@@ -68,7 +68,7 @@ impl<S: AsyncWrite + Unpin> WriteCoalescer<S> {
 impl<S: AsyncWrite + Unpin> Buffered<S> {
     /// Makes space for `count` more bytes, draining the buffer first if needed. Returns false if `count` is too large
     /// to buffer.
-    fn poll_room(&mut self, context: &mut Context<'_>, count: usize) -> Poll<io::Result<bool>> {
+    fn poll_capacity(&mut self, context: &mut Context<'_>, count: usize) -> Poll<io::Result<bool>> {
         if self.bytes.len() + count > BUFFERED_BYTES_MAX {
             ready!(self.poll_drain(context))?;
         }
@@ -138,7 +138,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WriteCoalescer<S> {
     ) -> Poll<io::Result<usize>> {
         let mut buffered = self.0.lock();
         let count = slices.iter().map(|slice| slice.len()).sum();
-        if ready!(buffered.poll_room(context, count))? {
+        if ready!(buffered.poll_capacity(context, count))? {
             slices.iter().for_each(|slice| buffered.bytes.extend_from_slice(slice));
             return Poll::Ready(Ok(count));
         }

@@ -29,9 +29,9 @@ pub async fn read<B>(body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>
 where
     B: Body<Data = Bytes> + Unpin,
 {
-    tokio::time::timeout(ARRIVAL_TIMEOUT, read_whole(body, bytes_max))
-        .await
-        .unwrap_or_else(|_| Err(Failure::new(Code::DeadlineExceeded, "timed out waiting for the request message")))
+    tokio::time::timeout(ARRIVAL_TIMEOUT, read_whole(body, bytes_max)).await.unwrap_or_else(|_| {
+        Err(Failure::new(Code::DeadlineExceeded, "timed out waiting for the request message"))
+    })
 }
 
 async fn read_whole<B>(body: &mut B, bytes_max: usize) -> Result<Bytes, Failure>

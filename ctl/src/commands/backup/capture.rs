@@ -8,12 +8,12 @@ use api::etcdserverpb::ResponseHeader;
 use backup::{AuthState, BackupFile, Change, Trailer};
 use tokio::task::spawn_blocking;
 
-use super::entry::{Entry, Line, now_ms};
+use super::entry::{Entry, Timeline, now_ms};
 use super::error::{Error, note};
 use super::head::Head;
 use super::manifest::{self, FORMAT, Manifest, Tail, leases_sum};
 use super::samples::Samples;
-use super::scratch::Scratch;
+use super::scratch::TempBackupFile;
 use super::store::Store;
 use super::{cluster, history};
 use crate::session::Session;
@@ -27,7 +27,7 @@ pub struct Capture<'a> {
     /// The chain age at which a full backup starts a new chain.
     pub full_every: Duration,
     /// The number to use if a new timeline begins.
-    pub next_line: u64,
+    pub next_timeline: u64,
 }
 
 /// A backup that is not stored yet.
@@ -36,7 +36,7 @@ pub struct Captured {
     pub head: Head,
     /// Whether it holds nothing that its parent lacks.
     pub is_unchanged: bool,
-    data: Scratch,
+    data: TempBackupFile,
 }
 
 /// How the history of the cluster relates to a backup.
@@ -68,7 +68,8 @@ impl Capture<'_> {
         let end = cluster::header(self.session).await?;
         let is_between = (header.revision..=end.revision).contains(&captured.head.entry.revision);
         if end.cluster_id != header.cluster_id || !is_between {
-            let text = "a different cluster or a lagging member responded during the backup; try again";
+            let text =
+                "a different cluster or a lagging member responded during the backup; try again";
             return Err(Error::Other(text.to_owned()));
         }
         Ok(captured)
@@ -78,7 +79,9 @@ impl Capture<'_> {
         let last = &head.entry;
         match self.relation(head, start).await? {
             Relation::Diverged => {
-                note(format!("the cluster's history does not continue {last}: starting a new timeline"));
+                note(format!(
+                    "the cluster's history does not continue {last}: starting a new timeline"
+                ));
                 return self.full(None, start).await;
             }
             _ if !head.is_younger_than(self.full_every) => {
@@ -91,7 +94,10 @@ impl Capture<'_> {
             }
             Relation::Compacted => {}
         }
-        note(format!("history after revision {} is compacted: taking a full backup", last.revision));
+        note(format!(
+            "history after revision {} is compacted: taking a full backup",
+            last.revision
+        ));
         self.full(Some(last), start).await
     }
 
@@ -138,7 +144,7 @@ impl Capture<'_> {
     ) -> Result<Option<Captured>, Error> {
         let (last, before, revision) = (head.entry, &head.manifest, start.header.revision);
         let leases = cluster::leases(self.session).await?;
-        let (mut data, mut tail) = (Scratch::new(self.directory, 0)?, before.tail.clone());
+        let (mut data, mut tail) = (TempBackupFile::new(self.directory, 0)?, before.tail.clone());
         let mut samples = before.samples.clone();
         let reading = history::read(self.session, last.revision, revision, |change| {
             tail.add(change);
@@ -165,7 +171,7 @@ impl Capture<'_> {
 
     async fn full(&self, last: Option<&Entry>, start: &Start) -> Result<Captured, Error> {
         let (data, (state, tail, samples)) = self.snapshot(inspect).await?;
-        let new = Line { number: self.next_line, cluster: start.header.cluster_id };
+        let new = Timeline { number: self.next_timeline, cluster: start.header.cluster_id };
         let (line, sequence) = last.map_or((new, 1), |last| (last.line, last.sequence + 1));
         let (revision, time_ms) = (state.revision, now_ms());
         let entry = Entry { line, revision, sequence, time_ms, bytes: 0, parent: None, id: 0 };
@@ -177,7 +183,7 @@ impl Capture<'_> {
     async fn snapshot<T: Send + 'static>(
         &self,
         read: fn(&BackupFile) -> Result<T, Error>,
-    ) -> Result<(Scratch, T), Error> {
+    ) -> Result<(TempBackupFile, T), Error> {
         let mut data = cluster::snapshot(self.session, self.directory).await?;
         let reading = spawn_blocking(move || {
             let file = BackupFile::open(&data.path()?)?;
@@ -195,7 +201,7 @@ impl Captured {
     }
 
     /// Fills in the backup's size and ID.
-    fn seal(mut head: Head, data: Scratch) -> Self {
+    fn seal(mut head: Head, data: TempBackupFile) -> Self {
         head.entry.bytes = data.bytes;
         head.entry.id = manifest::id(&head.entry, &head.manifest.encode());
         Self { head, is_unchanged: false, data }
@@ -203,7 +209,7 @@ impl Captured {
 }
 
 fn describe(
-    data: &Scratch,
+    data: &TempBackupFile,
     start: &Start,
     state: &Trailer,
     tail: Tail,

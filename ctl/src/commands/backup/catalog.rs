@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::entry::{Entry, Line};
+use super::entry::{Entry, Timeline};
 use super::error::Error;
 
 /// The objects that the listing found for one backup.
@@ -34,12 +34,12 @@ impl Catalog {
             }
             entries.push(*entry);
         }
-        sort_lines(&mut entries);
+        sort_timelines(&mut entries);
         Self { entries, listed, roots }
     }
 
     /// The backups of a timeline, oldest first.
-    pub fn of(&self, line: Line) -> impl DoubleEndedIterator<Item = &Entry> {
+    pub fn of(&self, line: Timeline) -> impl DoubleEndedIterator<Item = &Entry> {
         self.entries.iter().filter(move |entry| entry.line == line)
     }
 
@@ -54,7 +54,7 @@ impl Catalog {
     }
 
     /// The number for a new timeline.
-    pub fn next_line(&self) -> u64 {
+    pub fn next_timeline(&self) -> u64 {
         self.entries.iter().map(|entry| entry.line.number).max().unwrap_or(0).saturating_add(1)
     }
 
@@ -77,7 +77,7 @@ impl Catalog {
 
     /// The backups to delete so that a timeline keeps `keep` full backups, children before their parents, including old
     /// unfinished backups. The newest backup's chain is always kept.
-    pub fn expired(&self, line: Line, keep: usize) -> Vec<Entry> {
+    pub fn expired(&self, line: Timeline, keep: usize) -> Vec<Entry> {
         let whole = || self.of(line).rev().filter(|entry| self.roots.contains_key(&entry.id));
         let mut kept: Vec<&Entry> = whole().filter(|entry| entry.is_full()).take(keep).collect();
         if keep == 0 || kept.len() < keep {
@@ -94,8 +94,9 @@ impl Catalog {
 }
 
 /// Orders one cluster's timelines by number. Timelines of different clusters can be ordered only by their timestamps.
-fn sort_lines(entries: &mut [Entry]) {
-    let mut ends: BTreeMap<Line, i64> = entries.iter().map(|it| (it.line, it.time_ms)).collect();
+fn sort_timelines(entries: &mut [Entry]) {
+    let mut ends: BTreeMap<Timeline, i64> =
+        entries.iter().map(|it| (it.line, it.time_ms)).collect();
     let mut latest = HashMap::new();
     for (line, end) in &mut ends {
         let latest = latest.entry(line.cluster).or_insert(*end);
@@ -109,7 +110,7 @@ fn sort_lines(entries: &mut [Entry]) {
 mod tests {
     use super::*;
 
-    const LINE: Line = Line { number: 1, cluster: 7 };
+    const LINE: Timeline = Timeline { number: 1, cluster: 7 };
 
     /// A test backup whose time is one hour earlier for each higher ID, as if the clock ran backwards.
     fn entry(id: u64, parent: Option<u64>) -> Entry {
@@ -128,7 +129,8 @@ mod tests {
 
     #[test]
     fn backups_stay_ordered_when_the_clock_goes_back() {
-        let restored = Entry { line: Line { number: 2, ..LINE }, revision: 1, ..entry(21, None) };
+        let restored =
+            Entry { line: Timeline { number: 2, ..LINE }, revision: 1, ..entry(21, None) };
         let all = catalog(&[restored, entry(20, None), entry(3, Some(2)), entry(2, None)]).entries;
         assert_eq!(ids(&all), [2, 3, 20, 21]);
         assert!(all.iter().map(Entry::data_name).is_sorted());
@@ -148,7 +150,7 @@ mod tests {
 
     #[test]
     fn incomplete_backups_and_other_timelines_do_not_expire_a_chain() {
-        let other = Line { number: 2, ..LINE };
+        let other = Timeline { number: 2, ..LINE };
         let cut = Entry { bytes: 10, ..entry(2, None) };
         let all = catalog(&[entry(1, None), cut, Entry { line: other, ..entry(3, None) }]);
         assert!(all.expired(LINE, 1).is_empty() && all.expired(other, 1).is_empty());

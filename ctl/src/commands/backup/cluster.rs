@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use super::error::Error;
 use super::manifest::hex;
-use super::scratch::Scratch;
+use super::scratch::TempBackupFile;
 use crate::progress;
 use crate::session::Session;
 
@@ -25,7 +25,12 @@ const UNIMPLEMENTED: u32 = 12;
 
 /// The cluster's ID and revision. The read is linearizable, so the member has all acknowledged writes afterwards.
 pub async fn header(session: &Session) -> Result<ResponseHeader, CallError> {
-    session.ask(&probe(0)).await?.message.header.ok_or(CallError::Reply("the response has no header"))
+    session
+        .ask(&probe(0))
+        .await?
+        .message
+        .header
+        .ok_or(CallError::Reply("the response has no header"))
 }
 
 /// Whether the responding member is the leader.
@@ -83,13 +88,13 @@ pub async fn auth_version(session: &Session) -> Result<String, CallError> {
 }
 
 /// Downloads a snapshot.
-pub async fn snapshot(session: &Session, directory: &Path) -> Result<Scratch, Error> {
+pub async fn snapshot(session: &Session, directory: &Path) -> Result<TempBackupFile, Error> {
     let mut stream = session.stream(Method::Snapshot).await?;
     stream.send(encode(&SnapshotRequest {}))?;
     stream.finish()?;
     let mut piece: Option<SnapshotResponse> = next(&mut stream, SNAPSHOT_SILENCE_MAX).await?;
     let bytes = piece.as_ref().map_or(0, |first| first.blob.len() as u64 + first.remaining_bytes);
-    let (mut file, bar) = (Scratch::new(directory, bytes)?, progress::bytes(bytes));
+    let (mut file, bar) = (TempBackupFile::new(directory, bytes)?, progress::bytes(bytes));
     while let Some(SnapshotResponse { blob, .. }) = piece {
         file.write_all(&blob)?;
         bar.inc(blob.len() as u64);

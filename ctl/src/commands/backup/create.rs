@@ -47,7 +47,7 @@ impl Create {
             session: &session,
             directory: &directory,
             full_every: if self.incremental { Duration::MAX } else { Duration::ZERO },
-            next_line: catalog.next_line(),
+            next_timeline: catalog.next_timeline(),
         };
         let mut captured = capture.next(head.as_ref()).await?;
         captured.put(&store).await?;

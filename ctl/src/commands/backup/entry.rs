@@ -12,7 +12,7 @@ const TIME_IN_NAME: &str = "%Y%m%dT%H%M%S%.3fZ";
 
 /// A timeline: one history of one cluster. Revisions are comparable only within a timeline.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Line {
+pub struct Timeline {
     /// Greater than the numbers of all earlier timelines.
     pub number: u64,
     /// The id of the cluster.
@@ -23,7 +23,7 @@ pub struct Line {
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Entry {
     /// The backup's timeline.
-    pub line: Line,
+    pub line: Timeline,
     /// The last revision in the backup.
     pub revision: i64,
     /// Orders backups of one revision, which differ in leases or users.
@@ -48,7 +48,7 @@ impl Entry {
         let hex = |text| u64::from_str_radix(text, 16).ok();
         let time = NaiveDateTime::parse_from_str(time, TIME_IN_NAME).ok()?;
         let entry = Self {
-            line: Line { number: number.parse().ok()?, cluster: hex(cluster)? },
+            line: Timeline { number: number.parse().ok()?, cluster: hex(cluster)? },
             revision: revision.parse().ok()?,
             sequence: sequence.parse().ok()?,
             time_ms: time.and_utc().timestamp_millis(),
@@ -61,7 +61,7 @@ impl Entry {
 
     /// The common prefix of the backup's object names, up to the ID.
     pub fn stem(&self) -> String {
-        let Self { line: Line { number, cluster }, revision, sequence, bytes, .. } = self;
+        let Self { line: Timeline { number, cluster }, revision, sequence, bytes, .. } = self;
         let time = utc(self.time_ms).format(TIME_IN_NAME);
         let parent = self.parent.map_or("full".to_owned(), |parent| format!("{parent:016x}"));
         format!(

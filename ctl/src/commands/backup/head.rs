@@ -36,7 +36,9 @@ impl Head {
             };
             let root = catalog.root(entry).filter(|_| entry == newest);
             if root.is_none() {
-                note(format!("warning: the chain of {newest} is damaged; the next backup will be a full backup"));
+                note(format!(
+                    "warning: the chain of {newest} is damaged; the next backup will be a full backup"
+                ));
             }
             // The next backup must also sort after the damaged ones.
             let entry = Entry { sequence: newest.sequence, ..*entry };

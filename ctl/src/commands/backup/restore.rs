@@ -12,7 +12,7 @@ use super::catalog::Catalog;
 use super::entry::Entry;
 use super::error::{Error, note};
 use super::flags::Origin;
-use super::scratch::Scratch;
+use super::scratch::TempBackupFile;
 use super::selection::Selection;
 use super::store::Store;
 use crate::context::Context;
@@ -37,8 +37,8 @@ pub struct Restore {
 /// A chain on the local disk, verified.
 struct Downloaded {
     last: Entry,
-    full: Scratch,
-    increments: Scratch,
+    full: TempBackupFile,
+    increments: TempBackupFile,
 }
 
 /// How chains are fetched.
@@ -55,7 +55,7 @@ impl Restore {
         context.printer.takes(&[Format::Simple, Format::Json])?;
         let failed = |error: backup::RestoreError| Failure::Other(error.to_string());
         let mut restore = self.member.restore(PathBuf::new()).map_err(failed)?;
-        restore.check_places().map_err(failed)?;
+        restore.check_directories().map_err(failed)?;
         let place = self.spool_dir.as_ref().unwrap_or(&restore.data_dir);
         let download = Download {
             store: self.store.open()?,
@@ -87,7 +87,11 @@ impl Restore {
         }
         Ok(context.printer.line(&match context.printer.format {
             Format::Json => object.to_string(),
-            _ => format!("{}from {last} of timeline {}", self.member.told(&restored), last.line.number),
+            _ => format!(
+                "{}from {last} of timeline {}",
+                self.member.summary(&restored),
+                last.line.number
+            ),
         })?)
     }
 }
@@ -113,7 +117,10 @@ impl Download<'_> {
                 }
             }
         }
-        Err(Error::Other(format!("{}; run backup verify to list the usable backups", reasons.join("; "))))
+        Err(Error::Other(format!(
+            "{}; run backup verify to list the usable backups",
+            reasons.join("; ")
+        )))
     }
 
     /// When a full backup is restored to an earlier revision: the ID and leases of the last backup at or before that
@@ -131,7 +138,7 @@ impl Download<'_> {
     }
 
     async fn leases(&self, entry: &Entry) -> Result<BTreeMap<i64, i64>, Error> {
-        let mut data = Scratch::new(self.directory, entry.bytes)?;
+        let mut data = TempBackupFile::new(self.directory, entry.bytes)?;
         self.store.read(entry, &mut data, &progress::bytes(entry.bytes)).await?;
         if !entry.is_full() {
             return Ok(Trailer::read(&data.path()?)?.leases);
@@ -143,8 +150,8 @@ impl Download<'_> {
     async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
         let (first, rest) = chain.split_first().expect("a chain starts with a full backup");
         let bytes = chain.iter().map(|entry| entry.bytes).sum();
-        let (mut full, bar) = (Scratch::new(self.directory, bytes)?, progress::bytes(bytes));
-        let mut increments = Scratch::new(self.directory, 0)?;
+        let (mut full, bar) = (TempBackupFile::new(self.directory, bytes)?, progress::bytes(bytes));
+        let mut increments = TempBackupFile::new(self.directory, 0)?;
         // Fetch the small incremental backups first: if one is damaged, the large full backup need not be downloaded.
         for entry in rest {
             self.store.read(entry, &mut increments, &bar).await?;
@@ -169,14 +176,14 @@ impl Download<'_> {
 /// Reports the revisions lost by restoring `used` instead of `wanted`.
 fn report_loss(used: &Entry, wanted: &Entry) -> Value {
     let (after, until, since, till) = (used.revision, wanted.revision, used.time(), wanted.time());
-    note(format!("warning: lost all changes after revision {after} ({since}) up to revision {until} ({till})"));
+    note(format!(
+        "warning: lost all changes after revision {after} ({since}) up to revision {until} ({till})"
+    ));
     json!({ "after_revision": after, "to_revision": until, "after_time": since, "to_time": till })
 }
 
 /// Warns that a lease's TTL is unknown and a default is used.
 fn report_lease(id: i64) -> String {
-    note(format!(
-        "warning: the TTL of lease {id:016x} is unknown; using {UNKNOWN_LEASE_TTL_S} s"
-    ));
+    note(format!("warning: the TTL of lease {id:016x} is unknown; using {UNKNOWN_LEASE_TTL_S} s"));
     format!("{id:016x}")
 }

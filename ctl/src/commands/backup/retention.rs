@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::entry::Line;
+use super::entry::Timeline;
 use super::error::{Error, note};
 use super::store::Store;
 
@@ -12,7 +12,7 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 /// Keeps `keep` chains of a timeline, or all if 0. Deletes nothing until the newest chain's full backup has been
 /// verified. Other timelines are never touched: backups of a cluster that restarted empty must not displace those of
 /// its lost data.
-pub async fn apply(store: &Store, line: Line, keep: usize) -> Result<(), Error> {
+pub async fn apply(store: &Store, line: Timeline, keep: usize) -> Result<(), Error> {
     store.sweep(ABANDONED_AFTER);
     let catalog = store.catalog().await?;
     let expired = catalog.expired(line, keep);

@@ -45,7 +45,8 @@ impl Run {
         if self.policy.full_every < Duration::from_millis(1) {
             return Err(Failure::Arguments("--full-every must be at least 1ms".to_owned()));
         } else if self.policy.only_leader && target.endpoints.len() != 1 {
-            let text = "--only-leader requires exactly one endpoint, the local member (see --endpoints)";
+            let text =
+                "--only-leader requires exactly one endpoint, the local member (see --endpoints)";
             return Err(Failure::Arguments(text.to_owned()));
         }
         let has_increments = self.increments().is_some();
@@ -53,7 +54,7 @@ impl Run {
         let mut interrupt = Interrupt::new()?;
         tokio::select! {
             () = self.rounds(&mut runner, &target) => {}
-            () = interrupt.comes() => {}
+            () = interrupt.received() => {}
         }
         Ok(())
     }
@@ -74,9 +75,11 @@ impl Run {
             let written = self.write_metrics(runner).await.map_err(|error| error.to_string());
             let problem = round.and(written).err();
             if problem != said {
-                note(problem.as_ref().map_or("backups are succeeding again".to_owned(), |problem| {
-                    format!("warning: {problem}; retrying")
-                }));
+                note(
+                    problem.as_ref().map_or("backups are succeeding again".to_owned(), |problem| {
+                        format!("warning: {problem}; retrying")
+                    }),
+                );
             }
             said = problem;
         }

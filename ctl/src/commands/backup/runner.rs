@@ -24,7 +24,7 @@ use crate::target::Target;
 const RETAKES_MAX: u32 = 3;
 
 /// How often retention is tried while backups fail: an attempt may read a full backup.
-const MAKE_ROOM_EVERY: Duration = Duration::from_secs(600);
+const ENFORCE_RETENTION_EVERY: Duration = Duration::from_secs(600);
 
 /// The schedule and retention settings of `backup run`.
 #[derive(Args, Debug)]
@@ -54,10 +54,10 @@ pub struct Runner<'a> {
     has_increments: bool,
     is_idle: bool,
     /// Whether the store has failed in this round.
-    is_store_away: bool,
+    is_store_unavailable: bool,
     is_spool_full: bool,
     is_retention_due: bool,
-    make_room_at: Instant,
+    enforce_retention_at: Instant,
     /// The number of consecutive full backups that failed verification.
     damaged_fulls: u32,
     /// When the store was last fully up to date, in seconds since the Unix epoch.
@@ -77,10 +77,10 @@ impl<'a> Runner<'a> {
             policy,
             has_increments,
             is_idle: false,
-            is_store_away: false,
+            is_store_unavailable: false,
             is_spool_full: false,
             is_retention_due: true,
-            make_room_at: Instant::now(),
+            enforce_retention_at: Instant::now(),
             damaged_fulls: 0,
             success_s: 0,
             outage: None,
@@ -89,7 +89,7 @@ impl<'a> Runner<'a> {
 
     /// Uploads spooled backups, then takes the backup that is due.
     pub async fn round(&mut self, target: &Target) -> Result<(), Failure> {
-        self.is_store_away = false;
+        self.is_store_unavailable = false;
         // Drain before contacting the cluster: the spooled backups matter most when the cluster is lost.
         match self.spool.drain(&self.store).await {
             Ok(has_moved) => self.is_retention_due |= has_moved,
@@ -99,7 +99,11 @@ impl<'a> Runner<'a> {
         let session = target.open().await?;
         let is_idle = self.policy.only_leader && !cluster::is_leader(&session).await?;
         if is_idle != std::mem::replace(&mut self.is_idle, is_idle) {
-            note(if is_idle { "the member is not the leader: idle" } else { "the member is the leader: taking backups" });
+            note(if is_idle {
+                "the member is not the leader: idle"
+            } else {
+                "the member is the leader: taking backups"
+            });
         }
         if is_idle {
             return Ok(self.stand_by(&session).await?);
@@ -107,10 +111,10 @@ impl<'a> Runner<'a> {
         let outcome = self.back_up(&session).await;
         // If the spool shares a full disk with the store, the spool fails before the store is tried.
         let may_be_full =
-            self.is_store_away || matches!(outcome, Err(Error::Local(_) | Error::Other(_)));
-        if may_be_full && self.make_room_at <= Instant::now() {
-            self.make_room_at = Instant::now() + MAKE_ROOM_EVERY;
-            if let Err(error) = self.make_room(&session).await {
+            self.is_store_unavailable || matches!(outcome, Err(Error::Local(_) | Error::Other(_)));
+        if may_be_full && self.enforce_retention_at <= Instant::now() {
+            self.enforce_retention_at = Instant::now() + ENFORCE_RETENTION_EVERY;
+            if let Err(error) = self.enforce_retention(&session).await {
                 note(format!("warning: removal of old backups is postponed: {error}"));
             }
         }
@@ -121,7 +125,7 @@ impl<'a> Runner<'a> {
     pub async fn gauges(&self) -> Result<[(&'static str, u64); 3], Error> {
         Ok([
             ("last_success_timestamp_seconds", self.success_s),
-            ("store_up", u64::from(!self.is_store_away)),
+            ("store_up", u64::from(!self.is_store_unavailable)),
             ("spool_bytes", self.spool.bytes().await?),
         ])
     }
@@ -136,13 +140,13 @@ impl<'a> Runner<'a> {
     }
 
     async fn back_up(&mut self, session: &Session) -> Result<(), Error> {
-        let (mut head, next_line) = self.find_head(session).await?;
-        self.is_spool_full &= self.is_store_away;
+        let (mut head, next_timeline) = self.find_head(session).await?;
+        self.is_spool_full &= self.is_store_unavailable;
         let full_every = self.full_every();
         let is_recent = head.as_ref().is_some_and(|head| head.is_younger_than(full_every));
         if !self.is_spool_full && (self.has_increments || !is_recent) {
             let directory = &self.policy.spool_dir;
-            let capture = Capture { session, directory, full_every, next_line };
+            let capture = Capture { session, directory, full_every, next_timeline };
             let mut captured = capture.next(head.as_ref()).await?;
             if !captured.is_unchanged {
                 self.keep(&mut captured).await?;
@@ -154,12 +158,12 @@ impl<'a> Runner<'a> {
             return Err(Error::Other(format!("{text} (see --spool-max-bytes)")));
         };
         self.spool.remember(&head)?;
-        if self.is_store_away { Ok(()) } else { self.finish(&head).await }
+        if self.is_store_unavailable { Ok(()) } else { self.finish(&head).await }
     }
 
     /// Applies retention to free space: a full store can still list and delete. Spooled backups do not count for
     /// `--keep`.
-    async fn make_room(&self, session: &Session) -> Result<(), Error> {
+    async fn enforce_retention(&self, session: &Session) -> Result<(), Error> {
         let cluster = cluster::header(session).await?.cluster_id;
         let catalog = self.store.catalog().await?;
         let Some(newest) = catalog.newest_of(cluster) else { return Ok(()) };
@@ -167,7 +171,7 @@ impl<'a> Runner<'a> {
     }
 
     fn full_every(&self) -> Duration {
-        match self.is_store_away {
+        match self.is_store_unavailable {
             // Keep extending the chain: a full backup would fill the spool.
             true if self.has_increments => Duration::MAX,
             false if (1..=RETAKES_MAX).contains(&self.damaged_fulls) => Duration::ZERO,
@@ -178,10 +182,10 @@ impl<'a> Runner<'a> {
     /// Returns the backup to continue from, and the number for a new timeline.
     async fn find_head(&mut self, session: &Session) -> Result<(Option<Head>, u64), Error> {
         let cluster = cluster::header(session).await?.cluster_id;
-        if !self.is_store_away {
+        if !self.is_store_unavailable {
             let found = async {
                 let catalog = self.store.catalog().await?;
-                Ok((Head::find(&self.store, &catalog, cluster).await?, catalog.next_line()))
+                Ok((Head::find(&self.store, &catalog, cluster).await?, catalog.next_timeline()))
             };
             match found.await {
                 Err(error @ Error::Store(_)) => self.store_failed(&error),
@@ -190,20 +194,20 @@ impl<'a> Runner<'a> {
         }
         // The store's timeline numbers are unknown, but all are below the current Unix time.
         let head = self.spool.head();
-        let next_line = head.as_ref().map_or(0, |head| head.entry.line.number + 1).max(now_s());
-        Ok((head, next_line))
+        let next_timeline = head.as_ref().map_or(0, |head| head.entry.line.number + 1).max(now_s());
+        Ok((head, next_timeline))
     }
 
     async fn keep(&mut self, captured: &mut Captured) -> Result<(), Error> {
         let entry = captured.head.entry;
         self.is_retention_due |= entry.is_full();
-        if !self.is_store_away {
+        if !self.is_store_unavailable {
             match captured.put(&self.store).await {
                 Ok(()) => note(format!("stored {entry}")),
                 Err(error) => self.store_failed(&error),
             }
         }
-        if self.is_store_away {
+        if self.is_store_unavailable {
             self.is_spool_full = !self.spool.put(captured).await?;
             if !self.is_spool_full {
                 self.spool.remember(&captured.head)?;
@@ -235,7 +239,7 @@ impl<'a> Runner<'a> {
     }
 
     fn store_failed(&mut self, error: &Error) {
-        self.is_store_away = true;
+        self.is_store_unavailable = true;
         if self.outage.replace(error.to_string()) != self.outage {
             note(format!("warning: backups wait in the spool: {error}"));
         }

@@ -29,7 +29,8 @@ pub fn open(bucket: &str, may_ask_instance: bool) -> Result<AmazonS3, String> {
     }
     let style = variable("AWS_VIRTUAL_HOSTED_STYLE_REQUEST");
     let is_virtual = style.map_or(Ok(false), |text| crate::cli::switch(&text));
-    let is_virtual = is_virtual.map_err(|_| "AWS_VIRTUAL_HOSTED_STYLE_REQUEST must be true or false")?;
+    let is_virtual =
+        is_virtual.map_err(|_| "AWS_VIRTUAL_HOSTED_STYLE_REQUEST must be true or false")?;
     if let Some(url) = variable("AWS_ENDPOINT_URL") {
         builder = builder.with_endpoint(endpoint(&url, is_virtual.then_some(bucket))?);
     }

@@ -12,17 +12,17 @@ use super::manifest::hex;
 use crate::output::size;
 
 /// A temporary file that tracks the size and SHA-256 of the data written to it.
-pub struct Scratch {
+pub struct TempBackupFile {
     file: BufWriter<File>,
     sum: Sha256,
     /// The number of bytes written so far.
     pub bytes: u64,
 }
 
-impl Scratch {
+impl TempBackupFile {
     /// Creates the file in `directory`, if that has `expected_bytes` of free space.
     pub fn new(directory: &Path, expected_bytes: u64) -> Result<Self, Error> {
-        check_room(directory, expected_bytes)?;
+        check_disk_space(directory, expected_bytes)?;
         let file = BufWriter::new(tempfile::tempfile_in(directory)?);
         Ok(Self { file, sum: Sha256::new(), bytes: 0 })
     }
@@ -39,7 +39,7 @@ impl Scratch {
     }
 }
 
-impl Write for Scratch {
+impl Write for TempBackupFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let count = self.file.write(bytes)?;
         self.sum.update(&bytes[..count]);
@@ -53,7 +53,7 @@ impl Write for Scratch {
 }
 
 /// Fails if the file system of `directory` has less than `bytes` of free space.
-pub fn check_room(directory: &Path, bytes: u64) -> Result<(), Error> {
+pub fn check_disk_space(directory: &Path, bytes: u64) -> Result<(), Error> {
     let free = backup::bytes_free(directory)?;
     if free >= bytes {
         return Ok(());

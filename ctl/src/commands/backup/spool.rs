@@ -26,7 +26,10 @@ impl Spool {
     /// Creates and locks the spool directory.
     pub fn open(directory: &Path, bytes_max: u64, target: &Store) -> Result<Self, Error> {
         let refused = |why: &str| {
-            Error::Other(format!("--spool-dir {} {why}; choose another directory", directory.display()))
+            Error::Other(format!(
+                "--spool-dir {} {why}; choose another directory",
+                directory.display()
+            ))
         };
         // Use a subdirectory, so that backups that a user keeps in `--spool-dir` are never moved away.
         let directory = directory.join("waiting");

@@ -20,7 +20,7 @@ use super::entry::Entry;
 use super::error::Error;
 use super::manifest::{MANIFEST_BYTES_MAX, Manifest, hex};
 use super::s3;
-use super::scratch::check_room;
+use super::scratch::check_disk_space;
 use crate::progress;
 
 /// The part size of multipart uploads. One part is in memory at a time.
@@ -69,7 +69,8 @@ impl Store {
             |there: &Path| Some(there.canonicalize().ok()?.join(path.strip_prefix(there).ok()?));
         let path = path.ancestors().find_map(resolved).unwrap_or_else(|| path.clone());
         let prefix = Key::from_absolute_path(&path);
-        let prefix = prefix.map_err(|error| Error::Other(format!("backup store {name}: {error}")))?;
+        let prefix =
+            prefix.map_err(|error| Error::Other(format!("backup store {name}: {error}")))?;
         let objects = Box::new(PrefixStore::new(LocalFileSystem::new().with_fsync(true), prefix));
         Ok(Self { name, objects, directory: Some(path) })
     }
@@ -110,9 +111,11 @@ impl Store {
     pub async fn put(&self, entry: &Entry, manifest: &Manifest, data: &Path) -> Result<(), Error> {
         if let Some(directory) = &self.directory {
             self.check_is_there()?;
-            check_room(directory, entry.bytes)?;
+            check_disk_space(directory, entry.bytes)?;
             let path = directory.join(entry.data_name());
-            self.create_private(path.parent().expect("a backup is inside its timeline's directory"))?;
+            self.create_private(
+                path.parent().expect("a backup is inside its timeline's directory"),
+            )?;
             File::open(directory).and_then(|it| it.sync_all()).map_err(|it| self.failed(&it))?;
         }
         let key = Key::from(entry.data_name());

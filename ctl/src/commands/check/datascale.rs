@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::load::Load;
-use super::{After, empty, perf, size};
+use super::{Cleanup, empty, perf, size};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::metrics;
@@ -31,7 +31,7 @@ pub struct Datascale {
     #[arg(long, default_value = "/etcdctl-check-datascale/", value_name = "PREFIX")]
     prefix: String,
     #[command(flatten)]
-    after: After,
+    after: Cleanup,
 }
 
 impl Datascale {
@@ -59,7 +59,7 @@ impl Datascale {
         if !measured.errors.is_empty() {
             perf::errors(&mut context.printer, &measured)?;
             context.printer.flush()?;
-            return Err(Failure::Said);
+            return Err(Failure::AlreadyReported);
         }
         let used = (after - before) / MB;
         let text = "PASS: Approximate system memory used";

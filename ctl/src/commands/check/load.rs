@@ -33,7 +33,7 @@ pub struct Load {
 
 /// The results of a write load; times are in seconds.
 #[derive(Debug, Default, PartialEq)]
-pub struct Measured {
+pub struct LoadResult {
     /// Successful writes per second.
     pub per_second: f64,
     /// The highest latency.
@@ -46,7 +46,7 @@ pub struct Measured {
 
 impl Load {
     /// Performs all writes and measures them.
-    pub async fn run(&self, target: &Target, bar: &ProgressBar) -> Result<Measured, Failure> {
+    pub async fn run(&self, target: &Target, bar: &ProgressBar) -> Result<LoadResult, Failure> {
         let connections = (0..self.clients.min(CONNECTIONS_MAX)).map(|_| target.open());
         let sessions: Vec<Session> =
             join_all(connections).await.into_iter().collect::<Result<_, _>>()?;
@@ -71,7 +71,7 @@ impl Load {
         });
         join_all(clients).await;
         let elapsed_s = started.elapsed().as_secs_f64();
-        Ok(Measured::of(&times.into_inner(), errors.into_inner(), elapsed_s))
+        Ok(LoadResult::of(&times.into_inner(), errors.into_inner(), elapsed_s))
     }
 
     fn take(&self, next: &Cell<u64>) -> Option<u64> {
@@ -88,7 +88,7 @@ impl Load {
     }
 }
 
-impl Measured {
+impl LoadResult {
     fn of(times: &[f64], errors: BTreeMap<String, u64>, elapsed_s: f64) -> Self {
         let count = times.len().max(1) as f64;
         let mean = times.iter().sum::<f64>() / count;
@@ -108,9 +108,9 @@ mod tests {
 
     #[test]
     fn statistics_are_computed_from_the_responses() {
-        let measured = Measured::of(&[1.0, 3.0], BTreeMap::new(), 4.0);
+        let measured = LoadResult::of(&[1.0, 3.0], BTreeMap::new(), 4.0);
         let expected = (0.5, 3.0, 1.0);
         assert_eq!((measured.per_second, measured.slowest_s, measured.deviation_s), expected);
-        assert_eq!(Measured::of(&[], BTreeMap::new(), 1.0), Measured::default());
+        assert_eq!(LoadResult::of(&[], BTreeMap::new(), 1.0), LoadResult::default());
     }
 }

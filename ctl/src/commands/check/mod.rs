@@ -43,7 +43,7 @@ impl Check {
 
 /// Cleanup after a benchmark.
 #[derive(Args, Debug)]
-struct After {
+struct Cleanup {
     /// Compact the history after the test
     #[arg(long)]
     auto_compact: bool,
@@ -76,7 +76,7 @@ async fn empty(session: &Session, prefix: &str) -> Result<(), Failure> {
     Err(Failure::Input(format!("prefix {} has keys. {remedy}", quoted(prefix))))
 }
 
-impl After {
+impl Cleanup {
     /// Deletes the written keys, then compacts and defragments if the flags request it.
     async fn clean(
         &self,

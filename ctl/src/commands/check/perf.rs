@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::load::{Load, Measured};
-use super::{After, empty, size};
+use super::load::{Load, LoadResult};
+use super::{Cleanup, empty, size};
 use crate::cli::duration;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -16,7 +16,7 @@ use crate::progress;
 const SIZES: [(u64, usize); 4] = [(150, 50), (1_000, 200), (8_000, 500), (15_000, 1_000)];
 
 /// The fraction of the target write rate needed to pass.
-const ANSWERED_MIN: f64 = 0.9;
+const THROUGHPUT_RATIO_MIN: f64 = 0.9;
 
 const SLOWEST_MAX_S: f64 = 0.5;
 
@@ -35,7 +35,7 @@ pub struct Perf {
     #[arg(long, default_value = "60s", value_parser = duration, value_name = "TIME")]
     duration: Duration,
     #[command(flatten)]
-    after: After,
+    after: Cleanup,
 }
 
 impl Perf {
@@ -59,17 +59,17 @@ impl Perf {
         let passed = judge(&mut context.printer, &measured, rate as f64)?;
         context.printer.line(if passed { "PASS" } else { "FAIL" })?;
         context.printer.flush()?;
-        if passed { Ok(()) } else { Err(Failure::Said) }
+        if passed { Ok(()) } else { Err(Failure::AlreadyReported) }
     }
 }
 
-fn judge(printer: &mut Printer, measured: &Measured, rate: f64) -> std::io::Result<bool> {
+fn judge(printer: &mut Printer, measured: &LoadResult, rate: f64) -> std::io::Result<bool> {
     let whole = measured.errors.is_empty();
     if !whole {
         errors(printer, measured)?;
     }
     let answered = measured.per_second as u64 + 1;
-    let enough = measured.per_second / rate > ANSWERED_MIN;
+    let enough = measured.per_second / rate > THROUGHPUT_RATIO_MIN;
     printer.line(&match enough {
         true => format!("PASS: Throughput is {answered} writes/s"),
         false => format!("FAIL: Throughput too low: {answered} writes/s"),
@@ -90,7 +90,7 @@ fn judge(printer: &mut Printer, measured: &Measured, rate: f64) -> std::io::Resu
 }
 
 /// Says which writes failed, and how often.
-pub fn errors(printer: &mut Printer, measured: &Measured) -> std::io::Result<()> {
+pub fn errors(printer: &mut Printer, measured: &LoadResult) -> std::io::Result<()> {
     printer.line("FAIL: too many errors")?;
     let mut errors = measured.errors.iter();
     errors.try_for_each(|(error, count)| printer.line(&format!("FAIL: ERROR({error}) -> {count}")))

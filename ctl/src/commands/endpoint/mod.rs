@@ -7,7 +7,7 @@ mod status;
 use api::etcdserverpb::MemberListRequest;
 use clap::{Args, Subcommand};
 
-use super::Nothing;
+use super::NoArgs;
 use crate::context::Context;
 use crate::failure::{Failure, explained};
 use crate::target::Target;
@@ -19,15 +19,15 @@ pub struct Endpoint {
     #[arg(long, global = true)]
     cluster: bool,
     #[command(subcommand)]
-    question: Question,
+    question: EndpointCommand,
 }
 
 #[derive(Subcommand, Debug)]
-enum Question {
+enum EndpointCommand {
     /// Check the health of each endpoint
-    Health(Nothing),
+    Health(NoArgs),
     /// Print each endpoint's version, database size, leadership, raft index and errors
-    Status(Nothing),
+    Status(NoArgs),
     /// Print a hash of each endpoint's key history, for comparing members
     Hashkv(hashkv::HashKv),
 }
@@ -36,9 +36,9 @@ impl Endpoint {
     /// Runs the selected `endpoint` subcommand.
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         match self.question {
-            Question::Health(_) => health::run(context, self.cluster).await,
-            Question::Status(_) => status::run(context, self.cluster).await,
-            Question::Hashkv(command) => command.run(context, self.cluster).await,
+            EndpointCommand::Health(_) => health::run(context, self.cluster).await,
+            EndpointCommand::Status(_) => status::run(context, self.cluster).await,
+            EndpointCommand::Hashkv(command) => command.run(context, self.cluster).await,
         }
     }
 }

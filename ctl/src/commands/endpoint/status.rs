@@ -29,7 +29,7 @@ const TITLES: [&str; 10] = [
 ];
 
 /// An endpoint and what it answered.
-type Found = (String, Answer<StatusResponse>);
+type EndpointStatus = (String, Answer<StatusResponse>);
 
 /// Queries all endpoints concurrently, and prints the responses in the given order.
 pub async fn run(context: &mut Context, cluster: bool) -> Result<(), Failure> {
@@ -47,7 +47,7 @@ pub async fn run(context: &mut Context, cluster: bool) -> Result<(), Failure> {
         }
     }
     show(&mut context.printer, &found)?;
-    if found.len() < endpoints.len() { Err(Failure::Said) } else { Ok(()) }
+    if found.len() < endpoints.len() { Err(Failure::AlreadyReported) } else { Ok(()) }
 }
 
 async fn ask(target: &Target, endpoint: &str) -> Result<Answer<StatusResponse>, String> {
@@ -55,7 +55,7 @@ async fn ask(target: &Target, endpoint: &str) -> Result<Answer<StatusResponse>, 
     session.ask(&StatusRequest {}).await.map_err(|error| plain(&error))
 }
 
-fn show(printer: &mut Printer, found: &[Found]) -> io::Result<()> {
+fn show(printer: &mut Printer, found: &[EndpointStatus]) -> io::Result<()> {
     let rows = || found.iter().map(|(endpoint, answer)| row(endpoint, &answer.message));
     match printer.format {
         Format::Json => {

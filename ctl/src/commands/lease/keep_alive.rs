@@ -7,11 +7,11 @@ use clap::Args;
 use client::Method;
 use tokio::time::{Duration, sleep};
 
-use super::{One, id_and_ttl, json, show_as_etcd};
+use super::{SingleArg, id_and_ttl, json, show_as_etcd};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Format, header_fields};
-use crate::tenure::renew;
+use crate::session_lease::renew;
 
 /// The delay before reconnecting.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 #[derive(Args, Debug)]
 pub struct KeepAlive {
     #[command(flatten)]
-    lease: One,
+    lease: SingleArg,
     /// Renew the lease once and exit
     #[arg(long)]
     once: bool,

@@ -12,7 +12,7 @@ use api::etcdserverpb::{
 use clap::{Args, Subcommand};
 use client::CallError;
 
-use super::{Nothing, wrong};
+use super::{NoArgs, wrong};
 use crate::cli::{hex, number};
 use crate::context::Context;
 use crate::failure::{Failure, plain};
@@ -25,15 +25,15 @@ use crate::quote::quoted;
 pub enum Lease {
     /// Create a lease with a TTL in seconds
     #[command(override_usage = usage("lease grant <seconds>"))]
-    Grant(One),
+    Grant(SingleArg),
     /// Revoke a lease and delete its keys
     #[command(override_usage = usage("lease revoke <lease>"))]
-    Revoke(One),
+    Revoke(SingleArg),
     /// Print the remaining TTL of a lease
     #[command(override_usage = usage("lease timetolive [flags] <lease>"))]
     Timetolive(TimeToLive),
     /// List all leases
-    List(Nothing),
+    List(NoArgs),
     /// Renew a lease until interrupted
     #[command(override_usage = usage("lease keep-alive [flags] <lease>"))]
     KeepAlive(keep_alive::KeepAlive),
@@ -41,7 +41,7 @@ pub enum Lease {
 
 /// A single argument: a lease ID or a TTL.
 #[derive(Args, Debug)]
-pub struct One {
+pub struct SingleArg {
     #[arg(hide = true, allow_negative_numbers = true)]
     words: Vec<String>,
 }
@@ -50,13 +50,13 @@ pub struct One {
 #[derive(Args, Debug)]
 pub struct TimeToLive {
     #[command(flatten)]
-    lease: One,
+    lease: SingleArg,
     /// Also print the keys attached to the lease
     #[arg(long)]
     keys: bool,
 }
 
-impl One {
+impl SingleArg {
     fn word(&self, need: &str) -> Result<&str, Failure> {
         match &self.words[..] {
             [word] => Ok(word),
@@ -84,7 +84,7 @@ impl Lease {
     }
 }
 
-async fn grant(context: &mut Context, seconds: &One) -> Result<(), Failure> {
+async fn grant(context: &mut Context, seconds: &SingleArg) -> Result<(), Failure> {
     let ttl = number(seconds.word("lease grant command needs TTL argument")?);
     let ttl = ttl.map_err(|why| wrong(format!("bad TTL ({why})")))?;
     let answer = context.session().await?.ask(&LeaseGrantRequest { ttl, id: 0 }).await;
@@ -98,7 +98,7 @@ async fn grant(context: &mut Context, seconds: &One) -> Result<(), Failure> {
     Ok(context.printer.answer(&answer, |out, _| writeln!(out, "{line}"), fields)?)
 }
 
-async fn revoke(context: &mut Context, lease: &One) -> Result<(), Failure> {
+async fn revoke(context: &mut Context, lease: &SingleArg) -> Result<(), Failure> {
     let id = lease.id("lease revoke command needs 1 argument")?;
     let answer = context.session().await?.ask(&LeaseRevokeRequest { id }).await;
     let answer = answer.map_err(|error| failed("revoke", &error))?;
@@ -113,7 +113,7 @@ async fn time_to_live(context: &mut Context, command: &TimeToLive) -> Result<(),
     let id = command.lease.id("lease timetolive command needs lease ID as argument")?;
     let request = LeaseTimeToLiveRequest { id, keys: command.keys };
     let answer = context.session().await?.ask(&request).await;
-    let answer = answer.map_err(|error| Failure::at_the_door(&error))?;
+    let answer = answer.map_err(|error| Failure::while_connecting(&error))?;
     let message = &answer.message;
     if show_as_etcd(context, &message.header, || json::time_to_live(message))? {
         return Ok(());

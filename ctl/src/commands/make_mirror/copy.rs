@@ -24,7 +24,7 @@ const PAGE: i64 = 1000;
 const REPORT_EVERY: Duration = Duration::from_secs(30);
 
 /// The source, destination and settings of a mirror.
-pub struct Copying {
+pub struct Mirror {
     /// The source cluster.
     pub from: Session,
     /// The destination cluster.
@@ -43,7 +43,7 @@ struct Count {
     bar: ProgressBar,
 }
 
-impl Copying {
+impl Mirror {
     /// Mirrors until an error occurs. If `revision` is 0, copies the existing keys first; otherwise mirrors only the
     /// changes from that revision on.
     pub async fn run(&self, revision: i64, printer: &mut Printer) -> Result<(), Failure> {

@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::password;
 use crate::program::usage;
 use crate::target::{Target, files};
-use copy::Copying;
+use copy::Mirror;
 
 /// The arguments of `make-mirror`.
 #[derive(Args, Debug)]
@@ -77,7 +77,7 @@ impl MakeMirror {
             "" if !self.no_dest_prefix => self.prefix.clone(),
             other => other.to_owned(),
         };
-        let copying = Copying {
+        let copying = Mirror {
             from: here.open().await?,
             to: there,
             prefix: self.prefix.into(),

@@ -14,7 +14,7 @@ use client::MIGRATION_ROLE;
 use tokio::try_join;
 
 use super::seed::download;
-use super::side::{Side, Stop};
+use super::side::{AttemptError, ClusterClient};
 use super::{blocking, failed, say};
 
 /// The changes that end this run's own access to the target, and so come last.
@@ -25,7 +25,7 @@ pub struct Login {
 
 impl Login {
     /// Applies the deferred password change and enables authentication, as needed.
-    pub async fn apply(self, target: &Side) -> Result<(), Stop> {
+    pub async fn apply(self, target: &ClusterClient) -> Result<(), AttemptError> {
         if let Some(request) = &self.password {
             target.ask(request).await?;
         }
@@ -46,11 +46,11 @@ struct State {
 /// Applies the differences in users and roles, except for the deferred changes that it returns. Safe to repeat after an
 /// interruption at any point.
 pub async fn copy(
-    source: &Side,
-    target: &Side,
+    source: &ClusterClient,
+    target: &ClusterClient,
     beside: &Path,
     keeps_passwords: bool,
-) -> Result<Login, Stop> {
+) -> Result<Login, AttemptError> {
     let (wanted, mut found) =
         try_join!(read(source, beside, "source"), read(target, beside, "target"))?;
     // A user's no-password option cannot be changed, so a user for whom it differs is deleted and recreated.
@@ -91,7 +91,7 @@ pub async fn copy(
     Ok(login)
 }
 
-async fn read(side: &Side, beside: &Path, suffix: &str) -> Result<State, Stop> {
+async fn read(side: &ClusterClient, beside: &Path, suffix: &str) -> Result<State, AttemptError> {
     let roles = side.ask(&AuthRoleListRequest {}).await?.roles;
     if roles.iter().all(|role| role == MIGRATION_ROLE)
         && side.ask(&AuthUserListRequest {}).await?.users.is_empty()
@@ -132,15 +132,15 @@ fn passwords(wanted: &State, found: &State, keeps: bool) -> Vec<AuthUserChangePa
 /// Fails if password hashes must be set on a target older than 3.5: etcd 3.4 would ignore the hash and set an empty
 /// password.
 async fn check_takes_hashes(
-    target: &Side,
+    target: &ClusterClient,
     passwords: &[AuthUserChangePasswordRequest],
-) -> Result<(), Stop> {
+) -> Result<(), AttemptError> {
     let version = target.ask(&StatusRequest {}).await?.version;
     if passwords.is_empty() || Version::parse(&version) >= Version::parse("3.5") {
         return Ok(());
     }
     let names: Vec<_> = passwords.iter().map(|request| request.name.as_str()).collect();
-    Err(Stop::fatal(format!(
+    Err(AttemptError::fatal(format!(
         "cannot copy the changed passwords of {} to etcd {version} (set them on the target with `user add` \
          or `user passwd`, then rerun with --keep-passwords)",
         names.join(", ")
@@ -148,11 +148,11 @@ async fn check_takes_hashes(
 }
 
 async fn copy_role(
-    target: &Side,
+    target: &ClusterClient,
     name: &str,
     wanted: &[Permission],
     found: Option<&Vec<Permission>>,
-) -> Result<(), Stop> {
+) -> Result<(), AttemptError> {
     if found.is_none() {
         target.ask(&AuthRoleAddRequest { name: name.into() }).await?;
     }
@@ -171,11 +171,11 @@ async fn copy_role(
 }
 
 async fn copy_user(
-    target: &Side,
+    target: &ClusterClient,
     name: &str,
     wanted: &User,
     found: Option<&User>,
-) -> Result<(), Stop> {
+) -> Result<(), AttemptError> {
     if found.is_none() {
         // A hash can be set only by a password change, so the user starts with a random password.
         let password = has_password(wanted).then(|| format!("{:x}", rand::random::<u128>()));

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use backup::{Founders, Restore};
+use backup::{InitialCluster, Restore};
 use clap::{Args, value_parser};
 
 use crate::cli::{duration, path};
@@ -93,7 +93,9 @@ impl Migrate {
     /// The connection settings of source and target. The global flags supply whatever a side's own flags do not set.
     pub(super) async fn clusters(&self, context: &Context) -> Result<(Target, Target), Failure> {
         if [&self.from, &self.to].iter().any(|list| list.iter().all(String::is_empty)) {
-            return Err(wrong("migrate requires --from and --to, or --data-dir and --target-version"));
+            return Err(wrong(
+                "migrate requires --from and --to, or --data-dir and --target-version",
+            ));
         }
         let both = context.target().await?;
         let side = |endpoints: &[String], own: tls::ClientFiles, user: &Option<String>, prompt| {
@@ -124,12 +126,13 @@ impl Migrate {
         let (name, urls) = (&self.name, &self.initial_advertise_peer_urls);
         let alone: Vec<_> = urls.split(',').map(|url| format!("{name}={url}")).collect();
         let members = self.initial_cluster.clone().unwrap_or_else(|| alone.join(","));
-        let founders = Founders::parse(name, &members, &self.initial_cluster_token, urls);
+        let initial_members =
+            InitialCluster::parse(name, &members, &self.initial_cluster_token, urls);
         Ok(Some(Restore {
             file: snapshot.to_owned(),
             data_dir,
             wal_dir: None,
-            founders: founders.map_err(|error| wrong(error.to_string()))?,
+            initial_members: initial_members.map_err(|error| wrong(error.to_string()))?,
             skip_hash_check: false,
             bump_revision: None,
         }))

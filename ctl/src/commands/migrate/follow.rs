@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::marker::Marker;
 use super::replay::{Replay, moved};
-use super::side::{SOURCE, Side, Stop, TARGET};
+use super::side::{AttemptError, ClusterClient, SOURCE, TARGET};
 use super::{Migrate, auth, say, verify};
 use crate::failure::Failure;
 use crate::target::Target;
@@ -52,12 +52,14 @@ impl<'a> Migration<'a> {
         loop {
             let reason = match self.attempt(from, to).await {
                 Ok(()) => return Ok(()),
-                Err(Stop::Fatal(failure)) => return Err(failure),
-                Err(Stop::Retry(reason)) => reason,
+                Err(AttemptError::Fatal(failure)) => return Err(failure),
+                Err(AttemptError::Retry(reason)) => reason,
             };
             let (since, said) = self.trouble.get_or_insert((Instant::now(), String::new()));
             if since.elapsed() >= self.flags.retry_timeout {
-                let text = format!("{reason} (--retry-timeout exceeded; rerun the same command to resume)");
+                let text = format!(
+                    "{reason} (--retry-timeout exceeded; rerun the same command to resume)"
+                );
                 return Err(Failure::Connection(text));
             }
             if *said != reason {
@@ -68,12 +70,12 @@ impl<'a> Migration<'a> {
         }
     }
 
-    async fn attempt(&mut self, from: &Target, to: &Target) -> Result<(), Stop> {
-        let target = &Side::open(TARGET, to).await?;
+    async fn attempt(&mut self, from: &Target, to: &Target) -> Result<(), AttemptError> {
+        let target = &ClusterClient::open(TARGET, to).await?;
         if self.marker.is_lost(target).await? {
-            return self.give_way();
+            return self.check_not_superseded();
         }
-        let source = &Side::open(SOURCE, from).await?;
+        let source = &ClusterClient::open(SOURCE, from).await?;
         check_distinct(source, target).await?;
         let mut position = verify::position(source, target).await?;
         if self.marker.claim(target).await? {
@@ -82,19 +84,21 @@ impl<'a> Migration<'a> {
                 position = verify::position(source, target).await?;
             }
         }
-        say(&format!("the target matches the source at revision {position}; replaying from there"))?;
+        say(&format!(
+            "the target matches the source at revision {position}; replaying from there"
+        ))?;
         let mut replay = Replay::new(source, target, position, self.flags.max_txn_ops as usize);
         while self.follow(source, target, &mut replay).await? {
             if self.finish(source, target, &mut replay).await? {
                 return Ok(());
             }
         }
-        self.give_way()
+        self.check_not_superseded()
     }
 
     /// Stops after losing the claim to another run. With `--finish` this is an error, because success tells a script to
     /// switch clients.
-    fn give_way(&self) -> Result<(), Stop> {
+    fn check_not_superseded(&self) -> Result<(), AttemptError> {
         match self.flags.finish {
             true => Err(Failure::Interrupted(TAKEN_OVER.into()).into()),
             false => Ok(say(TAKEN_OVER)?),
@@ -104,10 +108,10 @@ impl<'a> Migration<'a> {
     /// Replays until it is time to finish (true), or the claim is lost (false).
     async fn follow(
         &mut self,
-        source: &Side,
-        target: &Side,
+        source: &ClusterClient,
+        target: &ClusterClient,
         replay: &mut Replay<'_>,
-    ) -> Result<bool, Stop> {
+    ) -> Result<bool, AttemptError> {
         let mut head = source.revision().await?;
         let (mut advanced, mut current) = (Instant::now(), Instant::now());
         let mut report = Report::new(replay.position, self.flags.finish);
@@ -127,7 +131,7 @@ impl<'a> Migration<'a> {
             if position > before || position == head {
                 (current, self.trouble) = (Instant::now(), None);
             } else if position > head || current.elapsed() > STALL_MAX {
-                return Err(Stop::Retry(format!(
+                return Err(AttemptError::Retry(format!(
                     "the source sent no events after revision {position}"
                 )));
             }
@@ -144,10 +148,10 @@ impl<'a> Migration<'a> {
     /// Verifies and releases the target; returns false if the source turns out to still have writers.
     async fn finish(
         &mut self,
-        source: &Side,
-        target: &Side,
+        source: &ClusterClient,
+        target: &ClusterClient,
         replay: &mut Replay<'_>,
-    ) -> Result<bool, Stop> {
+    ) -> Result<bool, AttemptError> {
         say("writes to the source have stopped: comparing users, roles, leases and keys")?;
         let login = auth::copy(source, target, &self.snapshot, self.flags.keep_passwords).await?;
         replay.leases.compare().await?;
@@ -156,7 +160,7 @@ impl<'a> Migration<'a> {
         if source.revision().await? != verified && !self.follow(source, target, replay).await? {
             return Ok(false);
         }
-        let (leases, revision) = (replay.leases.hand_over().await?, replay.position);
+        let (leases, revision) = (replay.leases.renew_for_cutover().await?, replay.position);
         let revisions = [source.revision().await?, target.revision().await?];
         if replay.last_put > verified
             || revisions != [revision; 2]
@@ -174,12 +178,15 @@ impl<'a> Migration<'a> {
 }
 
 /// Two clusters with default settings have the same id, so their members are compared as well.
-async fn check_distinct(source: &Side, target: &Side) -> Result<(), Stop> {
+async fn check_distinct(
+    source: &ClusterClient,
+    target: &ClusterClient,
+) -> Result<(), AttemptError> {
     let list = MemberListRequest::default();
     if source.cluster == target.cluster
         && source.ask(&list).await?.members == target.ask(&list).await?.members
     {
-        return Err(Stop::fatal(
+        return Err(AttemptError::fatal(
             "--from and --to are the same cluster (if not, give the target an --initial-cluster-token of its own)",
         ));
     }

@@ -7,10 +7,13 @@ use api::etcdserverpb::{LeaseTimeToLiveRequest, RangeRequest, RequestOp, TxnRequ
 use api::mvccpb::KeyValue;
 
 use super::revision::{Revision, delete, is_put, nested, operation};
-use super::side::{Side, Stop, ZERO, successor};
+use super::side::{AttemptError, ClusterClient, ZERO, successor};
 
 /// The lease whose revocation makes exactly this revision.
-pub async fn revoked_lease(target: &Side, revision: &Revision) -> Result<Option<i64>, Stop> {
+pub async fn revoked_lease(
+    target: &ClusterClient,
+    revision: &Revision,
+) -> Result<Option<i64>, AttemptError> {
     if revision.0.iter().any(is_put) {
         return Ok(None);
     }
@@ -27,10 +30,10 @@ pub async fn revoked_lease(target: &Side, revision: &Revision) -> Result<Option<
 /// Builds one transaction for the revision: adjacent deletions become range deletions, and operations are nested if
 /// there are still too many.
 pub async fn transaction(
-    target: &Side,
+    target: &ClusterClient,
     revision: &Revision,
     ops_max: usize,
-) -> Result<TxnRequest, Stop> {
+) -> Result<TxnRequest, AttemptError> {
     let puts = revision.0.iter().filter(|change| is_put(change));
     let puts: BTreeSet<&[u8]> = puts.map(|change| &change.key[..]).collect();
     let (mut later_puts, mut operations) = (puts.clone(), Vec::new());
@@ -58,10 +61,10 @@ pub async fn transaction(
 /// Builds range deletions for exactly the ascending keys in `run`. A range that would cover other keys is split in
 /// half.
 async fn ranges(
-    target: &Side,
+    target: &ClusterClient,
     run: &[KeyValue],
     puts: &BTreeSet<&[u8]>,
-) -> Result<Vec<RequestOp>, Stop> {
+) -> Result<Vec<RequestOp>, AttemptError> {
     let (mut pieces, mut operations) = (vec![run], Vec::new());
     while let Some(piece) = pieces.pop() {
         let [first, .., last] = piece else {

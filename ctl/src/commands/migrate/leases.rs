@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::marker::is_marked;
 use super::say;
-use super::side::{Side, Stop, TARGET};
+use super::side::{AttemptError, ClusterClient, TARGET};
 use crate::target::Target;
 
 /// Calls or renewals in flight.
@@ -36,19 +36,19 @@ const RENEW_MAX: Duration = Duration::from_secs(5);
 
 /// Grants and revokes leases on the target. Used between replay rounds, never concurrently with one.
 pub struct Leases<'a> {
-    source: &'a Side,
-    target: &'a Side,
+    source: &'a ClusterClient,
+    target: &'a ClusterClient,
     granted: BTreeSet<i64>,
 }
 
 impl<'a> Leases<'a> {
     /// Starts with no known leases.
-    pub fn new(source: &'a Side, target: &'a Side) -> Self {
+    pub fn new(source: &'a ClusterClient, target: &'a ClusterClient) -> Self {
         Self { source, target, granted: BTreeSet::new() }
     }
 
     /// Grants the leases in `ids` that the target lacks. ID 0 means no lease.
-    pub async fn grant(&mut self, ids: impl Iterator<Item = i64>) -> Result<(), Stop> {
+    pub async fn grant(&mut self, ids: impl Iterator<Item = i64>) -> Result<(), AttemptError> {
         let missing: BTreeSet<_> =
             ids.filter(|id| *id != 0 && !self.granted.contains(id)).collect();
         each(&missing, async |id| {
@@ -64,7 +64,7 @@ impl<'a> Leases<'a> {
     }
 
     /// Revokes a lease, deleting its keys, and returns the target's revision.
-    pub async fn revoke(&mut self, id: i64) -> Result<i64, Stop> {
+    pub async fn revoke(&mut self, id: i64) -> Result<i64, AttemptError> {
         self.granted.remove(&id);
         self.target.ask_unless(&LeaseRevokeRequest { id }, Error::LeaseNotFound).await?;
         self.target.revision().await
@@ -72,7 +72,7 @@ impl<'a> Leases<'a> {
 
     /// Grants the leases that are new on the source, and revokes those that are gone there and have no keys on the
     /// target.
-    pub async fn reconcile(&mut self) -> Result<(), Stop> {
+    pub async fn reconcile(&mut self) -> Result<(), AttemptError> {
         let wanted = list(self.source).await?;
         self.granted = list(self.target).await?;
         let ended = &self.granted - &wanted;
@@ -82,7 +82,7 @@ impl<'a> Leases<'a> {
     }
 
     /// Compares all granted TTLs. They differ if a lease ID was reused, or if the TTL is below the target's minimum.
-    pub async fn compare(&mut self) -> Result<(), Stop> {
+    pub async fn compare(&mut self) -> Result<(), AttemptError> {
         self.reconcile().await?;
         each(&self.granted, async |id| {
             let ttls = (granted_ttl_s(self.source, id).await?, granted_ttl_s(self.target, id).await?);
@@ -98,11 +98,13 @@ impl<'a> Leases<'a> {
     }
 
     /// Renews the source's leases on the target to their full TTL, and returns their number.
-    pub async fn hand_over(&mut self) -> Result<usize, Stop> {
+    pub async fn renew_for_cutover(&mut self) -> Result<usize, AttemptError> {
         self.reconcile().await?;
         let ids: Vec<_> = self.granted.iter().copied().collect();
         match renew(self.target, &ids).await?.iter().find(|lease| lease.ttl <= 0) {
-            Some(lease) => Err(Stop::Retry(format!("lease {:x} could not be renewed", lease.id))),
+            Some(lease) => {
+                Err(AttemptError::Retry(format!("lease {:x} could not be renewed", lease.id)))
+            }
             None => Ok(ids.len()),
         }
     }
@@ -117,8 +119,8 @@ pub async fn keep_alive(cluster: &Target) -> Infallible {
     }
 }
 
-async fn renew_when_due(cluster: &Target) -> Result<Infallible, Stop> {
-    let target = Side::open(TARGET, cluster).await?;
+async fn renew_when_due(cluster: &Target) -> Result<Infallible, AttemptError> {
+    let target = ClusterClient::open(TARGET, cluster).await?;
     // Wait for the migration marker, so that a cluster given as `--to` by mistake is not touched.
     while !is_marked(&target).await? {
         sleep(RENEW_EVERY).await;
@@ -135,7 +137,10 @@ async fn renew_when_due(cluster: &Target) -> Result<Infallible, Stop> {
     }
 }
 
-async fn renew(target: &Side, ids: &[i64]) -> Result<Vec<LeaseKeepAliveResponse>, Stop> {
+async fn renew(
+    target: &ClusterClient,
+    ids: &[i64],
+) -> Result<Vec<LeaseKeepAliveResponse>, AttemptError> {
     let renewing = async {
         let mut renewed = Vec::with_capacity(ids.len());
         for ids in ids.chunks(CALLS_MAX) {
@@ -155,18 +160,18 @@ async fn renew(target: &Side, ids: &[i64]) -> Result<Vec<LeaseKeepAliveResponse>
     renewing.await.map_err(|error| target.stop(&error))
 }
 
-async fn list(side: &Side) -> Result<BTreeSet<i64>, Stop> {
+async fn list(side: &ClusterClient) -> Result<BTreeSet<i64>, AttemptError> {
     // The lease list is served from a member's local state, so a linearizable read first brings that member up to date.
     side.revision().await?;
     Ok(side.ask(&LeaseLeasesRequest {}).await?.leases.iter().map(|lease| lease.id).collect())
 }
 
-async fn granted_ttl_s(side: &Side, id: i64) -> Result<Option<i64>, Stop> {
+async fn granted_ttl_s(side: &ClusterClient, id: i64) -> Result<Option<i64>, AttemptError> {
     let lease = side.ask(&LeaseTimeToLiveRequest { id, keys: false }).await?;
     Ok(Some(lease.granted_ttl).filter(|ttl| *ttl > 0))
 }
 
-async fn revoke_if_empty(target: &Side, id: i64) -> Result<bool, Stop> {
+async fn revoke_if_empty(target: &ClusterClient, id: i64) -> Result<bool, AttemptError> {
     let lease = target.ask(&LeaseTimeToLiveRequest { id, keys: true }).await?;
     let is_empty = lease.granted_ttl > 0 && lease.keys.is_empty();
     if is_empty {
@@ -177,7 +182,7 @@ async fn revoke_if_empty(target: &Side, id: i64) -> Result<bool, Stop> {
 
 async fn each(
     ids: &BTreeSet<i64>,
-    call: impl AsyncFn(i64) -> Result<(), Stop>,
-) -> Result<(), Stop> {
+    call: impl AsyncFn(i64) -> Result<(), AttemptError>,
+) -> Result<(), AttemptError> {
     stream::iter(ids).map(Ok).try_for_each_concurrent(CALLS_MAX, |id| call(*id)).await
 }

@@ -10,7 +10,7 @@ use api::etcdserverpb::{
 use bytes::Bytes;
 use client::MIGRATION_ROLE;
 
-use super::side::{Side, Stop};
+use super::side::{AttemptError, ClusterClient};
 
 /// One `migrate` run's exclusive claim on the target.
 pub struct Marker {
@@ -25,7 +25,7 @@ impl Marker {
     }
 
     /// Claims the target for this run; returns whether another run had claimed it.
-    pub async fn claim(&mut self, target: &Side) -> Result<bool, Stop> {
+    pub async fn claim(&mut self, target: &ClusterClient) -> Result<bool, AttemptError> {
         let name = || MIGRATION_ROLE.to_owned();
         if self.has_claimed {
             return Ok(false);
@@ -43,12 +43,12 @@ impl Marker {
     }
 
     /// Whether this run has lost its claim. If two runs claim simultaneously, exactly one keeps it.
-    pub async fn is_lost(&self, target: &Side) -> Result<bool, Stop> {
+    pub async fn is_lost(&self, target: &ClusterClient) -> Result<bool, AttemptError> {
         Ok(self.has_claimed && runs(target).await?.first().is_none_or(|it| it.key != self.run))
     }
 
     /// Deletes the marker role, which makes the target an ordinary cluster.
-    pub async fn release(&mut self, target: &Side) -> Result<(), Stop> {
+    pub async fn release(&mut self, target: &ClusterClient) -> Result<(), AttemptError> {
         self.has_claimed = false;
         let request = AuthRoleDeleteRequest { role: MIGRATION_ROLE.to_owned() };
         target.ask_unless(&request, Error::RoleNotFound).await.map(drop)
@@ -56,11 +56,11 @@ impl Marker {
 }
 
 /// Whether a cluster is the target of an unfinished migration.
-pub async fn is_marked(side: &Side) -> Result<bool, Stop> {
+pub async fn is_marked(side: &ClusterClient) -> Result<bool, AttemptError> {
     Ok(side.ask(&AuthRoleListRequest {}).await?.roles.iter().any(|role| role == MIGRATION_ROLE))
 }
 
-async fn runs(target: &Side) -> Result<Vec<Permission>, Stop> {
+async fn runs(target: &ClusterClient) -> Result<Vec<Permission>, AttemptError> {
     let request = AuthRoleGetRequest { role: MIGRATION_ROLE.to_owned() };
     Ok(target.ask_unless(&request, Error::RoleNotFound).await?.unwrap_or_default().perm)
 }

@@ -28,7 +28,7 @@ use crate::output::print;
 use crate::signals::Interrupt;
 pub use flags::Migrate;
 use follow::Migration;
-use side::{SOURCE, Side};
+use side::{ClusterClient, SOURCE};
 
 impl Migrate {
     /// Runs until the migration finishes, another run takes over, a signal arrives, or a fatal error occurs.
@@ -39,7 +39,7 @@ impl Migrate {
         let (from, to) = self.clusters(context).await?;
         let mut interrupt = Interrupt::new()?;
         let work = async {
-            let source = Side::open(SOURCE, &from).await?;
+            let source = ClusterClient::open(SOURCE, &from).await?;
             if marker::is_marked(&source).await? {
                 return Err(failed(format!(
                     "{SOURCE} is the target of an unfinished migration (are --from and --to swapped? If not, \
@@ -56,7 +56,7 @@ impl Migrate {
         tokio::select! {
             outcome = work => outcome,
             never = leases::keep_alive(&to) => match never {},
-            () = interrupt.comes() => Err(Failure::Interrupted(
+            () = interrupt.received() => Err(Failure::Interrupted(
                 "the migration is not finished (rerun the same command to resume; add --finish to complete \
                  it)".into(),
             )),

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use super::large;
 use super::leases::Leases;
 use super::revision::{ANY_ORDER_MAX, Revision, any_order, any_order_count, is_put};
-use super::side::{START_OVER, Side, Stop, ZERO, is};
+use super::side::{AttemptError, ClusterClient, START_OVER, ZERO, is};
 use crate::failure::plain;
 use crate::watcher::{Watcher, reason};
 
@@ -43,8 +43,8 @@ pub struct Replay<'a> {
     pub last_put: i64,
     /// The leases of the target.
     pub leases: Leases<'a>,
-    source: &'a Side,
-    target: &'a Side,
+    source: &'a ClusterClient,
+    target: &'a ClusterClient,
     watcher: Watcher<'a>,
     /// The revisions after `position`, without gaps: at most one round plus one watch response.
     queue: VecDeque<Revision>,
@@ -57,7 +57,12 @@ pub struct Replay<'a> {
 
 impl<'a> Replay<'a> {
     /// Starts a replay onto a target that is a copy of the source at revision `position`.
-    pub fn new(source: &'a Side, target: &'a Side, position: i64, ops_max: usize) -> Self {
+    pub fn new(
+        source: &'a ClusterClient,
+        target: &'a ClusterClient,
+        position: i64,
+        ops_max: usize,
+    ) -> Self {
         let start_revision = position + 1;
         let all =
             WatchCreateRequest { key: ZERO, range_end: ZERO, start_revision, ..Default::default() };
@@ -77,7 +82,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Replays incoming revisions until `deadline`. No write is in flight when it returns.
-    pub async fn run_until(&mut self, deadline: Instant) -> Result<(), Stop> {
+    pub async fn run_until(&mut self, deadline: Instant) -> Result<(), AttemptError> {
         loop {
             self.receive(deadline).await?;
             if Instant::now() >= deadline {
@@ -93,7 +98,7 @@ impl<'a> Replay<'a> {
         }
     }
 
-    async fn receive(&mut self, mut deadline: Instant) -> Result<(), Stop> {
+    async fn receive(&mut self, mut deadline: Instant) -> Result<(), AttemptError> {
         let mut bytes: usize = self.queue.iter().take(ROUND_MAX).map(Revision::bytes).sum();
         while self.queue.len() < ROUND_MAX && bytes < ROUND_BYTES_MAX {
             if !self.queue.is_empty() {
@@ -102,13 +107,13 @@ impl<'a> Replay<'a> {
             let Ok(response) = timeout_at(deadline, self.watcher.next()).await else { break };
             let response = response.map_err(|error| self.source.stop(&error))?;
             if response.canceled {
-                return Err(Stop::Retry(format!(
+                return Err(AttemptError::Retry(format!(
                     "the source canceled the watch: {}",
                     reason(&response)
                 )));
             }
             if response.header.is_some_and(|header| header.cluster_id != self.source.cluster) {
-                return Err(Stop::Retry("the source's cluster ID has changed".into()));
+                return Err(AttemptError::Retry("the source's cluster ID has changed".into()));
             }
             let changes: Vec<_> =
                 response.events.into_iter().filter_map(|event| event.kv).collect();
@@ -116,7 +121,7 @@ impl<'a> Replay<'a> {
                 let revision = Revision(changes.to_vec());
                 let next = self.position + self.queue.len() as i64 + 1;
                 if revision.number() != next {
-                    return Err(Stop::fatal(format!(
+                    return Err(AttemptError::fatal(format!(
                         "the source's history lacks revision {next} ({START_OVER})"
                     )));
                 }
@@ -128,7 +133,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Writes the first revisions of the queue, and returns how many were committed.
-    async fn round(&mut self) -> Result<usize, Stop> {
+    async fn round(&mut self) -> Result<usize, AttemptError> {
         let queue = &*self.queue.make_contiguous();
         let queue = &queue[..queue.len().min(ROUND_MAX)];
         let Some(first) = queue.first() else { return Ok(0) };
@@ -170,7 +175,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Checks that the target's revision advanced by exactly `count`.
-    fn confirm(&self, count: usize, reached: i64) -> Result<usize, Stop> {
+    fn confirm(&self, count: usize, reached: i64) -> Result<usize, AttemptError> {
         if count == 0 || reached != self.position + count as i64 {
             return Err(moved(reached));
         }
@@ -180,15 +185,15 @@ impl<'a> Replay<'a> {
 
 /// The error for an unexpected target revision: either another client wrote, or an abandoned request was committed
 /// after all. The comparison in the next attempt determines which.
-pub fn moved(revision: i64) -> Stop {
-    Stop::Retry(format!("the target is unexpectedly at revision {revision}"))
+pub fn moved(revision: i64) -> AttemptError {
+    AttemptError::Retry(format!("the target is unexpectedly at revision {revision}"))
 }
 
 /// Sends all transactions in order without waiting for each response, and returns their [`tally`].
 async fn send(
-    target: &Side,
+    target: &ClusterClient,
     txns: impl IntoIterator<Item = &TxnRequest>,
-) -> Result<(usize, i64), Stop> {
+) -> Result<(usize, i64), AttemptError> {
     let mut calls = Vec::new();
     for txn in txns {
         let mut call = Box::pin(maybe_done(target.session.ask(txn)));
@@ -204,9 +209,9 @@ async fn send(
 
 /// How many transactions passed their guards, and the target's revision after them.
 fn tally(
-    target: &Side,
+    target: &ClusterClient,
     outcomes: impl IntoIterator<Item = Result<Answer<TxnResponse>, CallError>>,
-) -> Result<(usize, i64), Stop> {
+) -> Result<(usize, i64), AttemptError> {
     let (mut passed, mut reached) = (0, 0);
     for outcome in outcomes {
         match outcome {
@@ -229,18 +234,18 @@ fn has_written(response: &TxnResponse) -> bool {
     }
 }
 
-fn refused(target: &Side, error: &CallError) -> Stop {
+fn refused(target: &ClusterClient, error: &CallError) -> AttemptError {
     let text = plain(error);
     let flag = if is(error, &Error::TooManyOps) {
         "--max-txn-ops"
     } else if is(error, &Error::RequestTooLarge) || text.contains("larger than max") {
         "--max-request-bytes"
     } else if is(error, &Error::LeaseNotFound) {
-        return Stop::Retry("a lease has expired on the target".into());
+        return AttemptError::Retry("a lease has expired on the target".into());
     } else {
         return target.stop(error);
     };
-    Stop::fatal(format!(
+    AttemptError::fatal(format!(
         "the target rejected a revision: {text} (restart the target with a higher {flag}, then rerun this \
          command)"
     ))

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use backup::BackupFile;
 
 use super::failed;
-use crate::failure::{Failure, without_number};
+use crate::failure::{Failure, without_errno};
 use crate::output::size;
 
 const BUFFER_BYTES: usize = 1 << 20;
@@ -69,7 +69,7 @@ impl Drop for Temporary {
 pub fn rewrite(original: &Path, edit: &Edit) -> Result<Temporary, Failure> {
     let reader = bolt::Reader::open(original).map_err(failed)?;
     let copy = Temporary::beside(original, "new");
-    check_room(copy.path(), reader.database_bytes())?;
+    check_disk_space(copy.path(), reader.database_bytes())?;
     let writing = || {
         let like = fs::metadata(original)?;
         let file = File::options()
@@ -86,7 +86,7 @@ pub fn rewrite(original: &Path, edit: &Edit) -> Result<Temporary, Failure> {
 }
 
 /// Fails if the file's disk has less than `bytes` of free space.
-pub fn check_room(file: &Path, bytes: u64) -> Result<(), Failure> {
+pub fn check_disk_space(file: &Path, bytes: u64) -> Result<(), Failure> {
     let disk = rustix::fs::statvfs(directory(file)).map_err(|error| at(file, error))?;
     let free = disk.f_bavail.saturating_mul(disk.f_frsize);
     if free < bytes {
@@ -104,7 +104,7 @@ pub fn check_room(file: &Path, bytes: u64) -> Result<(), Failure> {
 
 /// Prefixes an error with the file's path.
 pub fn at(file: &Path, error: impl ToString) -> Failure {
-    failed(format!("{}: {}", file.display(), without_number(&error.to_string())))
+    failed(format!("{}: {}", file.display(), without_errno(&error.to_string())))
 }
 
 fn write(reader: &bolt::Reader, file: File, edit: &Edit) -> Result<(), Box<dyn Error>> {

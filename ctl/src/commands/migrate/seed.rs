@@ -8,15 +8,15 @@ use backup::{BackupFile, Restore};
 use client::MIGRATION_ROLE;
 use prost::Message;
 
-use super::rewrite::{Edit, Temporary, check_room, rewrite};
-use super::side::{Side, Stop};
+use super::rewrite::{Edit, Temporary, check_disk_space, rewrite};
+use super::side::{AttemptError, ClusterClient};
 use super::{blocking, failed, say};
-use crate::commands::snapshot::{Part, fetch};
+use crate::commands::snapshot::{PartialFile, fetch};
 use crate::failure::Failure;
 
 /// Saves and restores the snapshot, skipping the steps that an earlier run completed, and prints what to do next.
 pub async fn prepare(
-    source: &Side,
+    source: &ClusterClient,
     snapshot: &Path,
     restore: Option<Restore>,
 ) -> Result<(), Failure> {
@@ -50,11 +50,15 @@ pub async fn prepare(
 }
 
 /// Downloads a snapshot of one cluster and verifies its checksum.
-pub async fn download(side: &Side, beside: &Path, suffix: &str) -> Result<Temporary, Stop> {
+pub async fn download(
+    side: &ClusterClient,
+    beside: &Path,
+    suffix: &str,
+) -> Result<Temporary, AttemptError> {
     let file = Temporary::beside(beside, suffix);
-    let part =
-        Part::create(file.path()).map_err(|why| failed(format!("{why} (see --snapshot)")))?;
-    check_room(file.path(), side.ask(&StatusRequest {}).await?.db_size.unsigned_abs())?;
+    let part = PartialFile::create(file.path())
+        .map_err(|why| failed(format!("{why} (see --snapshot)")))?;
+    check_disk_space(file.path(), side.ask(&StatusRequest {}).await?.db_size.unsigned_abs())?;
     fetch(&side.session, part).await.map_err(|why| {
         Failure::Interrupted(format!(
             "cannot take a snapshot of {}: {why} (rerun the same command to resume)",

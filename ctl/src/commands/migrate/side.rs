@@ -26,18 +26,18 @@ pub const START_OVER: &str = "to start over from a snapshot: stop the target, re
 const HEAD_MAX: Duration = Duration::from_secs(5);
 
 /// gRPC's Cancelled, DeadlineExceeded, Internal, Unavailable and Unauthenticated (an old token).
-const PASSING_CODES: [u32; 5] = [1, 4, 13, 14, 16];
+const TRANSIENT_CODES: [u32; 5] = [1, 4, 13, 14, 16];
 
 /// Why an attempt ends.
 #[derive(Debug)]
-pub enum Stop {
+pub enum AttemptError {
     /// The error may be transient: reconnect, compare the clusters, and continue.
     Retry(String),
     /// The operator has to act.
     Fatal(Failure),
 }
 
-impl Stop {
+impl AttemptError {
     /// A fatal error; `text` gives the cause and the remedy.
     pub fn fatal(text: impl Into<String>) -> Self {
         Self::Fatal(Failure::Other(text.into()))
@@ -53,23 +53,23 @@ impl Stop {
     }
 }
 
-impl From<Failure> for Stop {
+impl From<Failure> for AttemptError {
     fn from(failure: Failure) -> Self {
         Self::Fatal(failure)
     }
 }
 
-impl From<Stop> for Failure {
-    fn from(stop: Stop) -> Self {
+impl From<AttemptError> for Failure {
+    fn from(stop: AttemptError) -> Self {
         match stop {
-            Stop::Retry(text) => Self::Connection(text),
-            Stop::Fatal(failure) => failure,
+            AttemptError::Retry(text) => Self::Connection(text),
+            AttemptError::Fatal(failure) => failure,
         }
     }
 }
 
 /// A connection to the source or the target.
-pub struct Side {
+pub struct ClusterClient {
     /// [`SOURCE`] or [`TARGET`].
     pub name: &'static str,
     /// For streams, and for calls whose errors the caller tells apart.
@@ -80,15 +80,17 @@ pub struct Side {
     pub user: Option<String>,
 }
 
-impl Side {
+impl ClusterClient {
     /// Connects to the cluster and reads its ID, which requires a quorum.
-    pub async fn open(name: &'static str, cluster: &Target) -> Result<Self, Stop> {
+    pub async fn open(name: &'static str, cluster: &Target) -> Result<Self, AttemptError> {
         let session = cluster.open().await.map_err(|failure| match failure {
             Failure::Connection(text) if text.contains("authentication failed") => {
-                Stop::Fatal(Failure::Connection(format!("{name}: {text}")))
+                AttemptError::Fatal(Failure::Connection(format!("{name}: {text}")))
             }
-            Failure::Connection(text) => Stop::Retry(format!("{name} is unreachable: {text}")),
-            other => Stop::Fatal(Failure::Arguments(format!("{name}: {other}"))),
+            Failure::Connection(text) => {
+                AttemptError::Retry(format!("{name} is unreachable: {text}"))
+            }
+            other => AttemptError::Fatal(Failure::Arguments(format!("{name}: {other}"))),
         })?;
         session.require_leader();
         let user = cluster.login.clone().map(|(user, _)| user);
@@ -98,16 +100,19 @@ impl Side {
     }
 
     /// The cluster's current revision, read linearizably.
-    pub async fn revision(&self) -> Result<i64, Stop> {
+    pub async fn revision(&self) -> Result<i64, AttemptError> {
         let head = self.head().await?;
         if head.cluster_id != self.cluster {
-            return Err(Stop::Retry(format!("the cluster ID of {} has changed", self.name)));
+            return Err(AttemptError::Retry(format!(
+                "the cluster ID of {} has changed",
+                self.name
+            )));
         }
         Ok(head.revision)
     }
 
     /// Sends one request.
-    pub async fn ask<R: Request>(&self, request: &R) -> Result<R::Response, Stop> {
+    pub async fn ask<R: Request>(&self, request: &R) -> Result<R::Response, AttemptError> {
         Ok(self.session.ask(request).await.map_err(|error| self.stop(&error))?.message)
     }
 
@@ -116,7 +121,7 @@ impl Side {
         &self,
         request: &R,
         expected: Error,
-    ) -> Result<Option<R::Response>, Stop> {
+    ) -> Result<Option<R::Response>, AttemptError> {
         match self.session.ask(request).await {
             Ok(answer) => Ok(Some(answer.message)),
             Err(error) if is(&error, &expected) => Ok(None),
@@ -125,17 +130,17 @@ impl Side {
     }
 
     /// Classifies a failed request as retryable or fatal.
-    pub fn stop(&self, error: &CallError) -> Stop {
+    pub fn stop(&self, error: &CallError) -> AttemptError {
         let passing = [Error::TooManyRequests, Error::AuthOldRevision, Error::NotProposed];
         let is_lasting =
-            matches!(error, CallError::Status { code, .. } if !PASSING_CODES.contains(code));
+            matches!(error, CallError::Status { code, .. } if !TRANSIENT_CODES.contains(code));
         if is_lasting && !passing.iter().any(|known| is(error, known)) {
-            return Stop::fatal(format!("{}: {}", self.name, explained(error)));
+            return AttemptError::fatal(format!("{}: {}", self.name, explained(error)));
         }
-        Stop::Retry(format!("{} is unreachable: {}", self.name, cause(error)))
+        AttemptError::Retry(format!("{} is unreachable: {}", self.name, cause(error)))
     }
 
-    async fn head(&self) -> Result<ResponseHeader, Stop> {
+    async fn head(&self) -> Result<ResponseHeader, AttemptError> {
         let answer = self.session.ask_within(&probe(0), HEAD_MAX).await;
         Ok(answer.map_err(|error| self.stop(&error))?.message.header.unwrap_or_default())
     }

@@ -20,8 +20,9 @@ const FIELD: &str = "storageVersion";
 pub fn set(data_dir: &Path, version: &str, is_forced: bool) -> Result<String, Failure> {
     let oldest = Version::parse("3.5").expect("a version");
     let wanted = Version::parse(version).filter(|it| it.short() == version);
-    let wanted = wanted
-        .ok_or_else(|| wrong(format!("--target-version must be X.Y, such as 3.6, not {version:?}")))?;
+    let wanted = wanted.ok_or_else(|| {
+        wrong(format!("--target-version must be X.Y, such as 3.6, not {version:?}"))
+    })?;
     if wanted < oldest || wanted > Version::own() && !is_forced {
         return Err(wrong(format!(
             "--target-version must be between 3.5 and {}, not {version}",

@@ -6,7 +6,7 @@ use api::mvccpb::KeyValue;
 use prost::Message;
 use tokio::{join, try_join};
 
-use super::side::{START_OVER, Side, Stop, ZERO, probe, successor};
+use super::side::{AttemptError, ClusterClient, START_OVER, ZERO, probe, successor};
 use crate::progress;
 use crate::quote::quoted;
 
@@ -19,10 +19,12 @@ const PAGE_KEYS_MAX: usize = 20_000;
 const PAGE_BYTES: usize = 6 << 20;
 
 /// Compares source and target at the target's revision, and returns that revision.
-pub async fn position(source: &Side, target: &Side) -> Result<i64, Stop> {
+pub async fn position(source: &ClusterClient, target: &ClusterClient) -> Result<i64, AttemptError> {
     let (revision, head) = (target.revision().await?, source.revision().await?);
     if revision > head {
-        return Err(Stop::diverged(&format!("the target is at revision {revision}, the source at {head}")));
+        return Err(AttemptError::diverged(&format!(
+            "the target is at revision {revision}, the source at {head}"
+        )));
     }
     read(source, &probe(revision)).await?;
     if !have_same_hash(source, target, revision).await {
@@ -33,12 +35,16 @@ pub async fn position(source: &Side, target: &Side) -> Result<i64, Stop> {
 
 /// Compares `HashKV` results. The hash covers all retained history, so it matches only if both clusters were compacted
 /// at the same revision.
-async fn have_same_hash(source: &Side, target: &Side, revision: i64) -> bool {
+async fn have_same_hash(source: &ClusterClient, target: &ClusterClient, revision: i64) -> bool {
     let request = HashKvRequest { revision };
     matches!(join!(source.ask(&request), target.ask(&request)), (Ok(one), Ok(other)) if one.hash == other.hash)
 }
 
-async fn compare_keys(source: &Side, target: &Side, revision: i64) -> Result<(), Stop> {
+async fn compare_keys(
+    source: &ClusterClient,
+    target: &ClusterClient,
+    revision: i64,
+) -> Result<(), AttemptError> {
     let limit = PAGE_KEYS_MIN as i64;
     let mut page =
         RangeRequest { key: ZERO, range_end: ZERO, revision, limit, ..Default::default() };
@@ -46,7 +52,7 @@ async fn compare_keys(source: &Side, target: &Side, revision: i64) -> Result<(),
     loop {
         let (wanted, found) = try_join!(read(source, &page), read(target, &page))?;
         if let Some(key) = first_difference(&wanted.kvs, &found.kvs) {
-            return Err(Stop::diverged(&format!(
+            return Err(AttemptError::diverged(&format!(
                 "key {} differs at revision {revision}",
                 quoted(key)
             )));
@@ -67,10 +73,10 @@ fn first_difference<'a>(one: &'a [KeyValue], other: &'a [KeyValue]) -> Option<&'
     one.get(same).into_iter().chain(other.get(same)).map(|pair| &pair.key[..]).min()
 }
 
-async fn read(side: &Side, request: &RangeRequest) -> Result<RangeResponse, Stop> {
+async fn read(side: &ClusterClient, request: &RangeRequest) -> Result<RangeResponse, AttemptError> {
     side.ask_unless(request, Error::Compacted).await?.ok_or_else(|| {
         let (name, revision) = (side.name, request.revision);
-        Stop::fatal(format!(
+        AttemptError::fatal(format!(
             "{name} has compacted revision {revision}, the target's current revision ({START_OVER})"
         ))
     })

@@ -12,7 +12,7 @@ use api::etcdserverpb::{
 use clap::{Args, Subcommand};
 use client::Request;
 
-use super::{Nothing, wrong};
+use super::{NoArgs, wrong};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{MESSAGE, Printer};
@@ -33,7 +33,7 @@ pub enum Role {
     #[command(override_usage = usage("role get <name>"))]
     Get(Name),
     /// List all roles
-    List(Nothing),
+    List(NoArgs),
     /// Grant a role access to a key or range
     #[command(override_usage = usage("role grant-permission [flags] <role> read|write|readwrite <key> [end]"))]
     GrantPermission(permission::Keys),

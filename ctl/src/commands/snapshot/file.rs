@@ -11,10 +11,10 @@ use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use crate::failure::without_number;
+use crate::failure::without_errno;
 
 /// A snapshot ends with the SHA-256 of all preceding bytes.
-const SUM_BYTES: usize = 32;
+const CHECKSUM_BYTES: usize = 32;
 
 /// The data before the checksum is a multiple of this size.
 const BLOCK_BYTES: u64 = 512;
@@ -26,13 +26,13 @@ const WAITING_MAX: usize = 64;
 const WRITE_BACK_BYTES: u64 = 8 << 20;
 
 /// An incomplete snapshot file, `<name>.part`. It is removed on drop.
-pub struct Part {
+pub struct PartialFile {
     file: File,
     path: PathBuf,
     whole: PathBuf,
 }
 
-impl Part {
+impl PartialFile {
     /// Creates `<whole>.part`.
     ///
     /// # Errors
@@ -44,7 +44,7 @@ impl Part {
         let mut options = OpenOptions::new();
         let file = options.write(true).create(true).truncate(true).mode(0o600).open(&path);
         let file = file.map_err(|error| {
-            let (name, why) = (path.display(), without_number(&error.to_string()).to_lowercase());
+            let (name, why) = (path.display(), without_errno(&error.to_string()).to_lowercase());
             format!("could not open {name} (open {name}: {why})")
         })?;
         Ok(Self { file, path, whole: whole.to_owned() })
@@ -59,7 +59,7 @@ impl Part {
     /// Writes all chunks, verifies the checksum and renames the file. The inner error reports a missing or wrong
     /// checksum.
     fn write(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Result<(), String>> {
-        let (mut sum, mut bytes, mut begun) = (Sum::default(), 0, 0);
+        let (mut sum, mut bytes, mut begun) = (TrailingChecksum::default(), 0, 0);
         while let Some(piece) = pieces.blocking_recv() {
             self.file.write_all(&piece)?;
             sum.add(&piece);
@@ -70,7 +70,7 @@ impl Part {
                 begun = bytes;
             }
         }
-        if bytes % BLOCK_BYTES != SUM_BYTES as u64 {
+        if bytes % BLOCK_BYTES != CHECKSUM_BYTES as u64 {
             return Ok(Err(format!("sha256 checksum not found [bytes: {bytes}]")));
         }
         if !sum.matches() {
@@ -85,7 +85,7 @@ impl Part {
     }
 }
 
-impl Drop for Part {
+impl Drop for PartialFile {
     fn drop(&mut self) {
         // Fails harmlessly if the file was completed and renamed.
         let _ = fs::remove_file(&self.path);
@@ -116,15 +116,15 @@ impl Writer {
 
 /// A running SHA-256 of all but the last 32 bytes, which are the expected checksum.
 #[derive(Default)]
-struct Sum {
+struct TrailingChecksum {
     digest: Sha256,
     end: Vec<u8>,
 }
 
-impl Sum {
+impl TrailingChecksum {
     fn add(&mut self, piece: &[u8]) {
         self.end.extend_from_slice(piece);
-        let summed = self.end.len().saturating_sub(SUM_BYTES);
+        let summed = self.end.len().saturating_sub(CHECKSUM_BYTES);
         self.digest.update(&self.end[..summed]);
         self.end.drain(..summed);
     }
@@ -143,11 +143,11 @@ mod tests {
         let mut whole = vec![7; 1000];
         whole.extend_from_slice(&Sha256::digest(&whole));
         for cut in [1, 31, 32, 33, 500, 1032] {
-            let mut sum = Sum::default();
+            let mut sum = TrailingChecksum::default();
             whole.chunks(cut).for_each(|piece| sum.add(piece));
             assert!(sum.matches(), "pieces of {cut} bytes");
         }
-        let mut sum = Sum::default();
+        let mut sum = TrailingChecksum::default();
         sum.add(&whole[1..]);
         assert!(!sum.matches());
     }

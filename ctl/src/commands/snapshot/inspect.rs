@@ -30,7 +30,9 @@ impl Inspect {
             "table" => Shown::Table,
             "simple" => Shown::Simple,
             other => {
-                return Err(Failure::Feature(format!("snapshot status does not support the output format {other}")));
+                return Err(Failure::Feature(format!(
+                    "snapshot status does not support the output format {other}"
+                )));
             }
         };
         let status = Status::of(path).map_err(|error| Failure::Other(error.to_string()))?;

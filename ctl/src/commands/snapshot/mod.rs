@@ -14,11 +14,11 @@ use tokio::time::timeout;
 
 use super::wrong;
 use crate::context::Context;
-use crate::failure::{Failure, without_number};
+use crate::failure::{Failure, without_errno};
 use crate::program::usage;
 use crate::progress;
-use crate::session::{PATIENTLY, Session};
-pub use file::Part;
+use crate::session::{NO_TIMEOUT, Session};
+pub use file::PartialFile;
 use inspect::Inspect;
 
 /// The subcommands of `snapshot`.
@@ -67,13 +67,14 @@ impl Save {
             let endpoints = target.endpoints.join(" ");
             return Err(Failure::Interrupted(format!("{text} [{endpoints}] (see --endpoints)")));
         }
-        let part = Part::create(path).map_err(Failure::Interrupted)?;
+        let part = PartialFile::create(path).map_err(Failure::Interrupted)?;
         let session = target.open().await?;
         // A snapshot has no timeout unless `--command-timeout` is given.
-        let limit = context.global.command_timeout.unwrap_or(PATIENTLY);
+        let limit = context.global.command_timeout.unwrap_or(NO_TIMEOUT);
         let version = timeout(limit, fetch(&session, part)).await;
         let version = version.unwrap_or_else(|_| {
-            let text = CallError::Late("the snapshot did not finish within --command-timeout".to_owned());
+            let text =
+                CallError::Late("the snapshot did not finish within --command-timeout".to_owned());
             Err(Failure::Interrupted(text.to_string()))
         })?;
         context.printer.line(&format!("Snapshot saved at {}", path.display()))?;
@@ -85,12 +86,12 @@ impl Save {
 }
 
 /// Downloads a snapshot into `part`. Returns its storage version, which is empty for members older than 3.6.
-pub async fn fetch(session: &Session, part: Part) -> Result<String, Failure> {
-    let way = |error: CallError| Failure::on_the_way(&error);
+pub async fn fetch(session: &Session, part: PartialFile) -> Result<String, Failure> {
+    let way = |error: CallError| Failure::mid_operation(&error);
     let written = |error: std::io::Error| {
         Failure::Interrupted(format!(
             "cannot write the snapshot: {}",
-            without_number(&error.to_string())
+            without_errno(&error.to_string())
         ))
     };
     let mut stream = session.stream(Method::Snapshot).await.map_err(way)?;

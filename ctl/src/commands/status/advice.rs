@@ -2,7 +2,7 @@
 
 use api::etcdserverpb::AlarmType;
 
-use super::look::{Facts, Seen};
+use super::poller::{ClusterStatus, MemberStatus};
 use crate::output::size;
 
 /// How many raft entries a member may lag. etcd rejects writes when its applied index is this far behind its commit
@@ -10,7 +10,7 @@ use crate::output::size;
 const BEHIND_MAX: u64 = 5_000;
 
 /// The fraction of its quota above which a member's database size is reported.
-const FULL: f64 = 0.8;
+const QUOTA_WARNING_RATIO: f64 = 0.8;
 
 /// Starts each entry of a status's `errors` that describes a condition with its remedy.
 const OPERATOR_NEEDED: &str = "operator needed: ";
@@ -21,7 +21,7 @@ const DAY_S: i64 = 24 * 3600;
 const RENEW_DAYS: i64 = 30;
 
 /// One line per recommended action, most urgent first; empty for a healthy cluster.
-pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
+pub fn advise(facts: &ClusterStatus, now_s: i64) -> Vec<String> {
     let mut advice = Vec::new();
     let voters = facts.members.iter().filter(|seen| !seen.member.is_learner);
     let answering = voters.clone().filter(|seen| seen.answer().is_some()).count();
@@ -40,7 +40,7 @@ pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
     let when = if can_commit { "" } else { "once there is a leader, " };
     advice.extend(facts.alarms.iter().map(|alarm| {
         let of = facts.members.iter().find(|seen| seen.member.id == alarm.member_id);
-        let of = of.map_or_else(|| format!("{:x}", alarm.member_id), Seen::name);
+        let of = of.map_or_else(|| format!("{:x}", alarm.member_id), MemberStatus::name);
         match alarm.alarm() {
             AlarmType::Nospace => {
                 format!("{of} is out of space: {when}delete keys and compact (on etcd, also: defrag, alarm disarm)")
@@ -60,7 +60,7 @@ pub fn advise(facts: &Facts, now_s: i64) -> Vec<String> {
     advice
 }
 
-fn absence(seen: &Seen, can_remove: bool) -> Option<String> {
+fn absence(seen: &MemberStatus, can_remove: bool) -> Option<String> {
     let (name, id) = (seen.name(), seen.member.id);
     let removal = if can_remove { format!(", or run member remove {id:x}") } else { String::new() };
     match &seen.status {
@@ -71,14 +71,19 @@ fn absence(seen: &Seen, can_remove: bool) -> Option<String> {
 }
 
 /// Advice for a learner that has caught up.
-fn promotion(seen: &Seen, facts: &Facts) -> Option<String> {
+fn promotion(seen: &MemberStatus, facts: &ClusterStatus) -> Option<String> {
     let behind = facts.applied().saturating_sub(seen.answer()?.raft_applied_index);
-    (seen.member.is_learner && behind <= BEHIND_MAX)
-        .then(|| format!("{} is a learner that has caught up: run member promote {:x}", seen.name(), seen.member.id))
+    (seen.member.is_learner && behind <= BEHIND_MAX).then(|| {
+        format!(
+            "{} is a learner that has caught up: run member promote {:x}",
+            seen.name(),
+            seen.member.id
+        )
+    })
 }
 
 /// Advice about the problems of a reachable member.
-fn condition(seen: &Seen, facts: &Facts, now_s: i64) -> Vec<String> {
+fn condition(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> Vec<String> {
     let Some(status) = seen.answer() else { return Vec::new() };
     let (name, mut advice) = (seen.name(), Vec::new());
     let waits = status.errors.iter().filter_map(|error| error.strip_prefix(OPERATOR_NEEDED));
@@ -88,9 +93,11 @@ fn condition(seen: &Seen, facts: &Facts, now_s: i64) -> Vec<String> {
         advice.push(format!("{name} is {behind} entries behind: check its disk and network"));
     }
     let (used, quota) = (status.db_size_in_use, status.db_size_quota);
-    if quota > 0 && used as f64 > quota as f64 * FULL {
+    if quota > 0 && used as f64 > quota as f64 * QUOTA_WARNING_RATIO {
         let (used, quota) = (size(used.unsigned_abs()), size(quota.unsigned_abs()));
-        advice.push(format!("{name} uses {used} of its {quota} quota: compact, or raise --quota-backend-bytes"));
+        advice.push(format!(
+            "{name} uses {used} of its {quota} quota: compact, or raise --quota-backend-bytes"
+        ));
     }
     if let Some(left) = seen.certificate_end_s.map(|end| (end - now_s).div_euclid(DAY_S))
         && left < RENEW_DAYS
@@ -100,9 +107,13 @@ fn condition(seen: &Seen, facts: &Facts, now_s: i64) -> Vec<String> {
     advice
 }
 
-fn releases(facts: &Facts) -> Option<String> {
-    let mut versions: Vec<&str> =
-        facts.members.iter().filter_map(Seen::answer).map(|status| &*status.version).collect();
+fn releases(facts: &ClusterStatus) -> Option<String> {
+    let mut versions: Vec<&str> = facts
+        .members
+        .iter()
+        .filter_map(MemberStatus::answer)
+        .map(|status| &*status.version)
+        .collect();
     versions.sort_unstable();
     versions.dedup();
     (versions.len() > 1)
@@ -115,9 +126,9 @@ mod tests {
 
     use super::*;
 
-    fn seen(id: u64, status: Option<Result<StatusResponse, String>>) -> Seen {
+    fn seen(id: u64, status: Option<Result<StatusResponse, String>>) -> MemberStatus {
         let member = Member { id, name: format!("m{id}"), ..Member::default() };
-        Seen { member, status, certificate_end_s: None }
+        MemberStatus { member, status, certificate_end_s: None }
     }
 
     fn well(applied: u64) -> Option<Result<StatusResponse, String>> {
@@ -127,16 +138,20 @@ mod tests {
 
     #[test]
     fn healthy_cluster_gets_no_advice() {
-        let facts = Facts { members: vec![seen(1, well(9)), seen(2, well(8))], ..Facts::default() };
+        let facts = ClusterStatus {
+            members: vec![seen(1, well(9)), seen(2, well(8))],
+            ..ClusterStatus::default()
+        };
         assert_eq!(advise(&facts, 0), Vec::<String>::new());
-        assert_eq!(facts.leader().map(Seen::name).as_deref(), Some("m1"));
+        assert_eq!(facts.leader().map(MemberStatus::name).as_deref(), Some("m1"));
     }
 
     #[test]
     fn a_condition_that_needs_an_operator_is_shown_with_its_member() {
         let errors = vec!["alarm:NOSPACE ".into(), "operator needed: stop the copy".into()];
         let status = StatusResponse { leader: 1, errors, ..StatusResponse::default() };
-        let facts = Facts { members: vec![seen(1, Some(Ok(status)))], ..Facts::default() };
+        let facts =
+            ClusterStatus { members: vec![seen(1, Some(Ok(status)))], ..ClusterStatus::default() };
         assert_eq!(advise(&facts, 0), ["m1: stop the copy"]);
     }
 
@@ -147,7 +162,7 @@ mod tests {
         late.certificate_end_s = Some(5 * DAY_S);
         let members = vec![seen(1, well(9_000)), seen(2, away()), late, seen(4, away())];
         let alarms = vec![AlarmMember { member_id: 1, alarm: AlarmType::Nospace.into() }];
-        let advice = advise(&Facts { members, alarms, ..Facts::default() }, 0);
+        let advice = advise(&ClusterStatus { members, alarms, ..ClusterStatus::default() }, 0);
         let begins = [
             "no quorum: 2 of 4 voters reachable",
             "m1 is out of space",
@@ -168,7 +183,7 @@ mod tests {
             let mut learner = seen(4, well(9));
             learner.member.is_learner = true;
             let members = vec![seen(1, well(9)), seen(2, second), seen(3, None), learner];
-            advise(&Facts { members, ..Facts::default() }, 0).concat()
+            advise(&ClusterStatus { members, ..ClusterStatus::default() }, 0).concat()
         };
         for (second, has_quorum) in [(well(9), true), (Some(Err("refused".to_owned())), false)] {
             let text = advice(second);

@@ -1,7 +1,7 @@
 //! `status`
 
 mod advice;
-mod look;
+mod poller;
 mod screen;
 
 use std::io::IsTerminal;
@@ -10,24 +10,24 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use clap::Args;
 use tokio::time::sleep;
 
-use super::Nothing;
+use super::NoArgs;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::Format;
 use advice::advise;
-use look::Look;
+use poller::StatusPoller;
 
 /// The refresh interval of `--watch`.
-const EVERY: Duration = Duration::from_secs(1);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The ANSI sequence that moves the cursor to the top left and clears the screen.
-const HOME: &str = "\x1b[H\x1b[J";
+const CLEAR_SCREEN: &str = "\x1b[H\x1b[J";
 
 /// The flags of `status`.
 #[derive(Args, Debug)]
 pub struct Status {
     #[command(flatten)]
-    nothing: Nothing,
+    nothing: NoArgs,
     /// Refresh the status until interrupted
     #[arg(long)]
     watch: bool,
@@ -39,22 +39,23 @@ impl Status {
         self.nothing.checked("status command accepts no arguments")?;
         context.printer.takes(&[Format::Simple])?;
         let target = context.target().await?;
-        let mut look = Look::at(&target);
+        let mut poller = StatusPoller::at(&target);
         loop {
-            let found = look.facts().await;
+            let found = poller.facts().await;
             let text = match &found {
                 Ok(facts) => screen::show(facts, &advise(facts, now_s()), now_s()),
                 Err(failure) if self.watch => format!("{failure}\n"),
                 Err(_) => String::new(),
             };
-            let home = if self.watch && std::io::stdout().is_terminal() { HOME } else { "" };
+            let home =
+                if self.watch && std::io::stdout().is_terminal() { CLEAR_SCREEN } else { "" };
             context.printer.out().write_all(format!("{home}{text}").as_bytes())?;
             context.printer.flush()?;
             if !self.watch {
                 let advice = advise(&found?, now_s());
-                return if advice.is_empty() { Ok(()) } else { Err(Failure::Said) };
+                return if advice.is_empty() { Ok(()) } else { Err(Failure::AlreadyReported) };
             }
-            sleep(EVERY).await;
+            sleep(REFRESH_INTERVAL).await;
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Renders the output of `status`: a summary, one row per member, and the recommended actions.
 
-use super::look::{Facts, Seen};
+use super::poller::{ClusterStatus, MemberStatus};
 use crate::commands::alarm;
 use crate::output::size;
 
@@ -10,7 +10,7 @@ const TITLES: [&str; 8] =
 const DAY_S: i64 = 24 * 3600;
 
 /// Renders the whole output.
-pub fn show(facts: &Facts, advice: &[String], now_s: i64) -> String {
+pub fn show(facts: &ClusterStatus, advice: &[String], now_s: i64) -> String {
     let rows = facts.members.iter().map(|seen| row(seen, facts, now_s));
     let rows: Vec<[String; 8]> = std::iter::once(TITLES.map(str::to_owned)).chain(rows).collect();
     let alarms: Vec<&str> = facts.alarms.iter().map(alarm::name).collect();
@@ -22,19 +22,19 @@ pub fn show(facts: &Facts, advice: &[String], now_s: i64) -> String {
     format!("{}\n\n{}\nAlarms: {alarms}\n{advice}", sentence(facts), columns(&rows))
 }
 
-fn sentence(facts: &Facts) -> String {
+fn sentence(facts: &ClusterStatus) -> String {
     let (all, cluster) = (facts.members.len(), facts.cluster);
-    let answering = facts.members.iter().filter_map(Seen::answer);
+    let answering = facts.members.iter().filter_map(MemberStatus::answer);
     let revisions = answering.clone().filter_map(|status| status.header.as_ref());
     let revision = revisions.map(|header| header.revision).max().unwrap_or_default();
-    let leader = facts.leader().map_or("none".to_owned(), Seen::name);
+    let leader = facts.leader().map_or("none".to_owned(), MemberStatus::name);
     let count = answering.count();
     format!(
         "Cluster {cluster:x}: {count} of {all} members reachable, leader: {leader}, revision {revision}"
     )
 }
 
-fn row(seen: &Seen, facts: &Facts, now_s: i64) -> [String; 8] {
+fn row(seen: &MemberStatus, facts: &ClusterStatus, now_s: i64) -> [String; 8] {
     let (name, id) = (seen.name(), seen.member.id);
     let endpoint = seen.member.client_ur_ls.join(",");
     let Some(status) = seen.answer() else {
@@ -85,9 +85,18 @@ mod tests {
         let member = |id, name: &str| Member { id, name: name.to_owned(), ..Member::default() };
         let status =
             StatusResponse { leader: 1, version: "3.7.1".to_owned(), ..StatusResponse::default() };
-        let first = Seen { member: member(1, "m1"), status: Some(Ok(status)), ..Seen::default() };
-        let second = Seen { member: member(2, "m2"), status: None, ..Seen::default() };
-        let facts = Facts { cluster: 0xabc, members: vec![first, second], ..Facts::default() };
+        let first = MemberStatus {
+            member: member(1, "m1"),
+            status: Some(Ok(status)),
+            ..MemberStatus::default()
+        };
+        let second =
+            MemberStatus { member: member(2, "m2"), status: None, ..MemberStatus::default() };
+        let facts = ClusterStatus {
+            cluster: 0xabc,
+            members: vec![first, second],
+            ..ClusterStatus::default()
+        };
         let expected = "\
 Cluster abc: 1 of 2 members reachable, leader: m1, revision 0
 

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use tls::make::{Authority, Pair, Request, Usage, Validity, inspect};
 
 use crate::commands::status::now_s;
-use crate::failure::{Failure, without_number};
+use crate::failure::{Failure, without_errno};
 
-const AUTHORITY: &str = "ca";
+const CA_FILE_STEM: &str = "ca";
 
-const AUTHORITY_YEARS: u32 = 10;
+const CA_VALIDITY_YEARS: u32 = 10;
 
 const DAY_S: i64 = 24 * 3600;
 
@@ -37,7 +37,7 @@ pub struct Files {
 impl CaDirectory {
     /// Whether the directory holds a CA's certificate or key.
     pub fn exists(directory: &Path) -> bool {
-        let (cert, key) = paths(directory, AUTHORITY);
+        let (cert, key) = paths(directory, CA_FILE_STEM);
         cert.exists() || key.exists()
     }
 
@@ -46,7 +46,7 @@ impl CaDirectory {
     /// # Errors
     /// When the CA's files are missing or invalid.
     pub fn open(directory: &Path) -> Result<Self, Failure> {
-        let (cert, key) = paths(directory, AUTHORITY);
+        let (cert, key) = paths(directory, CA_FILE_STEM);
         let authority = Authority::from_pem(&read(&cert)?, &read(&key)?);
         Ok(Self { directory: directory.to_owned(), authority: authority.map_err(other)? })
     }
@@ -59,10 +59,10 @@ impl CaDirectory {
         if Self::exists(directory) {
             return Self::open(directory);
         }
-        let (cert, key) = paths(directory, AUTHORITY);
+        let (cert, key) = paths(directory, CA_FILE_STEM);
         let made = DirBuilder::new().recursive(true).mode(0o700).create(directory);
         made.map_err(|error| at(directory, &error))?;
-        let validity = Validity::years(now_s(), AUTHORITY_YEARS);
+        let validity = Validity::years(now_s(), CA_VALIDITY_YEARS);
         let authority = Authority::new(common_name, validity).map_err(other)?;
         let pair = Pair {
             cert_pem: authority.cert_pem().to_owned(),
@@ -83,7 +83,7 @@ impl CaDirectory {
         usage: Usage,
         days: u32,
     ) -> Result<Files, Failure> {
-        if name == AUTHORITY || name.is_empty() || name.starts_with('.') || name.contains('/') {
+        if name == CA_FILE_STEM || name.is_empty() || name.starts_with('.') || name.contains('/') {
             let text = format!("{name:?} is not a valid certificate name: choose another");
             return Err(Failure::Arguments(text));
         }
@@ -99,7 +99,7 @@ impl CaDirectory {
             let path = fs::canonicalize(path).map_err(|error| at(path, &error))?;
             Ok::<_, Failure>(path.display().to_string())
         };
-        let ca = whole(&paths(&self.directory, AUTHORITY).0)?;
+        let ca = whole(&paths(&self.directory, CA_FILE_STEM).0)?;
         Ok(Files { cert: whole(&cert)?, key: whole(&key)?, ca })
     }
 
@@ -126,7 +126,7 @@ impl CaDirectory {
     /// # Errors
     /// When a certificate cannot be read.
     pub fn list(&self) -> Result<Vec<String>, Failure> {
-        let names = std::iter::once(AUTHORITY.to_owned()).chain(self.names()?);
+        let names = std::iter::once(CA_FILE_STEM.to_owned()).chain(self.names()?);
         let lines = names.map(|name| {
             let found = inspect(&read(&paths(&self.directory, &name).0)?).map_err(other)?;
             let left = (found.not_after - now_s()).div_euclid(DAY_S);
@@ -144,7 +144,7 @@ impl CaDirectory {
         let names = files.filter_map(|file| file.strip_suffix(".pem").map(str::to_owned));
         let is_pair = |name: &String| paths(&self.directory, name).1.exists();
         let mut names: Vec<String> =
-            names.filter(|name| name != AUTHORITY).filter(is_pair).collect();
+            names.filter(|name| name != CA_FILE_STEM).filter(is_pair).collect();
         names.sort_unstable();
         Ok(names)
     }
@@ -161,8 +161,11 @@ fn read(path: &Path) -> Result<String, Failure> {
 }
 
 fn at(path: &Path, error: &std::io::Error) -> Failure {
-    let why = without_number(&error.to_string());
-    Failure::Other(format!("{}: {why} (see --dir; tls member creates a new CA directory)", path.display()))
+    let why = without_errno(&error.to_string());
+    Failure::Other(format!(
+        "{}: {why} (see --dir; tls member creates a new CA directory)",
+        path.display()
+    ))
 }
 
 fn other(error: tls::Error) -> Failure {

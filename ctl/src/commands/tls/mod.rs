@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
-use super::{Nothing, wrong};
+use super::{NoArgs, wrong};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::program::usage;
@@ -16,7 +16,7 @@ use ca_directory::CaDirectory;
 use pki::Pki;
 
 /// The SANs added to every member certificate.
-const LOCAL: [&str; 2] = ["localhost", "127.0.0.1"];
+const LOOPBACK_SANS: [&str; 2] = ["localhost", "127.0.0.1"];
 
 /// The subcommands of `tls`.
 #[derive(Subcommand, Debug)]
@@ -35,7 +35,7 @@ pub enum Tls {
 
 /// The location of the certificate directory.
 #[derive(Args, Debug)]
-struct Place {
+struct DirFlag {
     /// Certificate directory
     #[arg(long, default_value = "tls", value_name = "DIRECTORY")]
     dir: PathBuf,
@@ -50,7 +50,7 @@ pub struct New {
     #[arg(long, default_value = "365", value_name = "DAYS")]
     days: u32,
     #[command(flatten)]
-    place: Place,
+    place: DirFlag,
 }
 
 /// A new member's certificates.
@@ -67,7 +67,7 @@ pub struct NewMember {
 #[derive(Args, Debug)]
 pub struct Renew {
     #[command(flatten)]
-    nothing: Nothing,
+    nothing: NoArgs,
     /// Renew all certificates, regardless of expiry
     #[arg(long)]
     all: bool,
@@ -75,16 +75,16 @@ pub struct Renew {
     #[arg(long, default_value = "365", value_name = "DAYS")]
     days: u32,
     #[command(flatten)]
-    place: Place,
+    place: DirFlag,
 }
 
 /// The flags of `tls list`.
 #[derive(Args, Debug)]
 pub struct List {
     #[command(flatten)]
-    nothing: Nothing,
+    nothing: NoArgs,
     #[command(flatten)]
-    place: Place,
+    place: DirFlag,
 }
 
 impl Tls {
@@ -117,9 +117,11 @@ impl Tls {
 fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
     let new = &command.new;
     let Some((name, hosts)) = new.words.split_first().filter(|(_, hosts)| !hosts.is_empty()) else {
-        return Err(wrong("tls member requires a name and the member's host names or IP addresses"));
+        return Err(wrong(
+            "tls member requires a name and the member's host names or IP addresses",
+        ));
     };
-    let local = LOCAL.iter().map(|name| (*name).to_owned());
+    let local = LOOPBACK_SANS.iter().map(|name| (*name).to_owned());
     let hosts: Vec<String> = hosts.iter().cloned().chain(local).collect();
     let pki = Pki::open_or_make(&new.place.dir, command.separate_peer_ca)?;
     let member = pki.issue_member(name, &hosts, new.days)?;
@@ -148,7 +150,9 @@ fn member(context: &mut Context, command: &NewMember) -> Result<(), Failure> {
 
 fn client(context: &mut Context, new: &New) -> Result<(), Failure> {
     let [name] = &new.words[..] else {
-        return Err(wrong("tls client requires a name: the user name, if authentication is enabled"));
+        return Err(wrong(
+            "tls client requires a name: the user name, if authentication is enabled",
+        ));
     };
     let files = Pki::open_or_make(&new.place.dir, false)?.issue_client(name, new.days)?;
     for (setting, file) in [("CACERT", files.ca), ("CERT", files.cert), ("KEY", files.key)] {

@@ -11,7 +11,7 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::{broadcast, mpsc};
 
 use super::words::from_environment;
-use super::{Order, Watch, show, wrong};
+use super::{Watch, WatchSpec, show, wrong};
 use crate::cli::{Line, explained};
 use crate::failure::Failure;
 use crate::output::{Printer, complain};
@@ -30,7 +30,7 @@ const WATCHES_MAX: usize = 1_000;
 
 /// One input line of an interactive watch.
 #[derive(Parser)]
-enum Typed {
+enum InputLine {
     Watch(Watch),
 }
 
@@ -60,7 +60,7 @@ pub async fn run(session: &Session, printer: &mut Printer) -> Result<(), Failure
         if line.trim_ascii() == b"progress" {
             // Sending fails only if there are no watches.
             let _ = progress.send(());
-        } else if let Some(Order { request, program }) = order(&line)? {
+        } else if let Some(WatchSpec { request, program }) = order(&line)? {
             if watches.len() == WATCHES_MAX {
                 return Err(Failure::Input(format!("more than {WATCHES_MAX} watches")));
             }
@@ -89,7 +89,7 @@ impl Running<'_> {
 }
 
 /// Parses a `watch` line. For other commands, prints an error and returns `None`.
-fn order(line: &[u8]) -> Result<Option<Order>, Failure> {
+fn order(line: &[u8]) -> Result<Option<WatchSpec>, Failure> {
     let words = words::split(line).map_err(Failure::Input)?;
     let invalid = |why| {
         complain(&format!("Invalid command {} ({why})", String::from_utf8_lossy(line.trim_ascii())))
@@ -106,7 +106,8 @@ fn order(line: &[u8]) -> Result<Option<Order>, Failure> {
         return Ok(None);
     }
     let open = words.last().is_some_and(|word| word == "--");
-    let Typed::Watch(watch) = Typed::read(words).map_err(|error| wrong(explained(&error)))?;
+    let InputLine::Watch(watch) =
+        InputLine::read(words).map_err(|error| wrong(explained(&error)))?;
     watch.order(open).map(Some)
 }
 

@@ -45,7 +45,7 @@ pub struct Watch {
 }
 
 /// A parsed watch command: the request, and the program to run for each event.
-struct Order {
+struct WatchSpec {
     request: WatchCreateRequest,
     program: Vec<OsString>,
 }
@@ -76,7 +76,7 @@ impl Watch {
 
     /// Validates the arguments and builds the request. `open` means that the last argument is `--`, with no program
     /// after it.
-    fn order(self, open: bool) -> Result<Order, Failure> {
+    fn order(self, open: bool) -> Result<WatchSpec, Failure> {
         if open {
             let text = "bad number of arguments (found separator --, but no commands)";
             return Err(wrong(text));
@@ -97,6 +97,6 @@ impl Watch {
             progress_notify: self.progress_notify,
             ..WatchCreateRequest::default()
         };
-        Ok(Order { request, program: self.program })
+        Ok(WatchSpec { request, program: self.program })
     }
 }

@@ -88,6 +88,6 @@ async fn run(program: &[OsString], response: &WatchResponse, event: &Event) -> R
         let words: Vec<String> =
             program.iter().map(|word| quoted(word.as_encoded_bytes())).collect();
         let _ = complain(&format!("command [{}] error ({failure})", words.join(" ")));
-        Failure::Said
+        Failure::AlreadyReported
     })
 }

@@ -274,7 +274,7 @@ fn prompt(model: &Model, ends: &AtomicBool) {
         if words.is_empty() {
             continue;
         }
-        match obey(model, ends, &words) {
+        match execute(model, ends, &words) {
             Ok(text) => print!("{text}"),
             Err(text) => eprint!("{text}"),
         }
@@ -291,7 +291,7 @@ fn remote(model: &Model, ends: &AtomicBool, stream: &UnixStream) {
         return;
     }
     let Ok(words) = serde_json::from_str::<Vec<String>>(&line) else { return };
-    let answer = match obey(model, ends, &words) {
+    let answer = match execute(model, ends, &words) {
         Ok(text) => format!("ok\n{text}"),
         Err(text) => format!("no\n{text}"),
     };
@@ -337,7 +337,11 @@ fn send(dir: &Path) -> Result<ExitCode> {
 }
 
 /// Executes a command and returns its output or its error message.
-fn obey(model: &Model, ends: &AtomicBool, words: &[String]) -> std::result::Result<String, String> {
+fn execute(
+    model: &Model,
+    ends: &AtomicBool,
+    words: &[String],
+) -> std::result::Result<String, String> {
     let said = |error: Error| format!("{error}\n");
     let named = |word: &String| model.unit_named(word);
     let words = words.iter().map(named).collect::<Result<Vec<_>>>().map_err(said)?;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use super::manager::{Asked, Manager};
-use crate::error::{At, Result};
+use super::manager::{CommandResult, Manager};
+use crate::error::{ErrorContext, Result};
 use crate::wire::{Answer, exchange};
 
 /// Poll interval of a command that waits for its job.
@@ -48,8 +48,8 @@ fn handle(stream: &UnixStream, manager: &Mutex<Manager>) {
 fn answer(args: &[String], manager: &Mutex<Manager>) -> Answer {
     let asked = super::lock(manager).ask(args);
     let jobs = match asked {
-        Asked::Answer(answer) => return answer,
-        Asked::Wait(jobs) => jobs,
+        CommandResult::Answer(answer) => return answer,
+        CommandResult::Wait(jobs) => jobs,
     };
     loop {
         if let Some(answer) = super::lock(manager).finished(&jobs) {

@@ -158,7 +158,7 @@ fn braces(word: &str, variables: &Variables) -> String {
 }
 
 /// Replaces the wildcard address with the machine's own loopback address.
-pub(crate) fn at_home(text: &str, address: &str) -> String {
+pub(crate) fn bind_to_machine_address(text: &str, address: &str) -> String {
     ["//0.0.0.0:", "//[::]:", "//127.0.0.1:", "//localhost:"]
         .iter()
         .fold(text.to_owned(), |text, wild| text.replace(wild, &format!("//{address}:")))

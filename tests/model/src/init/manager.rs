@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::host::Host;
 use super::mounts::Mounts;
-use super::service::{Phase, Service, Unstarted};
+use super::service::{AbandonReason, Phase, Service};
 use super::services::Services;
 use crate::wire::Answer;
 
@@ -29,7 +29,7 @@ const IGNORED_FLAGS: &[&str] = &[
 ];
 
 /// The immediate result of a `systemctl` command.
-pub(crate) enum Asked {
+pub(crate) enum CommandResult {
     /// The command is complete.
     Answer(Answer),
     /// The command must wait for these jobs.
@@ -78,7 +78,7 @@ impl Manager {
     }
 
     /// Handles the commands that the model sends in the role of Juju's machine agent.
-    fn serve_agent(&mut self, verb: &str, words: &[String]) -> Option<Asked> {
+    fn serve_agent(&mut self, verb: &str, words: &[String]) -> Option<CommandResult> {
         let word = words.first().map(String::as_str).unwrap_or_default();
         let done = match verb {
             "address" => {
@@ -93,7 +93,7 @@ impl Manager {
     }
 
     /// One `systemctl` command line.
-    pub(crate) fn ask(&mut self, args: &[String]) -> Asked {
+    pub(crate) fn ask(&mut self, args: &[String]) -> CommandResult {
         let mut words = Vec::new();
         let (mut now, mut no_block, mut is_value, mut properties) =
             (false, false, false, Vec::new());
@@ -167,12 +167,12 @@ impl Manager {
             other => refuse(1, &format!("Unknown command verb '{other}'.")),
         };
         match asked {
-            Asked::Wait(_) if no_block => good(""),
+            CommandResult::Wait(_) if no_block => good(""),
             asked => asked,
         }
     }
 
-    fn change(&mut self, verb: &str, names: &[String]) -> Asked {
+    fn change(&mut self, verb: &str, names: &[String]) -> CommandResult {
         let mut jobs = Vec::new();
         for name in names {
             let service = match self.services.load(name) {
@@ -189,7 +189,7 @@ impl Manager {
             }
             jobs.push(Job { name: name.clone(), starts: verb != "stop" });
         }
-        Asked::Wait(jobs)
+        CommandResult::Wait(jobs)
     }
 
     /// Returns the response once all jobs have finished.
@@ -208,7 +208,7 @@ impl Manager {
         Some(answer)
     }
 
-    fn reload(&mut self, names: &[String]) -> Asked {
+    fn reload(&mut self, names: &[String]) -> CommandResult {
         for name in names {
             let service = self.services.load(name);
             if let Err(error) = service.and_then(|service| service.reload(&self.host)) {
@@ -219,7 +219,7 @@ impl Manager {
     }
 
     /// `systemctl kill`, for SIGHUP only.
-    fn hang_up(&mut self, names: &[String], is_hangup: bool) -> Asked {
+    fn hang_up(&mut self, names: &[String], is_hangup: bool) -> CommandResult {
         if !is_hangup {
             return refuse(1, "systemctl kill: the simulator supports only --signal=SIGHUP");
         }
@@ -232,7 +232,7 @@ impl Manager {
         good("")
     }
 
-    fn enable(&mut self, names: &[String], now: bool) -> Asked {
+    fn enable(&mut self, names: &[String], now: bool) -> CommandResult {
         let dir = self.services.wants();
         for name in names {
             if let Err(error) = self.services.load(name) {
@@ -251,7 +251,7 @@ impl Manager {
         if now { self.change("start", names) } else { good("") }
     }
 
-    fn disable(&mut self, names: &[String], now: bool) -> Asked {
+    fn disable(&mut self, names: &[String], now: bool) -> CommandResult {
         for name in names {
             let link = self.services.wants().join(name);
             if !link.is_symlink() && !self.services.files().join(name).exists() {
@@ -270,7 +270,7 @@ impl Manager {
         names: &[String],
         word: impl Fn(Option<&Service>) -> &'static str,
         good: &[&str],
-    ) -> Asked {
+    ) -> CommandResult {
         let words: Vec<&str> = names.iter().map(|name| word(self.services.get(name))).collect();
         let code = if words.iter().any(|word| good.contains(word)) {
             0
@@ -279,14 +279,14 @@ impl Manager {
         } else {
             NOT_RUNNING
         };
-        Asked::Answer(Answer {
+        CommandResult::Answer(Answer {
             code,
             stdout: words.iter().map(|word| format!("{word}\n")).collect(),
             ..Answer::default()
         })
     }
 
-    fn is_enabled(&self, names: &[String]) -> Asked {
+    fn is_enabled(&self, names: &[String]) -> CommandResult {
         let mut answer = Answer { code: 1, ..Answer::default() };
         for name in names {
             if self.services.wants().join(name).is_symlink() {
@@ -301,10 +301,10 @@ impl Manager {
                 );
             }
         }
-        Asked::Answer(answer)
+        CommandResult::Answer(answer)
     }
 
-    fn show(&mut self, names: &[String], properties: &[String], is_value: bool) -> Asked {
+    fn show(&mut self, names: &[String], properties: &[String], is_value: bool) -> CommandResult {
         let wanted: Vec<&str> = properties.iter().flat_map(|text| text.split(',')).collect();
         let mut stdout = String::new();
         for name in names {
@@ -343,7 +343,7 @@ impl Manager {
         good(&stdout)
     }
 
-    fn status(&mut self, names: &[String]) -> Asked {
+    fn status(&mut self, names: &[String]) -> CommandResult {
         let mut answer = Answer::default();
         for name in names {
             match self.services.load(name) {
@@ -365,7 +365,7 @@ impl Manager {
                 }
             }
         }
-        Asked::Answer(answer)
+        CommandResult::Answer(answer)
     }
 }
 
@@ -373,21 +373,21 @@ impl Manager {
 fn failure(service: &Service) -> String {
     let (name, why) = (&service.name, &service.result);
     match service.unstarted {
-        Some(Unstarted::Skipped) => String::new(),
-        Some(Unstarted::Dependency) => {
+        Some(AbandonReason::Skipped) => String::new(),
+        Some(AbandonReason::Dependency) => {
             format!("A dependency job for {name} failed. See 'journalctl -xe' for details.\n")
         }
-        Some(Unstarted::Assertion) => format!("Assertion failed on job for {name}.\n"),
+        Some(AbandonReason::Assertion) => format!("Assertion failed on job for {name}.\n"),
         None => format!(
             "Job for {name} failed ({why}). See \"systemctl status {name}\" and the log below the machine's var/.\n"
         ),
     }
 }
 
-fn good(stdout: &str) -> Asked {
-    Asked::Answer(Answer { stdout: stdout.into(), ..Answer::default() })
+fn good(stdout: &str) -> CommandResult {
+    CommandResult::Answer(Answer { stdout: stdout.into(), ..Answer::default() })
 }
 
-fn refuse(code: u8, why: &str) -> Asked {
-    Asked::Answer(Answer { code, stderr: format!("{why}\n"), ..Answer::default() })
+fn refuse(code: u8, why: &str) -> CommandResult {
+    CommandResult::Answer(Answer { code, stderr: format!("{why}\n"), ..Answer::default() })
 }

@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::environment::{Variables, at_home, command};
+use super::environment::{Variables, bind_to_machine_address, command};
 use super::unit_file::UnitFile;
 
 /// Exit code when the mount namespace cannot be set up (systemd.exec(5)).
@@ -39,7 +39,7 @@ impl Owner<'_> {
             .open(&log)
             .map_err(|error| format!("{}: {error}", log.display()))?;
         let errors = log.try_clone().map_err(|error| error.to_string())?;
-        let home = |text: &String| at_home(text, self.address);
+        let home = |text: &String| bind_to_machine_address(text, self.address);
         let mut command = Command::new(&words[0]);
         command
             .args(words[1..].iter().map(home))

@@ -56,7 +56,7 @@ impl Phase {
 
 /// Why a start was abandoned before the service's main process ran.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Unstarted {
+pub(crate) enum AbandonReason {
     /// A condition is not met: no failure, and no restart.
     Skipped,
     /// A required mount did not appear.
@@ -75,7 +75,7 @@ pub(crate) struct Service {
     pub restarts: u32,
     pub status_text: String,
     /// Why the last start was abandoned, if it was.
-    pub unstarted: Option<Unstarted>,
+    pub unstarted: Option<AbandonReason>,
     /// The state to return to if a start is abandoned: inactive or failed.
     rest: Phase,
     root: PathBuf,
@@ -153,9 +153,9 @@ impl Service {
         }
         let unmet = |kind| conditions::unmet(&self.unit, kind, &self.name, &host.mounts);
         if let Some(condition) = unmet(Kind::Condition) {
-            self.give_up(Unstarted::Skipped, &condition);
+            self.give_up(AbandonReason::Skipped, &condition);
         } else if let Some(assertion) = unmet(Kind::Assert) {
-            self.give_up(Unstarted::Assertion, &assertion);
+            self.give_up(AbandonReason::Assertion, &assertion);
         } else {
             self.begin(host);
         }
@@ -169,7 +169,7 @@ impl Service {
         named.chain(own).map(|path| specifiers(path, &self.name).into()).collect()
     }
 
-    fn give_up(&mut self, why: Unstarted, what: &str) {
+    fn give_up(&mut self, why: AbandonReason, what: &str) {
         eprintln!("{}: not started, {why:?}: {what}", self.name);
         (self.phase, self.deadline, self.unstarted) = (self.rest, None, Some(why));
     }
@@ -325,7 +325,7 @@ impl Service {
 
     /// Advances the state machine by one step.
     pub(crate) fn tick(&mut self, host: &Host) {
-        self.hear();
+        self.receive_notifications();
         let ended = self.child.as_mut().and_then(|child| child.try_wait().ok().flatten());
         if let Some(status) = ended {
             self.ended(status, host);
@@ -344,7 +344,7 @@ impl Service {
     }
 
     /// Receives sd_notify(3) messages.
-    fn hear(&mut self) {
+    fn receive_notifications(&mut self) {
         let mut buffer = [0; 4096];
         while let Some(Ok(count)) = self.notify.as_ref().map(|socket| socket.recv(&mut buffer)) {
             let text = String::from_utf8_lossy(&buffer[..count]).into_owned();
@@ -372,7 +372,7 @@ impl Service {
             Phase::Condition if matches!(status.code(), Some(1..=254)) => {
                 self.cleaned();
                 (self.result, self.rest) = ("exec-condition".into(), Phase::Inactive);
-                self.give_up(Unstarted::Skipped, "ExecCondition=");
+                self.give_up(AbandonReason::Skipped, "ExecCondition=");
             }
             Phase::Stopping => {
                 kill_group(group);
@@ -426,7 +426,7 @@ impl Service {
                 self.signal(Signal::KILL);
                 self.deadline = None;
             }
-            Phase::Waiting => self.give_up(Unstarted::Dependency, "RequiresMountsFor="),
+            Phase::Waiting => self.give_up(AbandonReason::Dependency, "RequiresMountsFor="),
             _ => {
                 eprintln!("{}: start operation timed out", self.name);
                 self.terminate("timeout");

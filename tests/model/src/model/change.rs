@@ -85,7 +85,7 @@ impl Model {
         };
         let values = config.iter().map(typed).collect::<Result<Vec<_>>>()?;
         found.config.extend(values);
-        found.reset_untold.clear();
+        found.reset_unannounced.clear();
         if state.juju.repeats_config_changed() {
             uniter::repeat_config_changed(&mut state, app);
         }
@@ -96,13 +96,13 @@ impl Model {
     /// the default.
     pub fn reset_config(&self, app: &str, option: &str) -> Result<()> {
         let mut state = lock(&self.state);
-        let is_told = state.juju.tells_of_reset_config();
+        let is_told = state.juju.notifies_of_config_reset();
         let app = state.app_mut(app)?;
         if !app.charm.as_ref().is_some_and(|charm| charm.options.contains_key(option)) {
             return Err(Error::new(format!("unknown option \"{option}\"")));
         }
         if let (Some(value), false) = (app.config.remove(option), is_told) {
-            app.reset_untold.insert(option.into(), value);
+            app.reset_unannounced.insert(option.into(), value);
         }
         Ok(())
     }

@@ -7,10 +7,10 @@ use serde_json::Value;
 
 use super::{Model, NO_MACHINE, link};
 use crate::charm::{Charm, Role};
-use crate::error::{At, Error, Result};
+use crate::error::{Error, ErrorContext, Result};
 use crate::machine::Machine;
 use crate::server::lock;
-use crate::state::{App, Bag, End, Life, Relation, State, Status, Unit, dashed};
+use crate::state::{App, Bag, End, Lifecycle, Relation, State, Status, Unit, dashed};
 use crate::storage::{self, Directive};
 use crate::uniter::tidy;
 
@@ -84,7 +84,7 @@ impl Model {
             charm,
             charm_revision: 0,
             config,
-            reset_untold: BTreeMap::new(),
+            reset_unannounced: BTreeMap::new(),
             resources: BTreeMap::new(),
             next_unit: 0,
             leader: None,
@@ -167,7 +167,7 @@ impl Model {
         let unit = Unit {
             app: app.into(),
             machine,
-            life: Life::Alive,
+            life: Lifecycle::Alive,
             is_installed: false,
             is_started: false,
             is_stopped: false,

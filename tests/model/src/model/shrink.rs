@@ -3,7 +3,7 @@
 use super::Model;
 use crate::error::Result;
 use crate::server::lock;
-use crate::state::Life;
+use crate::state::Lifecycle;
 use crate::{server, uniter};
 
 impl Model {
@@ -11,7 +11,7 @@ impl Model {
     /// [`Model::remove_unit_destroying_storage`] and [`Model::force_remove_unit`].
     pub fn remove_unit(&self, unit: &str) -> Result<()> {
         let mut state = lock(&self.state);
-        state.unit_mut(unit)?.life = Life::Dying;
+        state.unit_mut(unit)?.life = Lifecycle::Dying;
         Ok(())
     }
 
@@ -19,7 +19,7 @@ impl Model {
     pub fn remove_unit_destroying_storage(&self, unit: &str) -> Result<()> {
         let mut state = lock(&self.state);
         let unit = state.unit_mut(unit)?;
-        (unit.life, unit.keeps_storage) = (Life::Dying, false);
+        (unit.life, unit.keeps_storage) = (Lifecycle::Dying, false);
         Ok(())
     }
 
@@ -54,7 +54,7 @@ impl Model {
         let mut state = lock(&self.state);
         state.app_mut(app)?.is_dying = true;
         for unit in state.units_of(app) {
-            state.unit_mut(&unit)?.life = Life::Dying;
+            state.unit_mut(&unit)?.life = Lifecycle::Dying;
         }
         for relation in state
             .relations

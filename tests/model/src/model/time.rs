@@ -7,7 +7,7 @@ use super::{Model, NO_MACHINE};
 use crate::error::{Error, Result};
 use crate::random::Random;
 use crate::server::lock;
-use crate::state::{Life, State};
+use crate::state::{Lifecycle, State};
 use crate::uniter::{Call, tidy};
 use crate::{server, uniter};
 
@@ -29,7 +29,7 @@ impl Model {
         let now = clock.now();
         for unit in units.values_mut().filter(|unit| unit.update_status_at <= now) {
             unit.update_status_at = clock.next_update_status();
-            unit.must_update_status |= unit.is_started && unit.life == Life::Alive;
+            unit.must_update_status |= unit.is_started && unit.life == Lifecycle::Alive;
         }
     }
 
@@ -38,7 +38,7 @@ impl Model {
         let mut state = lock(&self.state);
         crate::tools::secret::run_removals(&mut state);
         for unit in
-            state.units.values_mut().filter(|unit| unit.is_started && unit.life == Life::Alive)
+            state.units.values_mut().filter(|unit| unit.is_started && unit.life == Lifecycle::Alive)
         {
             unit.must_update_status = true;
         }
@@ -133,7 +133,7 @@ impl Model {
     }
 
     /// Runs hooks until none is pending and the condition holds. update-status does not run meanwhile, unless
-    /// `Options::is_hurried` is set. After `limit`, fails with the status, the journal and the unmet condition.
+    /// `Options::has_fast_update_status` is set. After `limit`, fails with the status, the journal and the unmet condition.
     pub fn settle(
         &self,
         limit: Duration,
@@ -158,7 +158,7 @@ impl Model {
                 );
                 return Err(Error::new(text));
             }
-            if is_idle && self.options.is_hurried && now >= next_update {
+            if is_idle && self.options.has_fast_update_status && now >= next_update {
                 self.update_status();
                 next_update = now + UPDATE_STATUS_EVERY;
             } else if is_idle {

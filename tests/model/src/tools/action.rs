@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use super::{Job, Outcome, Stop, failed, usage};
+use super::{Job, Outcome, ToolError, failed, usage};
 use crate::context::ActionRun;
 
 const DEFAULT_FAILURE: &str = "action failed without reason given, check action for errors";
 const RESERVED: &[&str] = &["stdout", "stdout-encoding", "stderr", "stderr-encoding"];
 
-fn running<'a>(job: &'a mut Job<'_>) -> Result<&'a mut ActionRun, Stop> {
+fn running<'a>(job: &'a mut Job<'_>) -> Result<&'a mut ActionRun, ToolError> {
     match &mut job.context.action {
         Some(action) => Ok(action),
         None => failed("not running an action"),

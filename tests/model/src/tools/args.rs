@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{Outcome, Stop, usage};
+use super::{Outcome, ToolError, usage};
 
 /// Parsed arguments: flags anywhere, `--` ends them.
 #[derive(Debug, Default)]
@@ -19,7 +19,11 @@ const LONG_NAMES: &[(&str, &str)] =
 
 impl Args {
     /// Parses; `switches` are boolean flags, `flags` take a value.
-    pub(crate) fn parse(args: &[String], switches: &[&str], flags: &[&str]) -> Result<Self, Stop> {
+    pub(crate) fn parse(
+        args: &[String],
+        switches: &[&str],
+        flags: &[&str],
+    ) -> Result<Self, ToolError> {
         let mut parsed = Self::default();
         let mut args = args.iter();
         while let Some(arg) = args.next() {
@@ -55,7 +59,7 @@ impl Args {
     }
 
     /// Fails if there are more than `count` positional arguments.
-    pub(crate) fn at_most(&self, count: usize) -> Result<(), Stop> {
+    pub(crate) fn at_most(&self, count: usize) -> Result<(), ToolError> {
         match self.rest.get(count..) {
             Some(extra) if !extra.is_empty() => usage(format!(
                 "unrecognized args: {}",
@@ -86,7 +90,7 @@ fn split(arg: &str) -> (&str, Option<&str>) {
     (long, value)
 }
 
-fn truth(arg: &str, value: &str) -> Result<bool, Stop> {
+fn truth(arg: &str, value: &str) -> Result<bool, ToolError> {
     match value {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Ok(true),
         "0" | "f" | "F" | "false" | "FALSE" | "False" => Ok(false),
@@ -95,7 +99,7 @@ fn truth(arg: &str, value: &str) -> Result<bool, Stop> {
 }
 
 fn yaml(value: &Value) -> Outcome {
-    serde_yaml::to_string(value).map_err(|error| Stop::Failed(error.to_string()))
+    serde_yaml::to_string(value).map_err(|error| ToolError::Failed(error.to_string()))
 }
 
 fn smart(value: &Value) -> Outcome {

@@ -19,7 +19,7 @@ use crate::wire::{Answer, Request};
 
 /// Why a tool does not exit 0.
 #[derive(Debug)]
-pub(crate) enum Stop {
+pub(crate) enum ToolError {
     /// Wrong flag or argument: exit code 2.
     Usage(String),
     /// Failed while running: exit code 1.
@@ -28,14 +28,14 @@ pub(crate) enum Stop {
     WantsStdin,
 }
 
-pub(crate) type Outcome = Result<String, Stop>;
+pub(crate) type Outcome = Result<String, ToolError>;
 
-pub(crate) fn usage<T>(text: impl Into<String>) -> Result<T, Stop> {
-    Err(Stop::Usage(text.into()))
+pub(crate) fn usage<T>(text: impl Into<String>) -> Result<T, ToolError> {
+    Err(ToolError::Usage(text.into()))
 }
 
-pub(crate) fn failed<T>(text: impl Into<String>) -> Result<T, Stop> {
-    Err(Stop::Failed(text.into()))
+pub(crate) fn failed<T>(text: impl Into<String>) -> Result<T, ToolError> {
+    Err(ToolError::Failed(text.into()))
 }
 
 /// The state available to one tool call.
@@ -50,13 +50,13 @@ pub(crate) fn run(state: &mut State, context: &mut Context, request: &Request) -
     let mut job = Job { state, context, request };
     match dispatch(&mut job) {
         Ok(stdout) => Answer { stdout, ..Answer::default() },
-        Err(Stop::Usage(text)) => {
+        Err(ToolError::Usage(text)) => {
             Answer { code: 2, stderr: format!("ERROR {text}\n"), ..Answer::default() }
         }
-        Err(Stop::Failed(text)) => {
+        Err(ToolError::Failed(text)) => {
             Answer { code: 1, stderr: format!("ERROR {text}\n"), ..Answer::default() }
         }
-        Err(Stop::WantsStdin) => Answer { wants_stdin: true, ..Answer::default() },
+        Err(ToolError::WantsStdin) => Answer { wants_stdin: true, ..Answer::default() },
     }
 }
 
@@ -101,25 +101,25 @@ fn dispatch(job: &mut Job<'_>) -> Outcome {
 
 impl Job<'_> {
     /// Parses the arguments with the tool's switches and flags.
-    pub(crate) fn args(&self, switches: &[&str], flags: &[&str]) -> Result<Args, Stop> {
+    pub(crate) fn args(&self, switches: &[&str], flags: &[&str]) -> Result<Args, ToolError> {
         Args::parse(&self.request.args, switches, flags)
     }
 
     /// Text of a file named by the caller, `-` is its standard input.
-    pub(crate) fn file(&self, name: &str) -> Result<String, Stop> {
+    pub(crate) fn file(&self, name: &str) -> Result<String, ToolError> {
         if name == "-" {
-            return self.request.stdin.clone().ok_or(Stop::WantsStdin);
+            return self.request.stdin.clone().ok_or(ToolError::WantsStdin);
         }
         let path = Path::new(&self.request.dir).join(name);
         std::fs::read_to_string(&path)
-            .map_err(|error| Stop::Failed(format!("open {}: {error}", path.display())))
+            .map_err(|error| ToolError::Failed(format!("open {}: {error}", path.display())))
     }
 
     /// A map of strings out of a YAML or JSON file.
-    pub(crate) fn map_file(&self, name: &str) -> Result<Bag, Stop> {
+    pub(crate) fn map_file(&self, name: &str) -> Result<Bag, ToolError> {
         let text = self.file(name)?;
-        let value: Value =
-            serde_yaml::from_str(&text).map_err(|error| Stop::Failed(format!("yaml: {error}")))?;
+        let value: Value = serde_yaml::from_str(&text)
+            .map_err(|error| ToolError::Failed(format!("yaml: {error}")))?;
         let Value::Object(map) = value else {
             return if value.is_null() {
                 Ok(Bag::new())
@@ -140,7 +140,7 @@ fn scalar(value: &Value) -> String {
 }
 
 /// `key=value` arguments.
-pub(crate) fn pairs(args: &[String]) -> Result<Bag, Stop> {
+pub(crate) fn pairs(args: &[String]) -> Result<Bag, ToolError> {
     let mut found = Bag::new();
     for arg in args {
         match arg.split_once('=') {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Job, Outcome, Stop, failed, usage};
+use super::{Job, Outcome, ToolError, failed, usage};
 use crate::state::app_of;
 
 pub(super) fn unit_get(job: &mut Job<'_>) -> Outcome {
@@ -72,7 +72,7 @@ pub(super) fn port(job: &mut Job<'_>, opens: bool) -> Outcome {
     Ok(String::new())
 }
 
-fn parse(spec: &str) -> Result<String, Stop> {
+fn parse(spec: &str) -> Result<String, ToolError> {
     if spec == "icmp" {
         return Ok(spec.into());
     }

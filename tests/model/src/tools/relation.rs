@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Job, Outcome, Stop, failed, pairs, usage};
+use super::{Job, Outcome, ToolError, failed, pairs, usage};
 use crate::state::{Bag, app_of, overlay};
 
 /// The relation ID as the calling unit sees it: `endpoint:N`.
@@ -13,7 +13,7 @@ pub(super) fn id_text(job: &Job<'_>, id: u32) -> String {
 }
 
 /// The relation by `-r`, else the hook's own.
-fn relation_of(job: &Job<'_>, flag: Option<&str>) -> Result<u32, Stop> {
+fn relation_of(job: &Job<'_>, flag: Option<&str>) -> Result<u32, ToolError> {
     let Some(text) = flag else {
         return job
             .context
@@ -124,7 +124,7 @@ pub(super) fn get(job: &mut Job<'_>) -> Outcome {
 }
 
 /// A databag as this hook sees it: the first read, overlaid with the hook's uncommitted writes.
-fn bag(job: &mut Job<'_>, id: u32, entity: &str) -> Result<Bag, Stop> {
+fn bag(job: &mut Job<'_>, id: u32, entity: &str) -> Result<Bag, ToolError> {
     let own_app = app_of(&job.context.unit).to_owned();
     let relation = &job.state.relations[&id];
     let is_own = entity == job.context.unit || entity == own_app;

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::{Job, Outcome, failed, usage};
-use crate::state::{Life, Status, app_of};
+use crate::state::{Lifecycle, Status, app_of};
 
 /// The fixed timestamp in tool output. The model has no wall clock.
 const SINCE: &str = "2026-01-01 00:00:00Z";
@@ -28,7 +28,8 @@ pub(super) fn goal_state(job: &mut Job<'_>) -> Outcome {
 fn goals(job: &Job<'_>, app: &str) -> Map<String, Value> {
     let goal = |name: &str| {
         let unit = &job.state.units[name];
-        let status = if unit.life == Life::Dying { "dying" } else { unit.status.status.as_str() };
+        let status =
+            if unit.life == Lifecycle::Dying { "dying" } else { unit.status.status.as_str() };
         json!({"status": status, "since": SINCE})
     };
     job.state.units_of(app).into_iter().map(|name| (name.clone(), goal(&name))).collect()

@@ -10,7 +10,7 @@ mod tls;
 use std::process::ExitCode;
 
 use common::{Suite, is_extended};
-use tls::{credentials, living, own, provided, proxied, seeds};
+use tls::{credentials, own, provided, proxied, running_cluster, seeds};
 
 fn main() -> ExitCode {
     let mut suite = Suite::new();
@@ -18,9 +18,15 @@ fn main() -> ExitCode {
     suite.case("own_ca_on_juju_2_9_without_secrets", own::without_secrets);
     suite.case("own_ca_scale_1_3_2", own::scale);
     suite.case("own_ca_is_rotated_while_the_juju_leader_moves_and_dies", own::replaced);
-    suite.case("running_cluster_turns_tls_on_and_off_and_refuses_no_write", living::on_and_off);
-    suite.case("running_cluster_turns_tls_on_after_units_were_removed", living::after_removals);
-    suite.case("running_cluster_renews_certificates_without_a_restart", living::renewed);
+    suite.case(
+        "running_cluster_turns_tls_on_and_off_and_refuses_no_write",
+        running_cluster::on_and_off,
+    );
+    suite.case(
+        "running_cluster_turns_tls_on_after_units_were_removed",
+        running_cluster::after_removals,
+    );
+    suite.case("running_cluster_renews_certificates_without_a_restart", running_cluster::renewed);
     suite.case("provider_that_signs_is_related_rotates_and_is_removed", provided::version_1);
     suite.case("provider_change_is_published_to_clients_before_it_is_used", provided::told_first);
     suite.case("provider_that_signs_rsa_only_says_what_it_refuses", provided::vault);

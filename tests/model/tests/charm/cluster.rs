@@ -26,7 +26,7 @@ fn main() -> ExitCode {
     suite.case("juju_leader_moves_inside_leader_elected", leaders::in_the_middle_of_leader_elected);
     suite.case("juju_leader_moves_between_hooks", leaders::between_hooks);
     suite.case("juju_leader_moves_after_every_hook", leaders::after_every_hook);
-    suite.case("the_bootstrap_unit_is_removed_during_bootstrap", leaders::founder_removed);
+    suite.case("the_bootstrap_unit_is_removed_during_bootstrap", leaders::bootstrap_unit_removed);
     suite.case("a_dead_raft_leader_is_replaced_and_cleaned_up", faults::dead_raft_leader);
     suite.case("a_dead_juju_leader_is_replaced_and_cleaned_up", faults::dead_juju_leader);
     suite.case("a_member_resumes_after_power_loss", faults::power_comes_back);

@@ -177,12 +177,12 @@ pub fn taken_port() {
 
 /// With the quota exceeded, the restart lock cannot be written. The members must still restart one at a time with the
 /// raised quota.
-pub fn more_room() {
+pub fn raised_quota() {
     let etcd = Etcd::healthy(17, 3);
     etcd.model.set_config(APP, &[("quota-backend-bytes", "1048576")]).unwrap();
     etcd.becomes_healthy();
     super::actions::fill(&etcd.client_urls()[0]);
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     etcd.settle("all units show the alarm", |etcd| {
         let units = etcd.model.status().units;
         units.values().all(|unit| unit.status.message.contains("NOSPACE"))

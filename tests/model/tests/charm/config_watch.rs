@@ -15,21 +15,21 @@ use tokio::runtime::{Builder, Runtime};
 use super::common::Etcd;
 
 /// Poll interval.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Timeout for reading the restart lock from a member.
 const ASK_MAX: Duration = Duration::from_secs(1);
 /// The key of the restart lock.
-const TURN: &[u8] = b"\0quorate/turn/restart";
+const RESTART_LOCK_KEY: &[u8] = b"\0quorate/turn/restart";
 
 /// A thread that polls the services until it is stopped.
 pub struct Watch {
     must_end: Arc<AtomicBool>,
-    thread: JoinHandle<Seen>,
+    thread: JoinHandle<Observations>,
 }
 
 /// The observations of a [`Watch`].
 #[derive(Debug, Default)]
-pub struct Seen {
+pub struct Observations {
     /// The largest number of services that were down at the same time.
     pub most_down_at_once: usize,
     /// Main processes of each unit.
@@ -40,7 +40,7 @@ pub struct Seen {
     pub down_without_turn: Vec<String>,
 }
 
-impl Seen {
+impl Observations {
     /// How many main processes each unit had.
     pub fn pids_of(&self, etcd: &Etcd) -> BTreeMap<String, usize> {
         let count = |unit: &String| self.pids.get(unit).map_or(0, BTreeSet::len);
@@ -49,7 +49,7 @@ impl Seen {
 }
 
 /// One unit's service and admin socket, reached without the model.
-struct Place {
+struct MonitoredUnit {
     unit: String,
     root: PathBuf,
 }
@@ -57,14 +57,14 @@ struct Place {
 impl Watch {
     /// Starts monitoring all current units.
     pub fn start(etcd: &Etcd) -> Self {
-        let place = |unit: String| Place { root: etcd.model.root(&unit).unwrap(), unit };
-        let places: Vec<Place> = etcd.units().into_iter().map(place).collect();
+        let place = |unit: String| MonitoredUnit { root: etcd.model.root(&unit).unwrap(), unit };
+        let places: Vec<MonitoredUnit> = etcd.units().into_iter().map(place).collect();
         let programs = etcd.model.root("etcd/0").unwrap().join("../bin");
         let must_end = Arc::new(AtomicBool::new(false));
         let end = Arc::clone(&must_end);
         let urls = etcd.client_urls();
         let thread = std::thread::spawn(move || {
-            let mut seen = Seen::default();
+            let mut seen = Observations::default();
             let runtime = Builder::new_current_thread().enable_all().build().unwrap();
             let context = runtime.enter();
             let clients: Vec<Client> =
@@ -72,7 +72,7 @@ impl Watch {
             drop(context);
             while !end.load(Ordering::Relaxed) {
                 look(&places, &programs, || holder(&runtime, &clients), &mut seen);
-                std::thread::sleep(LOOK_EVERY);
+                std::thread::sleep(POLL_INTERVAL);
             }
             seen
         });
@@ -80,17 +80,17 @@ impl Watch {
     }
 
     /// Stops monitoring and returns the observations.
-    pub fn end(self) -> Seen {
+    pub fn end(self) -> Observations {
         self.must_end.store(true, Ordering::Relaxed);
         self.thread.join().unwrap()
     }
 }
 
 fn look(
-    places: &[Place],
+    places: &[MonitoredUnit],
     programs: &Path,
     holder: impl FnOnce() -> Option<String>,
-    seen: &mut Seen,
+    seen: &mut Observations,
 ) {
     let mut down = Vec::new();
     for place in places {
@@ -116,7 +116,7 @@ fn look(
 }
 
 /// Main process of a service that is ready.
-fn show(programs: &Path, place: &Place) -> Option<u32> {
+fn show(programs: &Path, place: &MonitoredUnit) -> Option<u32> {
     let service = format!("quorate-{}.service", place.unit.replace('/', "-"));
     let output = Command::new(programs.join("systemctl"))
         .env_clear()
@@ -132,7 +132,7 @@ fn show(programs: &Path, place: &Place) -> Option<u32> {
 
 /// The holder of the restart lock, according to the first member that responds.
 fn holder(runtime: &Runtime, clients: &[Client]) -> Option<String> {
-    let request = pb::RangeRequest { key: TURN.to_vec().into(), ..Default::default() };
+    let request = pb::RangeRequest { key: RESTART_LOCK_KEY.to_vec().into(), ..Default::default() };
     let read = |client: &Client| runtime.block_on(client.range(request.clone())).ok();
     let answer = clients.iter().find_map(read)?;
     answer.kvs.first().map(|kv| String::from_utf8_lossy(&kv.value).into_owned())

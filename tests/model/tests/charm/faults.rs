@@ -5,9 +5,9 @@ use model::{End, Fault, FaultKind, Options, Version};
 use crate::common::{Etcd, is_extended};
 
 /// The tool call counts after which a hook is killed in a normal run.
-const PLACES: [u32; 5] = [1, 6, 13, 19, 25];
+const KILL_POINTS: [u32; 5] = [1, 6, 13, 19, 25];
 /// The highest kill point of an extended run. No hook makes more tool calls.
-const PLACES_MAX: u32 = 60;
+const KILL_POINTS_MAX: u32 = 60;
 
 /// The raft leader's machine loses power. Another member takes over, the unit is force-removed, and the Juju leader
 /// removes its member.
@@ -27,7 +27,7 @@ pub fn dead_juju_leader() {
 fn dead_unit(etcd: &Etcd, dead: &str) {
     etcd.store().put("before", "kept");
     etcd.model.kill_machine(dead).unwrap();
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     let (others, store) = (etcd.others(dead), etcd.store_of(&etcd.others(dead)));
     store.put("during", "taken");
     etcd.settle("the others are active", |etcd| {
@@ -87,7 +87,7 @@ pub fn killed_hooks(place: u32) {
 
 /// The kill points for [`killed_hooks`]. An extended run uses all of them.
 pub fn places() -> Vec<u32> {
-    if is_extended() { (0..PLACES_MAX).collect() } else { PLACES.to_vec() }
+    if is_extended() { (0..KILL_POINTS_MAX).collect() } else { KILL_POINTS.to_vec() }
 }
 
 const HOOKS_OF_DEPLOY: &[&str] = &[
@@ -123,7 +123,7 @@ fn only_killed(etcd: &Etcd, place: u32) {
             End::Done | End::Missing => {}
         }
     }
-    assert!(place > PLACES[0] || killed > 10, "only {killed} hooks were killed");
+    assert!(place > KILL_POINTS[0] || killed > 10, "only {killed} hooks were killed");
     assert!(is_extended() || killed > 0, "no hook was killed at call {place}");
 }
 
@@ -131,7 +131,7 @@ fn three_units(juju: Version) -> Etcd {
     let options = Options { seed: 36, is_parallel: true, juju, ..Options::default() };
     let etcd = Etcd::deployed_as(options, 3, &[], &[]);
     etcd.becomes_healthy();
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     etcd
 }
 

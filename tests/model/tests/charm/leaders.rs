@@ -14,7 +14,10 @@ const HOOKS_MAX: usize = 60;
 /// Moves leadership after each tool call of leader-elected, the hook that chooses the bootstrap unit.
 pub fn in_the_middle_of_leader_elected() {
     let calls = calls_of_leader_elected();
-    assert!(calls > 5, "leader-elected calls only {calls} tools: too few to inject a fault between them");
+    assert!(
+        calls > 5,
+        "leader-elected calls only {calls} tools: too few to inject a fault between them"
+    );
     for after_tool_calls in sample(calls + 1) {
         let etcd = deployed();
         let (leader, next) = leader_and_next(&etcd);
@@ -52,7 +55,7 @@ pub fn after_every_hook() {
 
 /// The bootstrap unit is removed during bootstrap. Either another unit bootstraps, or the others join before it leaves.
 /// The result is one cluster with two members.
-pub fn founder_removed() {
+pub fn bootstrap_unit_removed() {
     let formed = hooks_until_formed();
     for hooks in sample(formed + HOOKS_AFTER) {
         // Parallel mode, because a departing unit's hook waits for the other units' hooks.

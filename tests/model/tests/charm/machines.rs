@@ -46,7 +46,7 @@ pub fn after_force() {
     etcd.model.force_remove_unit(&gone).unwrap();
     etcd.model.start_machine(&machine.to_string()).unwrap();
     etcd.model.add_units_to(APP, &[machine], &[]).unwrap();
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     etcd.becomes_healthy();
     assert_eq!(etcd.store().get_everywhere("before"), vec![Some("kept".to_owned()); 3]);
 }
@@ -88,7 +88,7 @@ fn late_disk(seed: u64, count: u32, storage: &str) {
     let comes = Instant::now() + SLOW;
     etcd.settle("the disk takes its time", |_| Instant::now() > comes);
     etcd.model.show_disk(&disk, true).unwrap();
-    etcd.only_time_tells();
+    etcd.allow_update_status();
 
     etcd.becomes_healthy();
     assert_eq!(etcd.agent(&away).unwrap()["member_id"], member, "it has its place");

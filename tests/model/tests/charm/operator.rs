@@ -31,7 +31,8 @@ fn main() -> ExitCode {
     suite.case("config_extra_args_reach_the_member_or_change_nothing", config::extra_arguments);
     suite.case("config_new_ports_are_served_opened_and_published", config::ports);
     suite.case("config_port_that_is_taken_is_rolled_back", config::taken_port);
-    suite.case("config_raising_an_exceeded_quota_restarts_members_one_by_one", config::more_room);
+    suite
+        .case("config_raising_an_exceeded_quota_restarts_members_one_by_one", config::raised_quota);
     suite.case("config_machine_addresses_change_one_after_another", config::addresses);
     suite.case("config_juju_without_leader_election_is_refused_by_name", config::old_juju);
     suite.case("upgrade_good_release_rolls_and_data_are_intact", upgrade::good);
@@ -77,8 +78,7 @@ fn main() -> ExitCode {
     suite.case("actions_with_members_down_say_why_and_what_to_do", actions::members_down);
     suite.case("actions_show_and_clear_the_nospace_alarm", actions::alarms);
     suite.case("actions_rollback_release_is_not_undone", actions::rollback);
-    suite
-        .case("backups_restore_three_units_even_after_quorum_loss", backups::restore::three_units);
+    suite.case("backups_restore_three_units_even_after_quorum_loss", backups::restore::three_units);
     suite.case("backups_restore_into_a_fresh_application", backups::restore::fresh_application);
     suite.case("backups_restore_that_is_killed_is_undone", backups::restore::killed);
     suite.case(

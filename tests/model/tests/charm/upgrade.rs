@@ -57,7 +57,7 @@ pub fn with_a_member_down() {
     };
     let before = running();
     etcd.model.kill_machine(&down).unwrap();
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     all_say(&format!("{down} is unreachable"));
     let (archive, web) = (archive::of_wrapper("member down"), WebServer::start());
     let sum = archive::sha256(&archive);
@@ -65,7 +65,7 @@ pub fn with_a_member_down() {
     all_say(&format!("upgrade postponed, {down} is unreachable"));
     assert_eq!(running(), before);
     etcd.model.start_machine(&down).unwrap();
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     etcd.becomes_healthy();
     assert!(etcd.units().iter().all(|unit| current(&etcd, unit) == sum[..12]));
 }
@@ -74,7 +74,7 @@ pub fn with_a_member_down() {
 pub fn bad_sum() {
     let etcd = Etcd::healthy(22, 1);
     etcd.store().put("key", "value");
-    let before = Picture::of(&etcd);
+    let before = UnitSnapshot::of(&etcd);
     let archive = archive::of_wrapper("bad sum");
     let right = archive::sha1(&archive);
     let wrong = right.chars().rev().collect::<String>();
@@ -99,7 +99,7 @@ pub fn bad_sum() {
 pub fn bad_archives() {
     let etcd = Etcd::healthy(23, 1);
     etcd.store().put("key", "value");
-    let before = Picture::of(&etcd);
+    let before = UnitSnapshot::of(&etcd);
     let whole = archive::of_member();
     let absolute = etcd.model.root("etcd/0").unwrap().join("escaped").display().to_string();
     let web = WebServer::start();
@@ -115,7 +115,10 @@ pub fn bad_archives() {
         let url = web.publish(&path, content);
         take(&etcd, &url, &sum);
         let line = blocked(&etcd);
-        assert!(line.starts_with("cannot install release: ") && line.contains(why), "{name}: {line}");
+        assert!(
+            line.starts_with("cannot install release: ") && line.contains(why),
+            "{name}: {line}"
+        );
         before.must_be_unchanged(&etcd);
         assert_eq!(escaped(&etcd), Vec::<PathBuf>::new(), "{name}");
         etcd.model.update_status();
@@ -196,7 +199,7 @@ fn never_ready(etcd: &Etcd, archive: &[u8], carried: &str) {
 /// A release whose own configuration check rejects the options is never started.
 pub fn unwilling() {
     let etcd = Etcd::healthy(26, 1);
-    let before = Picture::of(&etcd);
+    let before = UnitSnapshot::of(&etcd);
     let web = WebServer::start();
     let archive = archive::of_script("echo 'quorate: too old a kernel' >&2; exit 1");
     let url = web.publish("/r.tar.gz", archive.clone());
@@ -251,7 +254,8 @@ fn waits_for_its_sum(etcd: &Etcd) {
     etcd.settle("the resource waits for its sum", |etcd| {
         let shown = etcd.model.status().units["etcd/0"].status.clone();
         let (well, hint) = shown.message.split_once("; ").unwrap_or_default();
-        let says_so = hint.starts_with("the resource release needs its checksum: juju config etcd ");
+        let says_so =
+            hint.starts_with("the resource release needs its checksum: juju config etcd ");
         shown.status == "active" && well == "Healthy with 1 known peer" && says_so
     });
 }
@@ -311,14 +315,14 @@ pub fn refresh() {
 
 /// The unit state that must not change when a release is rejected.
 #[derive(Debug, PartialEq, Eq)]
-struct Picture {
+struct UnitSnapshot {
     current: String,
     releases: Vec<String>,
     pid: u32,
     settings: BTreeMap<PathBuf, String>,
 }
 
-impl Picture {
+impl UnitSnapshot {
     fn of(etcd: &Etcd) -> Self {
         let settings = etcd.model.root("etcd/0").unwrap().join("etc/quorate/etcd-0");
         let read = |name: &str| {

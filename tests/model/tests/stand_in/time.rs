@@ -39,11 +39,11 @@ fn update_status_comes_every_five_minutes_of_the_models_clock() {
 fn settle_runs_update_status_only_if_the_option_is_set() {
     let charm = charm(&[("update-status", "status-set active done")]);
     let is_done = |model: &Model| model.status().units["tiny/0"].status.message == "done";
-    for is_hurried in [false, true] {
-        let model = Model::new(Options { is_hurried, ..Options::default() }).unwrap();
+    for has_fast_update_status in [false, true] {
+        let model = Model::new(Options { has_fast_update_status, ..Options::default() }).unwrap();
         model.deploy(charm.path(), "tiny", 1, &[], &[]).unwrap();
-        let limit = Duration::from_millis(if is_hurried { 30_000 } else { 300 });
-        assert_eq!(model.settle(limit, "the status", is_done).is_ok(), is_hurried);
+        let limit = Duration::from_millis(if has_fast_update_status { 30_000 } else { 300 });
+        assert_eq!(model.settle(limit, "the status", is_done).is_ok(), has_fast_update_status);
         model.pass(MINUTE * 6);
         model.drain().unwrap();
         assert!(is_done(&model));

@@ -7,7 +7,7 @@ use quorate_tests::pb;
 
 use super::refusals::refuses;
 use super::{files, is_replaced, waits, with_auto, with_backup};
-use crate::kubelet::{Kept, Kubelet, Pod, until};
+use crate::kubelet::{Kubelet, Pod, SurvivingWrites, until};
 
 const MARK: &str = "a value to find on the disk";
 
@@ -48,7 +48,7 @@ async fn hashes_agree(pods: &[Pod]) {
 
 /// The log ends with half a record.
 pub async fn torn_tail(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     pods[0].kill();
     let segment = files::segment(&pods[0]);
@@ -67,7 +67,7 @@ pub async fn torn_tail(kubelet: Kubelet) {
 
 /// The corrupt data is kept as long as there is no quorum to rebuild it from.
 pub async fn flipped_bit(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     let ids = marked(&kubelet, &pods).await;
     files::flip(&files::segment(&pods[0]), MARK);
     pods[1].kill();
@@ -80,7 +80,7 @@ pub async fn flipped_bit(kubelet: Kubelet) {
 }
 
 pub async fn database_with_seeds(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     pods[0].configure(|spec| {
         spec.command = vec!["quorate".into(), "--join-seeds=http://m1:2380".into()]
     });
@@ -91,7 +91,7 @@ pub async fn database_with_seeds(kubelet: Kubelet) {
 }
 
 pub async fn only_member(kubelet: Kubelet) {
-    let pods = kubelet.founders(1);
+    let pods = kubelet.initial_members(1);
     let ids = marked(&kubelet, &pods).await;
     let whole = pods[0].volume().snapshot();
     files::flip(&files::segment(&pods[0]), MARK);
@@ -102,7 +102,7 @@ pub async fn only_member(kubelet: Kubelet) {
 
 pub async fn only_member_with_backup(kubelet: Kubelet) {
     let pods = kubelet.cluster(1).await;
-    kubelet.expect_new_cluster(Kept::UpTo(with_backup(&pods).await));
+    kubelet.expect_new_cluster(SurvivingWrites::UpTo(with_backup(&pods).await));
     with_auto(&pods);
     marked(&kubelet, &pods).await;
     files::flip(&files::segment(&pods[0]), MARK);
@@ -111,7 +111,7 @@ pub async fn only_member_with_backup(kubelet: Kubelet) {
 }
 
 pub async fn changed_value(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     let ids = marked(&kubelet, &pods).await;
     files::flip(&files::checkpointed(&pods[0]), MARK);
     pods[0].start();
@@ -132,7 +132,7 @@ pub async fn broken_pages(kubelet: Kubelet) {
 }
 
 pub async fn old_database(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     marked(&kubelet, &pods).await;
     let old = pods[0].volume().snapshot();
     let ids = marked(&kubelet, &pods).await;

@@ -7,9 +7,9 @@ use crate::kubelet::{Kubelet, Pod, holds};
 
 /// Also returns the initial member's ID.
 async fn grown(kubelet: &Kubelet) -> (Vec<Pod>, u64) {
-    let mut pods = kubelet.founders(1);
+    let mut pods = kubelet.initial_members(1);
     pods[0].unset_env("ETCD_OTHER_PEERS_CLIENT_URLS");
-    pods.extend(["m1", "m2"].map(|name| kubelet.joiner(name, &pods)));
+    pods.extend(["m1", "m2"].map(|name| kubelet.joining_member(name, &pods)));
     let founder = kubelet.start(&pods).await[0];
     (pods, founder)
 }

@@ -15,7 +15,7 @@ pub async fn at_the_same_address(kubelet: Kubelet) {
 
 /// The member knows only the other members' client URLs.
 pub async fn at_a_new_address(kubelet: Kubelet) {
-    let pods = kubelet.founders_by_address(3);
+    let pods = kubelet.initial_members_by_address(3);
     let ids = kubelet.start(&pods).await;
     pods[0].delete();
     pods[0].lose_volume();

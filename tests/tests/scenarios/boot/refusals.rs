@@ -21,7 +21,7 @@ pub async fn refuses(pod: &Pod, code: i32, reason: &str) {
 pub async fn wrong_disks(kubelet: Kubelet) {
     let stranger = kubelet.pod("stranger", Spec { is_written_to: false, ..Spec::member() });
     stranger.start();
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     set_env(&pods, "ETCD_INITIAL_CLUSTER_TOKEN", "ours");
     let ids = kubelet.start(&pods).await;
     stranger.header().await;
@@ -64,7 +64,7 @@ pub async fn read_only(kubelet: Kubelet) {
 }
 
 pub async fn permissions(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     let (ids, pod) = (kubelet.start(&pods).await, &pods[0]);
     pod.stop().await;
     let set = |path: &_, mode| fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
@@ -84,10 +84,10 @@ pub async fn permissions(kubelet: Kubelet) {
 }
 
 pub async fn second_process(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     let ids = kubelet.start(&pods).await;
     assert_eq!(pods[0].exec(&["boot"]).await.status.code(), Some(75));
-    let second = kubelet.joiner("second", &pods);
+    let second = kubelet.joining_member("second", &pods);
     second.set_volume(pods[0].volume());
     second.start();
     assert_eq!(second.exits().await, 75, "{}", second.log());

@@ -7,7 +7,7 @@ const LIFETIME_S: i64 = 60 * 86_400;
 const EXPIRY: &str = r#"quorate_certificate_expiry_seconds{used_by="peers",used_as="certificate"}"#;
 
 pub async fn expired(kubelet: Kubelet) {
-    let (pods, issuer) = (kubelet.founders(3), Issuer::new("peers"));
+    let (pods, issuer) = (kubelet.initial_members(3), Issuer::new("peers"));
     for pod in &pods {
         let secret = issuer.issue(pod.name(), pod.name(), LIFETIME_S);
         pod.configure(|spec| {
@@ -26,7 +26,10 @@ pub async fn expired(kubelet: Kubelet) {
     let before = victim.metric(EXPIRY).await.unwrap();
     kubelet.start_clock();
     issuer.issue(victim.name(), victim.name(), -1);
-    until("the certificate is loaded", async || victim.metric(EXPIRY).await.filter(|&end| end < before)).await;
+    until("the certificate is loaded", async || {
+        victim.metric(EXPIRY).await.filter(|&end| end < before)
+    })
+    .await;
     serve_for(&kubelet, &pods, 1).await;
 
     victim.stop().await;

@@ -17,7 +17,7 @@ pub fn cannot_jump() -> Option<String> {
 }
 
 pub async fn jumps(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
+    let pods = kubelet.initial_members(3);
     let offset = |pod: &Pod| format!("{SHARED}/{pod:?}.offset");
     for pod in &pods {
         fs::write(offset(pod), "+0").unwrap();

@@ -52,18 +52,22 @@ pub fn register(list: &mut List) {
 fn register_other_suites(list: &mut List) {
     let (charm, backup) = ("quorate-model::charm_operator", "quorate-ctl::backup");
     for row in [58, 59] {
-        list.shown_by(row, "quorate-tests::tls", "ours::leaf_and_ca_certificates_rotate_under_load");
+        list.covered_by(
+            row,
+            "quorate-tests::tls",
+            "ours::leaf_and_ca_certificates_rotate_under_load",
+        );
     }
-    list.shown_by(61, charm, "upgrade_good_release_rolls_and_data_are_intact");
+    list.covered_by(61, charm, "upgrade_good_release_rolls_and_data_are_intact");
     list.note(61, "Both releases are this build.");
-    list.shown_by(62, charm, "upgrade_waits_while_a_member_is_down");
+    list.covered_by(62, charm, "upgrade_waits_while_a_member_is_down");
     list.note(62, "With the charm only: members cannot hold up the rollout of a StatefulSet.");
-    list.shown_by(63, charm, "upgrade_release_that_crashes_is_tried_by_one_unit");
+    list.covered_by(63, charm, "upgrade_release_that_crashes_is_tried_by_one_unit");
     let downgrade = "ours::a_downgrade_lowers_the_cluster_version_and_back";
-    list.shown_by(64, "quorate-tests::operations", downgrade);
-    list.shown_by(67, backup, "ours::a_bucket_that_is_away_loses_nothing");
-    list.shown_by(67, backup, "ours::a_full_spool_loses_nothing");
-    list.shown_by(68, backup, "ours::damage_falls_back_and_reports_the_loss");
+    list.covered_by(64, "quorate-tests::operations", downgrade);
+    list.covered_by(67, backup, "ours::a_bucket_that_is_away_loses_nothing");
+    list.covered_by(67, backup, "ours::a_full_spool_loses_nothing");
+    list.covered_by(68, backup, "ours::damage_falls_back_and_reports_the_loss");
 }
 
 /// Lets so many seconds pass, in which these pods go on acknowledging writes.

@@ -36,8 +36,8 @@ pub async fn all_isolated(kubelet: Kubelet) {
 
 /// Meanwhile a standby keeps requesting to replace a dead member.
 pub async fn one_way_loss(kubelet: Kubelet) {
-    let pods = kubelet.founders(3);
-    let standby = kubelet.joiner("standby", &pods);
+    let pods = kubelet.initial_members(3);
+    let standby = kubelet.joining_member("standby", &pods);
     kubelet.pods().iter().for_each(|pod| pod.set_env("ETCD_CLUSTER_SIZE", 3));
     let ids = kubelet.start(&pods).await;
     standby.start();

@@ -5,7 +5,7 @@ use std::slice::from_ref;
 use quorate_tests::pb;
 
 use super::serve_past_dead_after;
-use crate::kubelet::{Kept, Kubelet, Pod, SHARED};
+use crate::kubelet::{Kubelet, Pod, SHARED, SurvivingWrites};
 
 pub async fn to_one_then_five(kubelet: Kubelet) {
     let old = kubelet.cluster(3).await;
@@ -21,7 +21,7 @@ pub async fn to_one_then_five(kubelet: Kubelet) {
     let cancelled = watch.expect().await;
     assert!(cancelled.canceled && cancelled.compact_revision > before.revision);
 
-    let joiners = ["m3", "m4"].map(|name| kubelet.joiner(name, &old));
+    let joiners = ["m3", "m4"].map(|name| kubelet.joining_member(name, &old));
     kubelet.start(&[&old[..], &joiners].concat()).await;
     kubelet.record("five voters");
 }
@@ -53,7 +53,7 @@ async fn restore(kubelet: &Kubelet, pods: &[Pod]) -> pb::Header {
         pod.kill();
         pod.lose_volume();
     }
-    kubelet.expect_new_cluster(Kept::UpTo(before.revision));
+    kubelet.expect_new_cluster(SurvivingWrites::UpTo(before.revision));
     let script = format!(
         "etcdutl snapshot restore {file} --data-dir /data --name m0 \
          --initial-cluster m0=http://m0:2380 --initial-advertise-peer-urls http://m0:2380 \

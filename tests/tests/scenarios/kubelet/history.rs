@@ -10,7 +10,7 @@ pub(super) const PREFIX: &str = "writer/";
 
 /// Which writes a new cluster must keep from the cluster that it replaces.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Kept {
+pub enum SurvivingWrites {
     /// The writes up to this revision. The new cluster's revisions must be higher than all earlier ones.
     UpTo(i64),
     /// Nothing: all disks were lost. The case may also end without a cluster.
@@ -22,7 +22,7 @@ pub(super) struct Record {
     /// Completed operations with their cluster IDs, in order of arrival.
     pub answers: Vec<(u64, Operation)>,
     /// One for each new cluster that the case expects.
-    pub successions: Vec<Kept>,
+    pub successions: Vec<SurvivingWrites>,
 }
 
 /// An acknowledged write.
@@ -60,7 +60,7 @@ impl Record {
         for (pair, kept) in clusters.windows(2).zip(&self.successions) {
             let revisions = |id| self.writes().filter(move |w| w.cluster == id).map(|w| w.revision);
             let (last, first) = (revisions(pair[0]).max(), revisions(pair[1]).min());
-            if *kept != Kept::Nothing && first.is_some() && first <= last {
+            if *kept != SurvivingWrites::Nothing && first.is_some() && first <= last {
                 return Err(format!("the revision went back from {last:?} to {first:?}"));
             }
         }
@@ -78,7 +78,7 @@ impl Record {
             stored.iter().map(|kv| (&kv.key[..], (&kv.value[..], kv.mod_revision))).collect();
         for Write { cluster, key, value, revision, .. } in self.writes() {
             let first = clusters.iter().position(|&id| id == cluster).unwrap();
-            let keeps = |kept: &Kept| matches!(kept, Kept::UpTo(bound) if revision <= *bound);
+            let keeps = |kept: &SurvivingWrites| matches!(kept, SurvivingWrites::UpTo(bound) if revision <= *bound);
             let is_there = stored.get(key.as_bytes()) == Some(&(value.as_bytes(), revision));
             if !is_there && self.successions[first..last].iter().all(keeps) {
                 return Err(format!("{key} was acknowledged at revision {revision} and is lost"));
@@ -109,7 +109,7 @@ impl Record {
 
 /// Tests the checks on histories that each contain one violation.
 pub fn test_history() {
-    let record = |writes: &[(u64, i64)], successions: &[Kept]| {
+    let record = |writes: &[(u64, i64)], successions: &[SurvivingWrites]| {
         let mut now = Instant::now();
         let answer = |&(cluster, revision): &(u64, i64)| {
             now += Duration::from_secs(1);
@@ -125,20 +125,23 @@ pub fn test_history() {
         mod_revision: revision,
         ..Default::default()
     });
-    let complaint = |writes: &[(u64, i64)], successions: &[Kept]| {
+    let complaint = |writes: &[(u64, i64)], successions: &[SurvivingWrites]| {
         let record = record(writes, successions);
         record.check_order().and(record.check_stored(0xb, &stored)).err()
     };
     assert_eq!(complaint(&[(0xb, 2), (0xb, 9)], &[]), None);
-    assert_eq!(complaint(&[(0xa, 2), (0xa, 3), (0xb, 9)], &[Kept::UpTo(2)]), None);
-    assert_eq!(complaint(&[(0xa, 5), (0xb, 2)], &[Kept::Nothing]), None);
+    assert_eq!(complaint(&[(0xa, 2), (0xa, 3), (0xb, 9)], &[SurvivingWrites::UpTo(2)]), None);
+    assert_eq!(complaint(&[(0xa, 5), (0xb, 2)], &[SurvivingWrites::Nothing]), None);
     for (complaint, expected) in [
         (complaint(&[(0xb, 2), (0xb, 3)], &[]), "is lost"),
-        (complaint(&[(0xa, 3), (0xb, 9)], &[Kept::UpTo(3)]), "is lost"),
+        (complaint(&[(0xa, 3), (0xb, 9)], &[SurvivingWrites::UpTo(3)]), "is lost"),
         (complaint(&[(0xb, 9), (0xb, 2)], &[]), "not linearizable"),
-        (complaint(&[(0xa, 9), (0xb, 2)], &[Kept::UpTo(9)]), "went back"),
+        (complaint(&[(0xa, 9), (0xb, 2)], &[SurvivingWrites::UpTo(9)]), "went back"),
         (complaint(&[(0xa, 2), (0xb, 9)], &[]), "the clusters"),
-        (complaint(&[(0xa, 2), (0xb, 9), (0xa, 3)], &[Kept::Nothing; 2]), "the clusters"),
+        (
+            complaint(&[(0xa, 2), (0xb, 9), (0xa, 3)], &[SurvivingWrites::Nothing; 2]),
+            "the clusters",
+        ),
         (complaint(&[(0xa, 2)], &[]), "it is in cluster b"),
     ] {
         assert!(complaint.is_some_and(|text| text.contains(expected)), "{expected}");

@@ -33,7 +33,7 @@ use std::time::Instant;
 use parking_lot::Mutex;
 
 pub use container::become_container_if_asked;
-pub use history::{Kept, test_history};
+pub use history::{SurvivingWrites, test_history};
 pub use network::HOST;
 use network::Link;
 pub use observe::{followers, holds, leader, until, voters, without};
@@ -96,30 +96,30 @@ impl Kubelet {
         self.0.pods.lock().clone()
     }
 
-    /// A healthy cluster of [`Kubelet::founders`].
+    /// A healthy cluster of [`Kubelet::initial_members`].
     pub async fn cluster(&self, size: usize) -> Vec<Pod> {
-        let pods = self.founders(size);
+        let pods = self.initial_members(size);
         self.start(&pods).await;
         pods
     }
 
     /// `m0`, `m1`, ..., not started, with their names in `ETCD_INITIAL_CLUSTER` and as seeds.
-    pub fn founders(&self, size: usize) -> Vec<Pod> {
+    pub fn initial_members(&self, size: usize) -> Vec<Pod> {
         let pods: Vec<_> = (0..size).map(|n| self.pod(&format!("m{n}"), Spec::member())).collect();
         introduce(&pods, |pod| pod.name().to_owned());
         pods
     }
 
     /// Initial members without DNS: each advertises its IP address and knows the others' first addresses.
-    pub fn founders_by_address(&self, size: usize) -> Vec<Pod> {
-        let pods = self.founders(size);
+    pub fn initial_members_by_address(&self, size: usize) -> Vec<Pod> {
+        let pods = self.initial_members(size);
         pods.iter().for_each(|pod| pod.configure(|spec| _ = spec.advertise("$(status.podIP)")));
         introduce(&pods, |pod| pod.ip().to_string());
         pods
     }
 
     /// A member that knows only the names of these seeds, not started.
-    pub fn joiner(&self, name: &str, seeds: &[Pod]) -> Pod {
+    pub fn joining_member(&self, name: &str, seeds: &[Pod]) -> Pod {
         let pod = self.pod(name, Spec::member());
         pod.set_env("ETCD_INITIAL_CLUSTER_STATE", "existing");
         set_seeds(&pod, seeds, |seed| seed.name().to_owned());
@@ -155,7 +155,7 @@ impl Kubelet {
     }
 
     /// Allows one more cluster ID in the history, after the current cluster's last response.
-    pub fn expect_new_cluster(&self, kept: Kept) {
+    pub fn expect_new_cluster(&self, kept: SurvivingWrites) {
         self.0.writer.record.lock().successions.push(kept);
     }
 

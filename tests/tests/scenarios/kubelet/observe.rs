@@ -8,7 +8,7 @@ use super::Pod;
 
 /// The deadline of every wait. Sized for a busy machine; not a performance target.
 const DEADLINE: Duration = Duration::from_secs(60);
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Timeout for one request to a member.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -20,7 +20,7 @@ pub async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>)
             return value;
         }
         assert!(began.elapsed() < DEADLINE, "timed out after {DEADLINE:?} waiting for: {what}");
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -29,7 +29,7 @@ pub async fn holds(seconds: u64, what: &str, mut condition: impl AsyncFnMut() ->
     let began = Instant::now();
     while began.elapsed().as_secs() < seconds {
         assert!(condition().await, "stopped being true after {:.1?}: {what}", began.elapsed());
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

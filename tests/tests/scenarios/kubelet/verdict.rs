@@ -4,7 +4,7 @@ use futures::future::join_all;
 use quorate_tests::pb;
 use serde_json::{Value, json};
 
-use super::history::{Kept, PREFIX, Record};
+use super::history::{PREFIX, Record, SurvivingWrites};
 use super::{Kubelet, Pod, until};
 
 /// How many of the last lines of each log a failure prints, unless `QUORATE_LOG_LINES` says.
@@ -25,7 +25,7 @@ pub async fn play(case: impl AsyncFnOnce(Kubelet)) -> Value {
     until("a member has a quorum, to show that nothing is lost", async || {
         let pods = kubelet.pods();
         let checked = join_all(pods.iter().map(|pod| check_member(pod, &record))).await;
-        let may_be_gone = record.successions.last() == Some(&Kept::Nothing);
+        let may_be_gone = record.successions.last() == Some(&SurvivingWrites::Nothing);
         (checked.contains(&Some(())) || may_be_gone).then_some(())
     })
     .await;

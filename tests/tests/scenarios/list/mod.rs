@@ -57,7 +57,7 @@ impl List {
     }
 
     /// Marks the row as covered by a test of another suite. Both names are those that nextest prints.
-    pub fn shown_by(&mut self, row: u8, binary: &str, test: &str) {
+    pub fn covered_by(&mut self, row: u8, binary: &str, test: &str) {
         self.entries.push(json!({"row": row, "binary": binary, "test": test}));
     }
 

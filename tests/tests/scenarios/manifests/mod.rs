@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use quorate_tests::extended;
 
-use crate::kubelet::{Issuer, Kept, Kubelet, Spec, holds, leader, until};
+use crate::kubelet::{Issuer, Kubelet, Spec, SurvivingWrites, holds, leader, until};
 use crate::list::List;
 use crate::platform::api_server::NAMESPACE;
 use workload::Workload;
@@ -77,9 +77,10 @@ async fn ephemeral(kubelet: Kubelet) {
     set.delete(&set.pods[..1]).await;
     set.healthy().await;
     let survivor = set.pods[2].header().await;
-    for (pods, kept) in
-        [(&set.pods[..2], Kept::UpTo(survivor.revision)), (&set.pods, Kept::Nothing)]
-    {
+    for (pods, kept) in [
+        (&set.pods[..2], SurvivingWrites::UpTo(survivor.revision)),
+        (&set.pods, SurvivingWrites::Nothing),
+    ] {
         kubelet.expect_new_cluster(kept);
         set.delete(pods).await;
         set.healthy().await;

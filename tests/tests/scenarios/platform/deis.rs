@@ -7,7 +7,7 @@ use serde_json::json;
 use super::api_server::{ApiServer, NAMESPACE};
 use super::marker_names;
 use super::tokens::page;
-use crate::kubelet::{Kept, Kubelet, Pod, SHARED, Spec, TIME_SCALE};
+use crate::kubelet::{Kubelet, Pod, SHARED, Spec, SurvivingWrites, TIME_SCALE};
 
 const TOKEN: &str = "5B1F0C3A-7E42-4D19-9A66-0C8D2E4F7B13";
 
@@ -118,13 +118,13 @@ pub async fn most_pods_are_lost(kubelet: Kubelet) {
     let deis = Deis::start(&kubelet).await;
     let mut pods = deis.cluster().await;
     pods[..2].iter_mut().for_each(|pod| deis.replace(pod));
-    kubelet.expect_new_cluster(Kept::UpTo(pods[2].header().await.revision));
+    kubelet.expect_new_cluster(SurvivingWrites::UpTo(pods[2].header().await.revision));
     kubelet.start_clock();
     kubelet.start(&pods).await;
     kubelet.record("two pods replaced");
 
     pods.iter_mut().for_each(|pod| deis.replace(pod));
-    kubelet.expect_new_cluster(Kept::Nothing);
+    kubelet.expect_new_cluster(SurvivingWrites::Nothing);
     kubelet.start_clock();
     kubelet.start(&pods).await;
     kubelet.record("all replaced");

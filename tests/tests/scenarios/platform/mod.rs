@@ -1,8 +1,8 @@
 //! Witnesses, and membership driven by the platform.
 
 pub mod api_server;
+mod bootstrap_race;
 mod deis;
-mod rivals;
 mod stateful_set;
 mod tokens;
 
@@ -17,7 +17,7 @@ const CHARM: &str = "quorate-model::charm_cluster";
 pub fn register(list: &mut List) {
     list.run(9, "members_restart_and_rejoin_without_the_api", stateful_set::api_is_down);
     list.run(36, "a_stateful_set_grows_and_shrinks", stateful_set::scaling);
-    list.shown_by(36, CHARM, "scale_1_3_5_3_1_under_load");
+    list.covered_by(36, CHARM, "scale_1_3_5_3_1_under_load");
     list.run(37, "two_pods_leave_and_one_leads", stateful_set::two_go_with_the_leader);
     list.run(39, "zero_replicas_remove_nobody", stateful_set::ordered_start_and_scale_to_zero);
     list.run(47, "bootstrap_waits_for_the_discovery_service", tokens::down_at_first);
@@ -31,12 +31,16 @@ pub fn register(list: &mut List) {
     );
     list.run(50, "the_token_of_a_dead_cluster_is_refused", tokens::token_of_a_dead_cluster);
     list.run(51, "a_wiped_service_gets_its_marker_back", tokens::wiped);
-    list.run(54, "one_set_wins_the_file", rivals::by_file);
-    list.run_unless(54, "one_set_wins_the_token", extended(), rivals::by_token);
-    list.run(54, "one_set_wins_the_config_map", rivals::by_config_map);
-    list.shown_by(55, CHARM, "juju_leader_moves_inside_leader_elected");
-    list.shown_by(55, CHARM, "juju_leader_moves_between_hooks");
-    list.shown_by(30, "quorate-model::charm_operator", "storage_that_was_not_reattached_is_requested");
+    list.run(54, "one_set_wins_the_file", bootstrap_race::by_file);
+    list.run_unless(54, "one_set_wins_the_token", extended(), bootstrap_race::by_token);
+    list.run(54, "one_set_wins_the_config_map", bootstrap_race::by_config_map);
+    list.covered_by(55, CHARM, "juju_leader_moves_inside_leader_elected");
+    list.covered_by(55, CHARM, "juju_leader_moves_between_hooks");
+    list.covered_by(
+        30,
+        "quorate-model::charm_operator",
+        "storage_that_was_not_reattached_is_requested",
+    );
     list.note(36, "Failed writes are not counted; the longest gap is measured.");
     list.note(48, "The replacement is given seeds.");
     list.run(72, "deis_pods_replace_one_another", deis::pods_are_replaced);

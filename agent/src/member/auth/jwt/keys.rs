@@ -205,8 +205,7 @@ fn public_key(algorithm: Algorithm, block: Block) -> Result<Option<Vec<u8>>, Str
             ));
         }
     };
-    let key =
-        key.ok_or_else(|| format!("contains a malformed public key at line {line}"))?;
+    let key = key.ok_or_else(|| format!("contains a malformed public key at line {line}"))?;
     match is_for(algorithm, &key) {
         true => Ok(Some(key)),
         false => Err(format!("contains a public key that is not for {algorithm:?} at line {line}")),

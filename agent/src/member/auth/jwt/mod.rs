@@ -26,10 +26,10 @@ use self::keys::{Files, Keys};
 use crate::config::JwtSettings;
 
 /// While tokens are in use the files are read again this often.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const RELOAD_EVERY: Duration = Duration::from_secs(5);
 
 /// Minimum interval between reloads triggered by tokens that fail verification.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(1);
+const RELOAD_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
 /// Capacity of the cache of verified tokens.
 const VERIFIED_MAX: usize = 16_384;
@@ -110,7 +110,7 @@ impl JwtTokens {
     /// # Errors
     /// `Unknown` with etcd's text on a member that has no key to sign with.
     pub fn issue(self: &Arc<Self>, user: &str, revision: u64) -> Result<String, Error> {
-        self.look_sometimes();
+        self.reload_if_due();
         let generation = self.generation.read().clone();
         let Some(key) = &generation.keys.signing else {
             return Err(Error::Unknown(VERIFY_ONLY.to_owned()));
@@ -127,17 +127,17 @@ impl JwtTokens {
         if let Some(claims) = self.read_now(token) {
             return Some(claims);
         }
-        if !self.begin_look(LOOK_AGAIN_AFTER) {
+        if !self.begin_reload(RELOAD_AGAIN_AFTER) {
             return None;
         }
         let this = self.clone();
-        tokio::task::spawn_blocking(move || this.look()).await.ok()?;
+        tokio::task::spawn_blocking(move || this.reload()).await.ok()?;
         self.verify(token)
     }
 
     /// As [`Self::read`], with the keys that are already loaded.
     pub fn read_now(self: &Arc<Self>, token: &str) -> Option<VerifiedClaims> {
-        self.look_sometimes();
+        self.reload_if_due();
         self.verify(token)
     }
 
@@ -173,15 +173,15 @@ impl JwtTokens {
     }
 
     /// Reloads the key files in the background if a reload is due.
-    fn look_sometimes(self: &Arc<Self>) {
-        if self.begin_look(LOOK_EVERY) {
+    fn reload_if_due(self: &Arc<Self>) {
+        if self.begin_reload(RELOAD_EVERY) {
             let this = self.clone();
-            tokio::task::spawn_blocking(move || this.look());
+            tokio::task::spawn_blocking(move || this.reload());
         }
     }
 
     /// Returns true to exactly one caller once `after` has passed since the last reload.
-    fn begin_look(&self, after: Duration) -> bool {
+    fn begin_reload(&self, after: Duration) -> bool {
         let now_ms = self.started.elapsed().as_millis() as u64;
         let looked_ms = self.looked_ms.load(Ordering::Relaxed);
         now_ms.saturating_sub(looked_ms) >= after.as_millis() as u64
@@ -192,7 +192,7 @@ impl JwtTokens {
     }
 
     /// Reloads the key files. Unusable keys are ignored, so a wrong or half-written file locks nobody out.
-    fn look(&self) {
+    fn reload(&self) {
         let loaded = Files::read(&self.settings).and_then(|files| {
             if files == self.generation.read().files {
                 return Ok(None);

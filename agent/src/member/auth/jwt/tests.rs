@@ -201,7 +201,7 @@ impl Rotating {
     fn write(&self, public: &[&str], private: &str) {
         self.write_public(&public.iter().map(|name| text(name)).collect::<String>());
         std::fs::copy(data(private), self.directory.path().join("priv")).expect("copied");
-        self.tokens.look();
+        self.tokens.reload();
     }
 
     fn write_public(&self, text: &str) {
@@ -232,7 +232,7 @@ async fn all_keys_in_a_concatenated_file_verify() {
     for public in [format!("{}{other}", one.trim_end()), format!("{one}\u{feff}{other}")] {
         let member = Rotating::start();
         member.write_public(&public);
-        member.tokens.look();
+        member.tokens.reload();
         assert!(member.tokens.read(&theirs).await.is_some(), "{public}");
         assert!(member.tokens.read(&member.tokens.issue("a", 1).expect("signed")).await.is_some());
     }
@@ -257,10 +257,10 @@ async fn invalid_key_files_leave_the_loaded_keys_unchanged() {
     let member = Rotating::start();
     let token = member.tokens.issue("alice", 1).expect("signed");
     std::fs::write(member.directory.path().join("pub"), "half a file").expect("written");
-    member.tokens.look();
+    member.tokens.reload();
     assert!(member.tokens.read(&token).await.is_some());
     std::fs::remove_file(member.directory.path().join("priv")).expect("removed");
-    member.tokens.look();
+    member.tokens.reload();
     assert!(member.tokens.issue("alice", 1).is_ok());
 }
 
@@ -272,7 +272,7 @@ async fn failed_verification_triggers_a_rate_limited_key_reload() {
     std::fs::copy(data("other-rsa.pem"), member.directory.path().join("priv")).expect("copied");
     std::fs::write(member.directory.path().join("pub"), changed).expect("written");
     // The member read its key files a moment ago, so the reload is rate-limited.
-    assert!(!member.tokens.begin_look(super::LOOK_AGAIN_AFTER));
+    assert!(!member.tokens.begin_reload(super::RELOAD_AGAIN_AFTER));
     assert_eq!(member.tokens.read(&theirs).await, None);
     let waited = std::time::Instant::now();
     while member.tokens.read(&theirs).await.is_none() {

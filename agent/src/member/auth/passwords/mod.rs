@@ -78,7 +78,7 @@ impl Passwords {
     ///
     /// # Errors
     /// `TooManyRequests`.
-    pub async fn is_right(
+    pub async fn verify_password(
         &self,
         user: &str,
         hash: Option<&str>,
@@ -154,9 +154,15 @@ mod tests {
         let hash = passwords.hash(password("secret")).await.expect("hashed");
         assert!(hash.starts_with("$2a$04$"), "{hash}");
         for _ in 0..2 {
-            assert_eq!(passwords.is_right("u", Some(&hash), password("secret")).await, Ok(true));
+            assert_eq!(
+                passwords.verify_password("u", Some(&hash), password("secret")).await,
+                Ok(true)
+            );
             for wrong in ["", "Secret", "secret\0", "secret "] {
-                assert_eq!(passwords.is_right("u", Some(&hash), password(wrong)).await, Ok(false));
+                assert_eq!(
+                    passwords.verify_password("u", Some(&hash), password(wrong)).await,
+                    Ok(false)
+                );
             }
         }
     }
@@ -166,26 +172,26 @@ mod tests {
         // golang.org/x/crypto/bcrypt's own test vector.
         let hash = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga";
         let passwords = Passwords::new(COST);
-        assert_eq!(passwords.is_right("u", Some(hash), password("allmine")).await, Ok(true));
+        assert_eq!(passwords.verify_password("u", Some(hash), password("allmine")).await, Ok(true));
     }
 
     #[tokio::test]
     async fn missing_or_invalid_hash_accepts_no_password() {
         let passwords = Passwords::new(COST);
         for text in ["", "secret", "\0"] {
-            assert_eq!(passwords.is_right("nobody", None, password(text)).await, Ok(false));
+            assert_eq!(passwords.verify_password("nobody", None, password(text)).await, Ok(false));
         }
-        assert_eq!(passwords.is_right("u", Some("no hash"), password("x")).await, Ok(false));
+        assert_eq!(passwords.verify_password("u", Some("no hash"), password("x")).await, Ok(false));
     }
 
     #[tokio::test]
     async fn changed_hash_invalidates_the_old_password_immediately() {
         let passwords = Passwords::new(COST);
         let old = passwords.hash(password("old")).await.expect("hashed");
-        assert_eq!(passwords.is_right("u", Some(&old), password("old")).await, Ok(true));
+        assert_eq!(passwords.verify_password("u", Some(&old), password("old")).await, Ok(true));
         let new = passwords.hash(password("new")).await.expect("hashed");
-        assert_eq!(passwords.is_right("u", Some(&new), password("old")).await, Ok(false));
-        assert_eq!(passwords.is_right("u", Some(&new), password("new")).await, Ok(true));
+        assert_eq!(passwords.verify_password("u", Some(&new), password("old")).await, Ok(false));
+        assert_eq!(passwords.verify_password("u", Some(&new), password("new")).await, Ok(true));
     }
 
     /// A hash that does not parse, or has another cost, would be compared in another time.
@@ -196,10 +202,10 @@ mod tests {
         let cost = |hash: &str| hash.parse::<HashParts>().expect("a hash").get_cost();
         assert_eq!(cost(&passwords.dummy_hash), cost(&real));
         assert_eq!(bcrypt::verify("wrong", &passwords.dummy_hash).ok(), Some(false));
-        assert_eq!(passwords.is_right("u", None, password("wrong")).await, Ok(false));
+        assert_eq!(passwords.verify_password("u", None, password("wrong")).await, Ok(false));
         let permits = u32::try_from(passwords.places.available_permits()).expect("few");
         let _all = passwords.places.clone().acquire_many_owned(permits).await.expect("open");
-        let unknown = passwords.is_right("u", None, password("wrong"));
+        let unknown = passwords.verify_password("u", None, password("wrong"));
         assert!(futures::FutureExt::now_or_never(unknown).is_none(), "waits for a hashing slot");
     }
 
@@ -207,16 +213,19 @@ mod tests {
     async fn cached_password_is_accepted_without_hashing() {
         let passwords = Passwords::new(10);
         let hash = passwords.hash(password("secret")).await.expect("hashed");
-        assert_eq!(passwords.is_right("u", Some(&hash), password("secret")).await, Ok(true));
+        assert_eq!(passwords.verify_password("u", Some(&hash), password("secret")).await, Ok(true));
         // With all hashing permits taken, only cached passwords succeed.
         let _all = passwords
             .places
             .clone()
             .acquire_many_owned(u32::try_from(passwords.places.available_permits()).expect("few"))
             .await;
-        assert_eq!(passwords.is_right("u", Some(&hash), password("secret")).await, Ok(true));
-        let wrong = passwords.is_right("u", Some(&hash), password("wrong"));
-        assert!(futures::future::FutureExt::now_or_never(wrong).is_none(), "waits for a hashing slot");
+        assert_eq!(passwords.verify_password("u", Some(&hash), password("secret")).await, Ok(true));
+        let wrong = passwords.verify_password("u", Some(&hash), password("wrong"));
+        assert!(
+            futures::future::FutureExt::now_or_never(wrong).is_none(),
+            "waits for a hashing slot"
+        );
     }
 
     #[tokio::test]

@@ -47,7 +47,8 @@ impl Api {
     /// Outside a pod, or in one without a service account.
     pub fn in_cluster(variables: &Variables, account: Option<&Path>) -> Result<Self, String> {
         let host = variables.get("KUBERNETES_SERVICE_HOST");
-        let host = host.ok_or("KUBERNETES_SERVICE_HOST is not set: this works only inside a pod")?;
+        let host =
+            host.ok_or("KUBERNETES_SERVICE_HOST is not set: this works only inside a pod")?;
         let port = variables.get("KUBERNETES_SERVICE_PORT").unwrap_or("443");
         let account = account.unwrap_or(Path::new(SERVICE_ACCOUNT)).to_owned();
         let namespace = match variables.get("POD_NAMESPACE") {
@@ -137,8 +138,9 @@ impl Api {
     fn decode<T: DeserializeOwned>(&self, page: &Page) -> Result<T, String> {
         let server = &self.server;
         if page.status.is_success() {
-            return serde_json::from_slice(&page.body)
-                .map_err(|error| format!("Kubernetes at {server} returned an invalid response: {error}"));
+            return serde_json::from_slice(&page.body).map_err(|error| {
+                format!("Kubernetes at {server} returned an invalid response: {error}")
+            });
         }
         let mut line = format!("Kubernetes at {server} returned {}", page.status);
         if let Some(message) = status(page)["message"].as_str() {
@@ -160,7 +162,8 @@ fn status(page: &Page) -> Value {
 /// changes.
 fn credentials(account: &Path) -> Result<(WebClient, HeaderMap), String> {
     let bearer = HeaderValue::try_from(format!("Bearer {}", read(account, "token")?));
-    let mut bearer = bearer.map_err(|_| format!("{}/token does not contain a valid token", account.display()))?;
+    let mut bearer = bearer
+        .map_err(|_| format!("{}/token does not contain a valid token", account.display()))?;
     bearer.set_sensitive(true);
     let files = ClientFiles { ca: Some(account.join("ca.crt")), ..ClientFiles::default() };
     let client = WebClient::new(files, None).map_err(|error| format!("{error:#}"))?;

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use super::api::{Api, Resource};
 use super::pods::Pod;
 use super::stateful_set::{StatefulSet, ordinal};
-use crate::config::{FoundingMember, Url};
+use crate::config::{InitialMember, Url};
 use crate::roles::boot::environment::as_host;
 
 /// How many StatefulSet pods are assumed as seeds until the API server has responded.
@@ -24,7 +24,7 @@ pub enum Owner {
 pub struct Workload {
     api: Api,
     owner: Owner,
-    own: FoundingMember,
+    own: InitialMember,
 }
 
 /// What the API server said at one moment.
@@ -40,7 +40,7 @@ impl Workload {
     ///
     /// # Errors
     /// If the member is not named after a pod of the StatefulSet, which would make it look scaled in.
-    pub fn new(api: Api, owner: Owner, own: FoundingMember) -> Result<Self, String> {
+    pub fn new(api: Api, owner: Owner, own: InitialMember) -> Result<Self, String> {
         if let Owner::StatefulSet(set) = &owner
             && ordinal(set, &own.name).is_none()
         {
@@ -109,11 +109,11 @@ impl Workload {
     ///
     /// # Errors
     /// One line that says why they cannot be determined now.
-    pub fn founders(
+    pub fn initial_members(
         &self,
         observed: &Observed,
         has_witness: bool,
-    ) -> Result<Vec<FoundingMember>, String> {
+    ) -> Result<Vec<InitialMember>, String> {
         let mut names =
             observed.desired_names().ok_or("the StatefulSet must have 1 to 99 replicas")?;
         if names.len() > 1 && !observed.set.iter().all(StatefulSet::starts_in_parallel) {
@@ -139,14 +139,17 @@ impl Workload {
     }
 
     /// All pods have one template: a sibling's URLs are ours with its name or address.
-    fn member(&self, name: &str, observed: &Observed) -> Result<FoundingMember, String> {
+    fn member(&self, name: &str, observed: &Observed) -> Result<InitialMember, String> {
         if name == self.own.name {
             return Ok(self.own.clone());
         }
         let sibling = |url: &Url| {
             let host = if url.host().parse::<IpAddr>().is_ok() {
                 let address = observed.pod(name).and_then(|pod| pod.status.pod_ip.as_deref());
-                as_host(address.ok_or_else(|| format!("waiting for pod {name} to get an IP address"))?)
+                as_host(
+                    address
+                        .ok_or_else(|| format!("waiting for pod {name} to get an IP address"))?,
+                )
             } else if url.host().contains(&self.own.name) {
                 url.host().replacen(&self.own.name, name, 1)
             } else {
@@ -162,7 +165,7 @@ impl Workload {
         };
         let peer_urls: BTreeSet<Url> =
             self.own.peer_urls.iter().map(sibling).collect::<Result<_, _>>()?;
-        Ok(FoundingMember { name: name.to_owned(), peer_urls: peer_urls.into_iter().collect() })
+        Ok(InitialMember { name: name.to_owned(), peer_urls: peer_urls.into_iter().collect() })
     }
 }
 
@@ -182,8 +185,8 @@ mod tests {
 
     use super::*;
 
-    fn members(text: &str) -> Vec<FoundingMember> {
-        FoundingMember::parse_list(text).unwrap()
+    fn members(text: &str) -> Vec<InitialMember> {
+        InitialMember::parse_list(text).unwrap()
     }
 
     fn workload(own: &str) -> Result<Workload, String> {
@@ -199,27 +202,27 @@ mod tests {
 
     #[test]
     fn other_pods_get_this_pods_urls_with_their_own_name_or_address() {
-        let founders = |own| workload(own)?.founders(&observed("Parallel"), false);
+        let initial_members = |own| workload(own)?.initial_members(&observed("Parallel"), false);
         for (own, other) in [
             ("q-0=https://q-0.q-0s.svc:1", "q-1=https://q-1.q-0s.svc:1"),
             ("q-0=http://[fd00::1]:1", "q-1=http://[fd00::2]:1"),
         ] {
-            assert_eq!(founders(own), Ok(members(&format!("{own},{other}"))));
+            assert_eq!(initial_members(own), Ok(members(&format!("{own},{other}"))));
         }
         for (own, expected) in [
             ("q-1=http://[fd00::2]:1", "waiting for pod q-0"),
             ("q-0=http://localhost:1", "set --initial-cluster"),
             ("default=http://q-0:1", "such as q-0"),
         ] {
-            assert!(founders(own).unwrap_err().contains(expected), "{own}");
+            assert!(initial_members(own).unwrap_err().contains(expected), "{own}");
         }
     }
 
     #[test]
     fn first_pod_bootstraps_alone_only_with_a_witness() {
         let (second, ordered) = (workload("q-1=http://q-1:1").unwrap(), observed("OrderedReady"));
-        assert_eq!(second.founders(&ordered, true), Ok(members("q-0=http://q-0:1")));
-        assert!(second.founders(&ordered, false).is_err());
+        assert_eq!(second.initial_members(&ordered, true), Ok(members("q-0=http://q-0:1")));
+        assert!(second.initial_members(&ordered, false).is_err());
     }
 
     #[test]

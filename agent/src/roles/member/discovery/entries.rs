@@ -41,7 +41,7 @@ impl CompleteCluster {
 
 /// This member's registration status.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum RegistrationStatus {
     /// This member has not registered, and `missing` slots are free.
     Free { missing: usize },
     /// This member has registered, and `missing` others have not yet.
@@ -53,17 +53,17 @@ pub enum Standing {
 }
 
 /// Returns the status of member `own`. Only the first `size` registrations count.
-pub fn judge(size: usize, mut entries: Vec<Entry>, own: &str) -> Standing {
+pub fn judge(size: usize, mut entries: Vec<Entry>, own: &str) -> RegistrationStatus {
     entries.sort_by_key(|entry| entry.created);
     entries.truncate(size);
     let is_listed = entries.iter().any(|entry| entry.id == own);
     let missing = size - entries.len();
     let texts = || entries.iter().map(|entry| entry.text.clone()).collect();
     match (is_listed, missing) {
-        (true, 0) => Standing::Complete(texts()),
-        (true, missing) => Standing::Early { missing },
-        (false, 0) => Standing::Closed(texts()),
-        (false, missing) => Standing::Free { missing },
+        (true, 0) => RegistrationStatus::Complete(texts()),
+        (true, missing) => RegistrationStatus::Early { missing },
+        (false, 0) => RegistrationStatus::Closed(texts()),
+        (false, missing) => RegistrationStatus::Free { missing },
     }
 }
 
@@ -87,14 +87,14 @@ mod tests {
     fn first_registrations_become_the_initial_members() {
         let texts = vec!["a=http://a:1".to_owned(), "b=http://b:1".to_owned()];
         for (ids, own, expected) in [
-            (&[][..], "a", Standing::Free { missing: 2 }),
-            (&["a"], "b", Standing::Free { missing: 1 }),
-            (&["a"], "a", Standing::Early { missing: 1 }),
-            (&["a", "b"], "b", Standing::Complete(texts.clone())),
-            (&["a", "b"], "c", Standing::Closed(texts.clone())),
+            (&[][..], "a", RegistrationStatus::Free { missing: 2 }),
+            (&["a"], "b", RegistrationStatus::Free { missing: 1 }),
+            (&["a"], "a", RegistrationStatus::Early { missing: 1 }),
+            (&["a", "b"], "b", RegistrationStatus::Complete(texts.clone())),
+            (&["a", "b"], "c", RegistrationStatus::Closed(texts.clone())),
             // A member that registered too late is not an initial member.
-            (&["a", "b", "c"], "c", Standing::Closed(texts.clone())),
-            (&["a", "b", "c"], "a", Standing::Complete(texts.clone())),
+            (&["a", "b", "c"], "c", RegistrationStatus::Closed(texts.clone())),
+            (&["a", "b", "c"], "a", RegistrationStatus::Complete(texts.clone())),
         ] {
             assert_eq!(judge(2, entries(ids), own), expected, "{ids:?} {own}");
         }

@@ -14,9 +14,9 @@ use prost::Message;
 use tls::{Alpn, Client, ClientFiles, Policy};
 use tokio::time::{sleep, timeout};
 
-use super::entries::{CompleteCluster, Entry, Standing, judge};
-use super::{Own, Progress, members};
-use crate::config::{DiscoveryKeys, FoundingMember};
+use super::entries::{CompleteCluster, Entry, RegistrationStatus, judge};
+use super::{OwnRegistration, Progress, members};
+use crate::config::{DiscoveryKeys, InitialMember};
 
 /// Where tokens are kept.
 const REGISTRY: &str = "/_etcd/registry";
@@ -28,11 +28,11 @@ const PAUSE: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// If the token is invalid, or its cluster is complete without this member.
-pub async fn founders(
+pub async fn initial_members(
     keys: DiscoveryKeys,
-    own: Option<Own>,
+    own: Option<OwnRegistration>,
     progress: Progress,
-) -> anyhow::Result<Vec<FoundingMember>> {
+) -> anyhow::Result<Vec<InitialMember>> {
     // Connections of the client belong to one thread.
     let finding = move || {
         client::block_on(async {
@@ -43,23 +43,26 @@ pub async fn founders(
     tokio::task::spawn_blocking(finding).await??
 }
 
-async fn find(registry: &Registry, own: Option<&Own>) -> anyhow::Result<Vec<FoundingMember>> {
+async fn find(
+    registry: &Registry,
+    own: Option<&OwnRegistration>,
+) -> anyhow::Result<Vec<InitialMember>> {
     let place = format!("token {:?}", registry.keys.token);
     let size = registry.size().await?;
     loop {
         let entries = registry.entries().await?;
         match (judge(size, entries, own.map_or("", |own| &own.id)), own) {
-            (Standing::Free { .. }, Some(own)) => registry.register(own).await?,
-            (Standing::Free { missing } | Standing::Early { missing }, _) => {
+            (RegistrationStatus::Free { .. }, Some(own)) => registry.register(own).await?,
+            (RegistrationStatus::Free { missing } | RegistrationStatus::Early { missing }, _) => {
                 registry
                     .progress
                     .waits(format!("waiting for {missing} of {size} members at {place}"));
                 sleep(PAUSE).await;
             }
-            (Standing::Closed(texts), Some(_)) => {
+            (RegistrationStatus::Closed(texts), Some(_)) => {
                 return Err(CompleteCluster::new(&place, &texts).into());
             }
-            (Standing::Complete(texts) | Standing::Closed(texts), _) => {
+            (RegistrationStatus::Complete(texts) | RegistrationStatus::Closed(texts), _) => {
                 return members(&texts, &place);
             }
         }
@@ -136,7 +139,7 @@ impl Registry {
         Ok(found.kvs.into_iter().map(entry).collect())
     }
 
-    async fn register(&self, own: &Own) -> anyhow::Result<()> {
+    async fn register(&self, own: &OwnRegistration) -> anyhow::Result<()> {
         let place = Bytes::from(self.place(&format!("members/{}", own.id)));
         let is_free = Compare {
             key: place.clone(),

@@ -17,12 +17,12 @@ use raft::BootstrapPolicy;
 use storage::DataDir;
 
 pub use self::entries::CompleteCluster;
-use crate::config::{ClusterState, Config, Discovery, FoundingMember, Url};
+use crate::config::{ClusterState, Config, Discovery, InitialMember, Url};
 use crate::member::lifecycle::{Lifecycle, State};
 
 /// This member's registration.
 #[derive(Clone, Debug)]
-pub struct Own {
+pub struct OwnRegistration {
     /// The ID that it will have as an initial member.
     id: String,
     /// Its name with each of its peer URLs.
@@ -32,12 +32,12 @@ pub struct Own {
     may_resume: bool,
 }
 
-impl Own {
+impl OwnRegistration {
     fn new(config: &Config, token: &str) -> Self {
         let urls = super::settings::texts(&config.urls.advertise_peer);
         let parts: Vec<String> = urls.iter().map(|url| format!("{}={url}", config.name)).collect();
         Self {
-            id: raft::founder_id(&urls, token).to_string(),
+            id: raft::initial_member_id(&urls, token).to_string(),
             text: parts.join(","),
             may_resume: config.bootstrap_policy != BootstrapPolicy::Majority,
         }
@@ -62,7 +62,10 @@ impl Progress {
 ///
 /// # Errors
 /// One line with the remedy; [`CompleteCluster`] if other members have already bootstrapped the cluster.
-pub async fn find_founders(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow::Result<()> {
+pub async fn find_initial_members(
+    config: &mut Config,
+    lifecycle: &Arc<Lifecycle>,
+) -> anyhow::Result<()> {
     let applies = match (&config.discovery, config.cluster_state) {
         (None, _) => false,
         (Some(_), ClusterState::New) => true,
@@ -73,32 +76,32 @@ pub async fn find_founders(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> a
     };
     if applies && !has_data(config)? {
         discover(config, lifecycle).await?;
-        let names: Vec<&str> = config.founding_members.iter().map(|it| it.name.as_str()).collect();
+        let names: Vec<&str> = config.initial_members.iter().map(|it| it.name.as_str()).collect();
         tracing::info!(members = names.join(","), "discovered the initial members");
     }
     Ok(())
 }
 
-/// As [`find_founders`], whatever the data directory holds.
+/// As [`find_initial_members`], whatever the data directory holds.
 ///
 /// # Errors
-/// As [`find_founders`].
+/// As [`find_initial_members`].
 pub async fn discover(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow::Result<()> {
     let Some(discovery) = config.discovery.clone() else { return Ok(()) };
     let progress = Progress(lifecycle.clone());
     let found = match discovery {
         Discovery::Registry { url, proxy } => {
             config.cluster_token.clone_from(&url);
-            let own = Own::new(config, &url);
-            registry::founders(&url, proxy.as_deref(), Some(&own), &progress).await?
+            let own = OwnRegistration::new(config, &url);
+            registry::initial_members(&url, proxy.as_deref(), Some(&own), &progress).await?
         }
         Discovery::Keys(keys) => {
             config.cluster_token.clone_from(&keys.token);
-            let own = Own::new(config, &keys.token);
-            keys::founders(keys, Some(own), progress).await?
+            let own = OwnRegistration::new(config, &keys.token);
+            keys::initial_members(keys, Some(own), progress).await?
         }
         Discovery::Records { domain, name } => {
-            let found = records::founders(&domain, &name, config).await?;
+            let found = records::initial_members(&domain, &name, config).await?;
             // Advertise the URL from the SRV record, because the other members use that one.
             if let Some(own) = found.iter().find(|member| member.name == config.name) {
                 config.urls.advertise_peer.clone_from(&own.peer_urls);
@@ -106,23 +109,23 @@ pub async fn discover(config: &mut Config, lifecycle: &Arc<Lifecycle>) -> anyhow
             found
         }
     };
-    config.founding_members = found;
+    config.initial_members = found;
     Ok(())
 }
 
 /// Discovers the members' peer URLs without registering.
 ///
 /// # Errors
-/// As [`find_founders`].
+/// As [`find_initial_members`].
 pub async fn find_members(config: &Config) -> anyhow::Result<Vec<String>> {
     let (lifecycle, _) = Lifecycle::new(&config.name);
     let progress = Progress(lifecycle);
     let found = match &config.discovery {
-        None => config.founding_members.clone(),
+        None => config.initial_members.clone(),
         Some(Discovery::Registry { url, proxy }) => {
-            registry::founders(url, proxy.as_deref(), None, &progress).await?
+            registry::initial_members(url, proxy.as_deref(), None, &progress).await?
         }
-        Some(Discovery::Keys(keys)) => keys::founders(keys.clone(), None, progress).await?,
+        Some(Discovery::Keys(keys)) => keys::initial_members(keys.clone(), None, progress).await?,
         Some(Discovery::Records { domain, name }) => {
             return Ok(super::settings::texts(&records::urls(domain, name).await?));
         }
@@ -144,12 +147,12 @@ pub fn has_data(config: &Config) -> anyhow::Result<bool> {
 ///
 /// # Errors
 /// If a value is malformed, or two members have the same name.
-fn members(texts: &[String], place: &str) -> anyhow::Result<Vec<FoundingMember>> {
-    let mut members: Vec<FoundingMember> = Vec::new();
+fn members(texts: &[String], place: &str) -> anyhow::Result<Vec<InitialMember>> {
+    let mut members: Vec<InitialMember> = Vec::new();
     for text in texts {
-        let read = FoundingMember::parse_list(text);
-        let read =
-            read.map_err(|error| anyhow::anyhow!("invalid member registration at {place}: {error}"))?;
+        let read = InitialMember::parse_list(text);
+        let read = read
+            .map_err(|error| anyhow::anyhow!("invalid member registration at {place}: {error}"))?;
         for member in read {
             if let Some(other) = members.iter().find(|other| other.name == member.name) {
                 anyhow::bail!(

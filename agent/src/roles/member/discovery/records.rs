@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use client::dns;
 
-use crate::config::{Config, FoundingMember, Url};
+use crate::config::{Config, InitialMember, Url};
 
 /// The peer URLs that the records name.
 ///
@@ -37,11 +37,11 @@ pub async fn urls(domain: &str, name: &str) -> anyhow::Result<Vec<Url>> {
 ///
 /// # Errors
 /// If there are no records, or none matches this member.
-pub async fn founders(
+pub async fn initial_members(
     domain: &str,
     name: &str,
     config: &Config,
-) -> anyhow::Result<Vec<FoundingMember>> {
+) -> anyhow::Result<Vec<InitialMember>> {
     let urls = urls(domain, name).await?;
     let mut own = HashSet::new();
     for url in &config.urls.advertise_peer {
@@ -53,7 +53,7 @@ pub async fn founders(
             || addresses(&url).await.iter().any(|address| own.contains(address));
         let place = || format!("{}:{}", url.host(), url.port());
         let name = if is_own { config.name.clone() } else { place() };
-        found.push(FoundingMember { name, peer_urls: vec![url] });
+        found.push(InitialMember { name, peer_urls: vec![url] });
     }
     check(&found, config, domain)?;
     Ok(found)
@@ -65,7 +65,7 @@ async fn addresses(url: &Url) -> Vec<SocketAddr> {
     found.map(Iterator::collect).unwrap_or_default()
 }
 
-fn check(found: &[FoundingMember], config: &Config, domain: &str) -> anyhow::Result<()> {
+fn check(found: &[InitialMember], config: &Config, domain: &str) -> anyhow::Result<()> {
     match found.iter().filter(|member| member.name == config.name).count() {
         1 => Ok(()),
         0 => anyhow::bail!(

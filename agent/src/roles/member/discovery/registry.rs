@@ -5,9 +5,9 @@ use std::time::Duration;
 use http::Method;
 use tokio::time::sleep;
 
-use super::entries::{CompleteCluster, Entry, Standing, judge};
-use super::{Own, Progress, members};
-use crate::config::FoundingMember;
+use super::entries::{CompleteCluster, Entry, RegistrationStatus, judge};
+use super::{OwnRegistration, Progress, members};
+use crate::config::InitialMember;
 use crate::roles::discovery_token::{KEY_EXISTS, KEY_NOT_FOUND, NoReply, Node, Reply, SIZE, Token};
 use crate::roles::web_client::encoded;
 
@@ -19,26 +19,26 @@ const PAUSE_MAX: Duration = Duration::from_secs(16);
 ///
 /// # Errors
 /// If the token is invalid, or its cluster is complete without this member.
-pub async fn founders(
+pub async fn initial_members(
     url: &str,
     proxy: Option<&str>,
-    own: Option<&Own>,
+    own: Option<&OwnRegistration>,
     progress: &Progress,
-) -> anyhow::Result<Vec<FoundingMember>> {
+) -> anyhow::Result<Vec<InitialMember>> {
     let registry = Registry { token: Token::new(url, proxy)?, url, progress };
     let size = registry.size().await?;
     loop {
         let (entries, index) = registry.entries().await?;
         match (judge(size, entries, own.map_or("", |own| &own.id)), own) {
-            (Standing::Free { .. }, Some(own)) => registry.register(own).await?,
-            (Standing::Free { missing } | Standing::Early { missing }, _) => {
+            (RegistrationStatus::Free { .. }, Some(own)) => registry.register(own).await?,
+            (RegistrationStatus::Free { missing } | RegistrationStatus::Early { missing }, _) => {
                 progress.waits(format!("waiting for {missing} of {size} members at {url}"));
                 registry.wait(index + 1).await;
             }
-            (Standing::Closed(texts), Some(_)) => {
+            (RegistrationStatus::Closed(texts), Some(_)) => {
                 return Err(CompleteCluster::new(url, &texts).into());
             }
-            (Standing::Complete(texts) | Standing::Closed(texts), _) => {
+            (RegistrationStatus::Complete(texts) | RegistrationStatus::Closed(texts), _) => {
                 return members(&texts, url);
             }
         }
@@ -78,7 +78,7 @@ impl Registry<'_> {
         Ok((nodes.map(entry).collect(), index))
     }
 
-    async fn register(&self, own: &Own) -> anyhow::Result<()> {
+    async fn register(&self, own: &OwnRegistration) -> anyhow::Result<()> {
         let place = format!("/{}?prevExist=false", own.id);
         let form = format!("value={}", encoded(&own.text));
         let reply = self.ask(&Method::PUT, &place, Some(&form)).await?;

@@ -6,7 +6,7 @@ use clap::{Args, Parser, Subcommand};
 
 use crate::config::{ConfigError, read_duration};
 use crate::roles::proxy::addresses;
-use crate::roles::proxy::command::{self, Discovery, Ends, Parsed, invalid};
+use crate::roles::proxy::command::{self, AddressFlags, Discovery, Parsed, invalid};
 
 const PROGRAM: &str = "quorate gateway";
 
@@ -36,13 +36,13 @@ pub struct Options {
     args_override_self = true,
     term_width = 100
 )]
-struct Line {
+struct CommandLine {
     #[command(subcommand)]
-    verb: Verb,
+    verb: ProxyCommand,
 }
 
 #[derive(Subcommand)]
-enum Verb {
+enum ProxyCommand {
     /// Start the gateway.
     #[command(after_help = AFTER)]
     Start(Flags),
@@ -51,7 +51,7 @@ enum Verb {
 #[derive(Args)]
 struct Flags {
     #[command(flatten)]
-    ends: Ends,
+    ends: AddressFlags,
     /// How long to skip a failed member before retrying it
     #[arg(long, value_name = "duration", default_value = "1m0s", value_parser = read_duration)]
     retry_delay: Duration,
@@ -67,7 +67,7 @@ const AFTER: &str = "The gateway forwards bytes without inspecting them. TLS is 
 /// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(crate) fn definition() -> clap::Command {
-    <Line as clap::CommandFactory>::command()
+    <CommandLine as clap::CommandFactory>::command()
 }
 
 /// Parses the arguments after `gateway`.
@@ -75,16 +75,18 @@ pub(crate) fn definition() -> clap::Command {
 /// # Errors
 /// One line that describes the invalid arguments.
 pub fn parse(args: &[String]) -> Result<Parsed<Options>, ConfigError> {
-    command::read::<Line>(args, PROGRAM)?.and_then(|Line { verb: Verb::Start(flags) }| {
-        let Ends { endpoints, listen_addr: listen, discovery } = flags.ends;
-        let endpoints =
-            addresses::list(&endpoints).map_err(|expected| invalid("endpoints", expected))?;
-        let retry_delay = match flags.retry_delay {
-            Duration::ZERO => RETRY_DELAY_DEFAULT,
-            delay => delay,
-        };
-        Ok(Options { listen, endpoints, discovery, retry_delay })
-    })
+    command::read::<CommandLine>(args, PROGRAM)?.and_then(
+        |CommandLine { verb: ProxyCommand::Start(flags) }| {
+            let AddressFlags { endpoints, listen_addr: listen, discovery } = flags.ends;
+            let endpoints =
+                addresses::list(&endpoints).map_err(|expected| invalid("endpoints", expected))?;
+            let retry_delay = match flags.retry_delay {
+                Duration::ZERO => RETRY_DELAY_DEFAULT,
+                delay => delay,
+            };
+            Ok(Options { listen, endpoints, discovery, retry_delay })
+        },
+    )
 }
 
 #[cfg(test)]

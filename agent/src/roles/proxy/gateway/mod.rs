@@ -49,7 +49,9 @@ async fn refuse_itself(listener: &TcpListener, endpoints: &[String]) -> anyhow::
             address.port() == own.port() && (address.ip() == own.ip() || is_here)
         });
         if is_own {
-            bail!("--endpoints: {endpoint} is this gateway's own listen address: list the members instead");
+            bail!(
+                "--endpoints: {endpoint} is this gateway's own listen address: list the members instead"
+            );
         }
     }
     Ok(())
@@ -101,7 +103,7 @@ async fn connect(members: &Arc<Members<Address>>) -> Option<TcpStream> {
         let member = members.next()?;
         match socket::connect(&member.0).await {
             Ok(stream) => return Some(stream),
-            Err(error) => members.leave_out(member, &error),
+            Err(error) => members.deactivate(member, &error),
         }
     }
 }

@@ -8,9 +8,9 @@ use tls::{Alpn, CipherSuite, ClientFiles, Policy, Version};
 
 use super::flags::Flags;
 use super::proxies::Directory;
-use crate::config::{ConfigError, KeyPair, LogLevel, Shown};
+use crate::config::{CertificateSource, ConfigError, KeyPair, LogLevel};
 use crate::roles::proxy::addresses;
-use crate::roles::proxy::command::{self, Discovery, Ends, Parsed, invalid};
+use crate::roles::proxy::command::{self, AddressFlags, Discovery, Parsed, invalid};
 use crate::roles::proxy::upstream::KeepAlive;
 
 const PROGRAM: &str = "quorate grpc-proxy";
@@ -100,7 +100,7 @@ pub struct MetricsAddress {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListenerTls {
     /// The server certificate.
-    pub shown: Shown,
+    pub shown: CertificateSource,
     /// With it, clients need a certificate.
     pub client_ca: Option<PathBuf>,
     /// Revoked client certificates.
@@ -119,13 +119,13 @@ pub struct ListenerTls {
     args_override_self = true,
     term_width = 100
 )]
-struct Line {
+struct CommandLine {
     #[command(subcommand)]
-    verb: Verb,
+    verb: ProxyCommand,
 }
 
 #[derive(Subcommand)]
-enum Verb {
+enum ProxyCommand {
     /// Start the proxy.
     #[command(after_help = AFTER)]
     Start(Box<Flags>),
@@ -141,7 +141,7 @@ authentication enabled, clients need their own tokens: the proxy's certificate d
 /// The clap definition, used to generate documentation.
 #[cfg(test)]
 pub(crate) fn definition() -> clap::Command {
-    <Line as clap::CommandFactory>::command()
+    <CommandLine as clap::CommandFactory>::command()
 }
 
 /// Parses the arguments after `grpc-proxy`.
@@ -149,8 +149,8 @@ pub(crate) fn definition() -> clap::Command {
 /// # Errors
 /// One line that describes the invalid arguments.
 pub fn parse(args: &[String]) -> Result<Parsed<Options>, ConfigError> {
-    command::read::<Line>(args, PROGRAM)?
-        .and_then(|Line { verb: Verb::Start(flags) }| options(*flags))
+    command::read::<CommandLine>(args, PROGRAM)?
+        .and_then(|CommandLine { verb: ProxyCommand::Start(flags) }| options(*flags))
 }
 
 fn options(mut flags: Flags) -> Result<Options, ConfigError> {
@@ -168,7 +168,7 @@ fn options(mut flags: Flags) -> Result<Options, ConfigError> {
     let mut warnings = warnings(&flags);
     let tls = listener_tls(&flags, &mut warnings)?;
     let (http2, dial_keepalive) = (http2(&flags), dial_keepalive(&flags));
-    let Ends { endpoints, listen_addr: listen, discovery } = flags.ends;
+    let AddressFlags { endpoints, listen_addr: listen, discovery } = flags.ends;
     addresses::list(&endpoints).map_err(|expected| invalid("endpoints", expected))?;
     let pair = pair(flags.cert, flags.key, "cert", "key")?;
     Ok(Options {
@@ -257,7 +257,7 @@ fn listener_tls(
 ) -> Result<Option<ListenerTls>, ConfigError> {
     let shown =
         match pair(flags.cert_file.clone(), flags.key_file.clone(), "cert-file", "key-file")? {
-            Some((cert, key)) => Some(Shown::Files(KeyPair { cert, key })),
+            Some((cert, key)) => Some(CertificateSource::Files(KeyPair { cert, key })),
             None => flags.auto_tls.then(|| self_signed(flags)).transpose()?,
         };
     let suites = flags.listen_cipher_suites.iter().filter(|name| !name.is_empty());
@@ -291,7 +291,7 @@ fn listener_tls(
 }
 
 /// A self-signed certificate for the host of `--listen-addr`, stored where etcd stores it.
-fn self_signed(flags: &Flags) -> Result<Shown, ConfigError> {
+fn self_signed(flags: &Flags) -> Result<CertificateSource, ConfigError> {
     let years = flags.self_signed_cert_validity;
     if !(1..=VALIDITY_YEARS_MAX).contains(&years) {
         let expected = format!("expected 1 to {VALIDITY_YEARS_MAX} years");
@@ -300,7 +300,7 @@ fn self_signed(flags: &Flags) -> Result<Shown, ConfigError> {
     let host = flags.ends.listen_addr.rsplit_once(':').map(|(host, _)| host);
     let host = host.filter(|host| !host.is_empty()).unwrap_or("localhost");
     let hosts = vec![host.trim_matches(['[', ']']).to_owned()];
-    Ok(Shown::Made { directory: flags.data_dir.join("fixtures/proxy"), hosts, years })
+    Ok(CertificateSource::Made { directory: flags.data_dir.join("fixtures/proxy"), hosts, years })
 }
 
 fn metrics_address(url: &str, has_tls: bool) -> Result<Option<MetricsAddress>, ConfigError> {
@@ -332,7 +332,9 @@ fn directory(prefix: String, ttl_s: u32) -> Result<Option<Directory>, ConfigErro
     match (prefix.is_empty(), ttl_s) {
         (true, 0) => Ok(None),
         (false, 1..) => Ok(Some(Directory { prefix, ttl_s })),
-        (false, 0) => Err(invalid("resolver-ttl", "must be at least 1 with --resolver-prefix".to_owned())),
+        (false, 0) => {
+            Err(invalid("resolver-ttl", "must be at least 1 with --resolver-prefix".to_owned()))
+        }
         (true, _) => {
             Err(invalid("resolver-prefix", "required with --resolver-ttl: set both".to_owned()))
         }

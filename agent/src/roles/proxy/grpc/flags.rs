@@ -7,13 +7,13 @@ use clap::{ArgAction, Args};
 use tls::Version;
 
 use crate::config::{boolean, read_duration};
-use crate::roles::proxy::command::Ends;
+use crate::roles::proxy::command::AddressFlags;
 
 // No doc comment: clap would show it as the description of `start`.
 #[derive(Args)]
 pub struct Flags {
     #[command(flatten)]
-    pub ends: Ends,
+    pub ends: AddressFlags,
     /// Update the endpoints from the member list this often; 0 disables
     #[arg(long, value_name = "duration", default_value = "0s", value_parser = read_duration)]
     pub endpoints_auto_sync_interval: Duration,

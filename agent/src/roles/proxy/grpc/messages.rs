@@ -47,12 +47,12 @@ pub struct Messages<B> {
 }
 
 /// Bytes that count against the budget until their last clone is dropped.
-struct Charged {
+struct BudgetedBytes {
     bytes: Bytes,
     _permit: SemaphorePermit<'static>,
 }
 
-impl AsRef<[u8]> for Charged {
+impl AsRef<[u8]> for BudgetedBytes {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }
@@ -100,7 +100,7 @@ impl<B: Body<Data: Buf> + Unpin> Messages<B> {
     /// Moves the last message's share of the budget to `derived`, which was made from that message.
     pub fn charge(&mut self, derived: Bytes) -> Bytes {
         match self.returned.take() {
-            Some(permit) => Bytes::from_owner(Charged { bytes: derived, _permit: permit }),
+            Some(permit) => Bytes::from_owner(BudgetedBytes { bytes: derived, _permit: permit }),
             None => derived,
         }
     }

@@ -24,7 +24,7 @@ use futures::future::OptionFuture;
 use http::header::USER_AGENT;
 use http::{Request, Response};
 use hyper::body::Incoming;
-use tls::{Door, RELOAD_INTERVAL, Reloader, Server, ServerFiles};
+use tls::{AcceptPolicy, RELOAD_INTERVAL, Reloader, Server, ServerFiles};
 use transport::listener::{Acceptor, Listener, Port, Service};
 use transport::rpc::caller::Connection;
 use transport::rpc::method::{Kind, Method, is_call};
@@ -93,7 +93,8 @@ async fn start(options: Options) -> anyhow::Result<impl Future<Output = ()>> {
     let proxy = Arc::new(Proxy::new(&options, Members::new(upstreams, RETRY_DELAY)));
     let threads = Arc::new(ConnectionThreads::start(THREADS_MORE)?);
     let (stop, stopped) = tokio::sync::watch::channel(false);
-    let acceptor = Acceptor::new(Front(proxy.clone()), options.http2.into(), stopped, threads);
+    let acceptor =
+        Acceptor::new(ProxyService(proxy.clone()), options.http2.into(), stopped, threads);
     Ok(async move {
         let scraping = scrapers.map(|listener| acceptor.clone().run(listener, Port::Metrics));
         let syncing = options.auto_sync.map(|every| auto_sync::run(&proxy.members, every, synced));
@@ -101,7 +102,7 @@ async fn start(options: Options) -> anyhow::Result<impl Future<Output = ()>> {
             acceptor.run(clients, Port::Clients),
             OptionFuture::from(scraping),
             OptionFuture::from(syncing),
-            proxy.proxies.stay_noted(),
+            proxy.proxies.stay_registered(),
         );
         drop((stop, reloader));
     })
@@ -121,7 +122,7 @@ fn open_server(options: &ListenerTls) -> anyhow::Result<Server> {
 
 async fn listen(address: &str, server: Option<Server>) -> anyhow::Result<Listener> {
     let socket = Listening::Tcp(socket::listen(address).await?);
-    let door = server.map_or_else(Door::plain, |server| Door::tls(server, false));
+    let door = server.map_or_else(AcceptPolicy::plain, |server| AcceptPolicy::tls(server, false));
     Ok(Listener { socket, door, names_users: false })
 }
 
@@ -139,9 +140,9 @@ struct Proxy {
 }
 
 #[derive(Clone)]
-struct Front(Arc<Proxy>);
+struct ProxyService(Arc<Proxy>);
 
-impl Service for Front {
+impl Service for ProxyService {
     async fn answer(
         self,
         port: Port,

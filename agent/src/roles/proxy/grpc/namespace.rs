@@ -47,7 +47,7 @@ const END_OF_KEYS: &[u8] = b"\0";
 pub struct Namespace(Arc<[u8]>);
 
 /// A message in which keys are named.
-trait NamesKeys: Message + Default {
+trait HasKeys: Message + Default {
     /// Adds the prefix to the keys of a request, or strips it from those of a response.
     fn rewrite(&mut self, namespace: &Namespace);
 }
@@ -79,7 +79,7 @@ const CALLS: [(&str, Rewrite, Rewrite); 13] = [
 const OBSERVE: &str = "/v3electionpb.Election/Observe";
 const LEADER: &str = "/v3electionpb.Election/Leader";
 
-fn rewrite<M: NamesKeys>(namespace: &Namespace, message: Bytes) -> Result<Bytes, Failure> {
+fn rewrite<M: HasKeys>(namespace: &Namespace, message: Bytes) -> Result<Bytes, Failure> {
     let decoded = M::decode(message);
     let mut message =
         decoded.map_err(|error| Failure::new(Code::Internal, format!("grpc: {error}")))?;
@@ -195,24 +195,27 @@ fn end<B>(messages: &Messages<B>) -> Option<Failure> {
     match Status::from_header_map(&messages.trailers) {
         Some(status) if status.code() == Code::Ok => None,
         Some(status) => Some(Failure::new(status.code(), status.message().to_owned())),
-        None => Some(Failure::new(Code::Unavailable, "lost the connection to the member during its response")),
+        None => Some(Failure::new(
+            Code::Unavailable,
+            "lost the connection to the member during its response",
+        )),
     }
 }
 
-impl NamesKeys for RangeRequest {
+impl HasKeys for RangeRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         self.key = namespace.key(&self.key);
         self.range_end = namespace.range_end(&self.range_end);
     }
 }
 
-impl NamesKeys for RangeResponse {
+impl HasKeys for RangeResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         namespace.strip(&mut self.kvs);
     }
 }
 
-impl NamesKeys for RangeStreamResponse {
+impl HasKeys for RangeStreamResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         if let Some(part) = &mut self.range_response {
             part.rewrite(namespace);
@@ -220,32 +223,32 @@ impl NamesKeys for RangeStreamResponse {
     }
 }
 
-impl NamesKeys for PutRequest {
+impl HasKeys for PutRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         self.key = namespace.key(&self.key);
     }
 }
 
-impl NamesKeys for PutResponse {
+impl HasKeys for PutResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         namespace.strip(&mut self.prev_kv);
     }
 }
 
-impl NamesKeys for DeleteRangeRequest {
+impl HasKeys for DeleteRangeRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         self.key = namespace.key(&self.key);
         self.range_end = namespace.range_end(&self.range_end);
     }
 }
 
-impl NamesKeys for DeleteRangeResponse {
+impl HasKeys for DeleteRangeResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         namespace.strip(&mut self.prev_kvs);
     }
 }
 
-impl NamesKeys for TxnRequest {
+impl HasKeys for TxnRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         for compare in &mut self.compare {
             compare.key = namespace.key(&compare.key);
@@ -263,7 +266,7 @@ impl NamesKeys for TxnRequest {
     }
 }
 
-impl NamesKeys for TxnResponse {
+impl HasKeys for TxnResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         for part in &mut self.responses {
             match &mut part.response {
@@ -277,7 +280,7 @@ impl NamesKeys for TxnResponse {
     }
 }
 
-impl NamesKeys for WatchRequest {
+impl HasKeys for WatchRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         if let Some(RequestUnion::CreateRequest(create)) = &mut self.request_union {
             // Only in a watch does an empty key mean the first key.
@@ -291,7 +294,7 @@ impl NamesKeys for WatchRequest {
     }
 }
 
-impl NamesKeys for WatchResponse {
+impl HasKeys for WatchResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         for event in &mut self.events {
             namespace.strip(event.kv.iter_mut().chain(&mut event.prev_kv));
@@ -299,11 +302,11 @@ impl NamesKeys for WatchResponse {
     }
 }
 
-impl NamesKeys for LeaseTimeToLiveRequest {
+impl HasKeys for LeaseTimeToLiveRequest {
     fn rewrite(&mut self, _: &Namespace) {}
 }
 
-impl NamesKeys for LeaseTimeToLiveResponse {
+impl HasKeys for LeaseTimeToLiveResponse {
     /// Hides keys outside the namespace.
     fn rewrite(&mut self, namespace: &Namespace) {
         self.keys.retain(|key| key.starts_with(&namespace.0));
@@ -311,35 +314,35 @@ impl NamesKeys for LeaseTimeToLiveResponse {
     }
 }
 
-impl NamesKeys for LockRequest {
+impl HasKeys for LockRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         self.name = namespace.key(&self.name);
     }
 }
 
-impl NamesKeys for LockResponse {
+impl HasKeys for LockResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         self.key = namespace.stripped(&self.key);
     }
 }
 
-impl NamesKeys for UnlockRequest {
+impl HasKeys for UnlockRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         self.key = namespace.key(&self.key);
     }
 }
 
-impl NamesKeys for UnlockResponse {
+impl HasKeys for UnlockResponse {
     fn rewrite(&mut self, _: &Namespace) {}
 }
 
-impl NamesKeys for CampaignRequest {
+impl HasKeys for CampaignRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         self.name = namespace.key(&self.name);
     }
 }
 
-impl NamesKeys for CampaignResponse {
+impl HasKeys for CampaignResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         if let Some(leader) = &mut self.leader {
             leader.name = namespace.stripped(&leader.name);
@@ -356,33 +359,33 @@ fn show(leader: &mut Option<LeaderKey>, namespace: &Namespace) {
     }
 }
 
-impl NamesKeys for ProclaimRequest {
+impl HasKeys for ProclaimRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         show(&mut self.leader, namespace);
     }
 }
 
-impl NamesKeys for ProclaimResponse {
+impl HasKeys for ProclaimResponse {
     fn rewrite(&mut self, _: &Namespace) {}
 }
 
-impl NamesKeys for ResignRequest {
+impl HasKeys for ResignRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         show(&mut self.leader, namespace);
     }
 }
 
-impl NamesKeys for ResignResponse {
+impl HasKeys for ResignResponse {
     fn rewrite(&mut self, _: &Namespace) {}
 }
 
-impl NamesKeys for LeaderRequest {
+impl HasKeys for LeaderRequest {
     fn rewrite(&mut self, namespace: &Namespace) {
         self.name = namespace.key(&self.name);
     }
 }
 
-impl NamesKeys for LeaderResponse {
+impl HasKeys for LeaderResponse {
     fn rewrite(&mut self, namespace: &Namespace) {
         namespace.strip(&mut self.kv);
     }

@@ -116,7 +116,7 @@ impl Proxies {
     }
 
     /// Keeps this proxy registered for as long as it runs, if a directory is configured.
-    pub async fn stay_noted(&self) {
+    pub async fn stay_registered(&self) {
         let Some(directory) = &self.directory else { return };
         // Log once per lost registration, not once per attempt.
         let mut is_noted = true;
@@ -159,7 +159,10 @@ impl Proxies {
             let renewed: LeaseKeepAliveResponse =
                 self.say("/etcdserverpb.Lease/LeaseKeepAlive", &renew).await?;
             if renewed.ttl <= 0 {
-                return Err(Failure::new(tonic::Code::NotFound, "the registration's lease has expired"));
+                return Err(Failure::new(
+                    tonic::Code::NotFound,
+                    "the registration's lease has expired",
+                ));
             }
         }
     }

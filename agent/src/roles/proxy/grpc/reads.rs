@@ -40,14 +40,14 @@ struct ReadKey {
     writes: u64,
 }
 
-type Reading = BoxFuture<'static, Arc<Reply>>;
+type SharedRead = BoxFuture<'static, Arc<Reply>>;
 
 /// The reads in flight.
 pub struct Reads {
     members: Arc<Members<Upstream>>,
     metrics: Arc<Metrics>,
     writes: AtomicU64,
-    in_flight: Mutex<HashMap<ReadKey, WeakShared<Reading>>>,
+    in_flight: Mutex<HashMap<ReadKey, WeakShared<SharedRead>>>,
 }
 
 impl Reads {
@@ -77,7 +77,7 @@ impl Reads {
         forward::call(&self.members, unary(head, message)).await
     }
 
-    fn join(self: &Arc<Self>, head: &Parts, message: Bytes) -> Shared<Reading> {
+    fn join(self: &Arc<Self>, head: &Parts, message: Bytes) -> Shared<SharedRead> {
         let key = ReadKey {
             message,
             credentials: Credentials::of(&head.headers),

@@ -20,7 +20,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(5);
 const FIRST_PAUSE: Duration = Duration::from_millis(500);
 
 /// Fetches the member list.
-pub struct Listed {
+pub struct MemberListFetcher {
     /// One per set of certificates, tried in order.
     clients: Vec<WebClient>,
     asked: Vec<String>,
@@ -34,7 +34,7 @@ struct Member {
     client_urls: Vec<String>,
 }
 
-impl Listed {
+impl MemberListFetcher {
     /// `asked` holds the URLs to query first.
     ///
     /// # Errors

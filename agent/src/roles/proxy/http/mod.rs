@@ -23,7 +23,7 @@ use transport::rpc::response_body::Answer;
 use transport::rpc::status;
 use transport::threads::{self, ConnectionThreads};
 
-use self::listed::Listed;
+use self::listed::MemberListFetcher;
 use super::members::Members;
 use super::upstream::{Security, Upstream};
 use super::{forward, process};
@@ -89,7 +89,7 @@ async fn start(
         None => find_members(config).await?,
     };
     tracing::info!(members = first.join(","), "ready to proxy client requests");
-    let listed = Listed::new(outgoing::for_member_list(&config.certificates), first)?;
+    let listed = MemberListFetcher::new(outgoing::for_member_list(&config.certificates), first)?;
     let proxy = Arc::new(Proxy {
         members: Mutex::new(Members::new([], config.proxy.failure_wait)),
         urls: Mutex::default(),
@@ -98,7 +98,7 @@ async fn start(
     });
     let threads = Arc::new(ConnectionThreads::start(THREADS_MORE)?);
     let (stop, stopped) = watch::channel(false);
-    let acceptor = Acceptor::new(Front(proxy.clone()), http2(config), stopped, threads);
+    let acceptor = Acceptor::new(ProxyService(proxy.clone()), http2(config), stopped, threads);
     let mut serving = JoinSet::new();
     for listener in listeners {
         tracing::info!(at = listener.socket.place(), "listening");
@@ -131,7 +131,9 @@ impl Proxy {
         }
         let reached = urls.iter().filter_map(|url| {
             let upstream = Upstream::new(url, &self.security, false);
-            upstream.inspect_err(|error| tracing::warn!(url, error, "ignoring an unusable member URL")).ok()
+            upstream
+                .inspect_err(|error| tracing::warn!(url, error, "ignoring an unusable member URL"))
+                .ok()
         });
         let members = Members::new(reached.collect::<Vec<_>>(), self.settings.failure_wait);
         *self.members.lock() = members;
@@ -142,9 +144,9 @@ impl Proxy {
 
 /// The service that handles client connections.
 #[derive(Clone)]
-struct Front(Arc<Proxy>);
+struct ProxyService(Arc<Proxy>);
 
-impl Service for Front {
+impl Service for ProxyService {
     async fn answer(
         self,
         _port: Port,

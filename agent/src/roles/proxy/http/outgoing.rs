@@ -3,7 +3,7 @@
 use anyhow::bail;
 use tls::ClientFiles;
 
-use crate::config::{Certificates, Config, Shown, Side, Url};
+use crate::config::{CertificateSource, Certificates, Config, Side, Url};
 
 /// The files for forwarded requests. As in etcd, those of the client flags, or of the peer flags when
 /// the client flags name no certificate. `--peer-auto-tls` says nothing about the members' client
@@ -32,14 +32,15 @@ pub fn for_member_list(certificates: &Certificates) -> Vec<ClientFiles> {
 
 fn files(side: &Side) -> ClientFiles {
     let shown = match &side.shown {
-        Some(Shown::Files(pair)) => Some(pair.clone()),
+        Some(CertificateSource::Files(pair)) => Some(pair.clone()),
         _ => None,
     };
     ClientFiles {
         ca: side.trusted_ca.clone(),
         cert_and_key: side.outgoing.clone().or(shown).map(|pair| (pair.cert, pair.key)),
         // Members with --auto-tls have self-signed certificates; a member applies the same rule to peers.
-        skip_verify: matches!(side.shown, Some(Shown::Made { .. })) && side.trusted_ca.is_none(),
+        skip_verify: matches!(side.shown, Some(CertificateSource::Made { .. }))
+            && side.trusted_ca.is_none(),
         ..ClientFiles::default()
     }
 }
@@ -89,7 +90,11 @@ mod tests {
 
     fn auto_tls(trusted_ca: Option<&str>) -> Option<Side> {
         Some(Side {
-            shown: Some(Shown::Made { directory: "made".into(), hosts: Vec::new(), years: 1 }),
+            shown: Some(CertificateSource::Made {
+                directory: "made".into(),
+                hosts: Vec::new(),
+                years: 1,
+            }),
             outgoing: None,
             trusted_ca: trusted_ca.map(Into::into),
             revoked: None,

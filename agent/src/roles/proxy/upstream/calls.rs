@@ -175,13 +175,13 @@ async fn drive<S>(
     // Connection errors surface through the calls.
     tokio::select! {
         () = stream.drive(connection) => {}
-        () = silence(pings, keepalive, &state) => {}
+        () = keepalive_timeout(pings, keepalive, &state) => {}
     }
     state.has_ended.store(true, Ordering::Release);
 }
 
 /// Returns when a keepalive ping goes unanswered.
-async fn silence(mut pings: PingPong, keepalive: KeepAlive, state: &State) {
+async fn keepalive_timeout(mut pings: PingPong, keepalive: KeepAlive, state: &State) {
     let Some(interval) = keepalive.interval else { return std::future::pending().await };
     loop {
         sleep(interval).await;
@@ -290,7 +290,9 @@ mod tests {
             let (sender, body) = mpsc::channel(4);
             let say = |count: usize| {
                 for _ in 0..count {
-                    sender.try_send(Bytes::from_static(b"word ")).expect("the channel has capacity");
+                    sender
+                        .try_send(Bytes::from_static(b"word "))
+                        .expect("the channel has capacity");
                 }
             };
             say(before);

@@ -100,7 +100,8 @@ impl Upstream {
             Some((scheme, _)) => scheme.eq_ignore_ascii_case("https"),
             None => is_secure,
         };
-        let authority = address.parse().map_err(|_| format!("{address:?} is not a valid host:port"))?;
+        let authority =
+            address.parse().map_err(|_| format!("{address:?} is not a valid host:port"))?;
         let (scheme, security) = match is_secure {
             true => (Scheme::HTTPS, Some(security.clone())),
             false => (Scheme::HTTP, None),
@@ -141,7 +142,10 @@ impl Upstream {
                 Err(Refused::Lost(error)) => return Err(Failed::Lost(error.to_string())),
             }
         }
-        Err(Failed::Unreached("the member closed the connection before the request was sent".to_owned(), request))
+        Err(Failed::Unreached(
+            "the member closed the connection before the request was sent".to_owned(),
+            request,
+        ))
     }
 
     /// Forwards a plain HTTP request.
@@ -152,7 +156,8 @@ impl Upstream {
         &self,
         mut request: Request<Full<Bytes>>,
     ) -> Result<Response<Incoming>, Failed<Request<Full<Bytes>>>> {
-        let host = HeaderValue::from_str(self.authority.as_str()).expect("an authority is a valid header value");
+        let host = HeaderValue::from_str(self.authority.as_str())
+            .expect("an authority is a valid header value");
         request.headers_mut().entry(HOST).or_insert(host);
         let (mut head, body) = request.into_parts();
         let is_anonymous =

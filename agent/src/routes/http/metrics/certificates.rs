@@ -18,7 +18,8 @@ pub struct CertificateCollector(pub Arc<Certificates>);
 impl Collector for CertificateCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let name = "quorate_certificate_expiry_seconds";
-        let help = "Certificate expiry as a Unix time in seconds; for a bundle, the earliest expiry";
+        let help =
+            "Certificate expiry as a Unix time in seconds; for a bundle, the earliest expiry";
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
         for expiry in self.0.expiries() {
             let labels = [("used_by", expiry.used.by), ("used_as", expiry.used.as_what)];

@@ -51,7 +51,12 @@ fn consensus(member: &Member, encoder: &mut DescriptorEncoder<'_>) -> fmt::Resul
     let e = encoder;
     gauge(e, "etcd_server_has_leader", "Whether a leader exists", flag(status.leader.is_some()))?;
     gauge(e, "etcd_server_is_leader", "Whether this member is the leader", flag(status.is_leader))?;
-    gauge(e, "etcd_server_is_learner", "Whether this member is a learner", flag(status.is_learner()))?;
+    gauge(
+        e,
+        "etcd_server_is_learner",
+        "Whether this member is a learner",
+        flag(status.is_learner()),
+    )?;
     let changes = metrics.leader_changes() as f64;
     counter(e, "etcd_server_leader_changes_seen", "Leader changes seen", changes)?;
     // Gauges in spite of their names, as in etcd.
@@ -89,12 +94,7 @@ fn database(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let help = "Large or disk-backed reads in progress";
     gauge(e, "etcd_mvcc_db_open_read_transactions", help, reads)?;
     let rows = member.node.backend().pending_rows() as f64;
-    gauge(
-        e,
-        "quorate_database_pending_rows",
-        "Applied rows not yet written to the database",
-        rows,
-    )
+    gauge(e, "quorate_database_pending_rows", "Applied rows not yet written to the database", rows)
 }
 
 fn process(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
@@ -102,5 +102,10 @@ fn process(member: &Member, e: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let help = "Requests that took longer than --warning-unary-request-duration";
     counter(e, "quorate_slow_requests", help, slow)?;
     let dropped = logging::dropped_total() as f64;
-    counter(e, "quorate_log_lines_dropped", "Log lines dropped because the log output was too slow", dropped)
+    counter(
+        e,
+        "quorate_log_lines_dropped",
+        "Log lines dropped because the log output was too slow",
+        dropped,
+    )
 }

@@ -17,7 +17,12 @@ impl Collector for ProcessCollector {
         let encoder = &mut encoder;
         if let Some(stat) = Stat::read() {
             counter(encoder, "process_cpu_seconds", "User and system CPU time", stat.cpu_s)?;
-            gauge(encoder, "process_resident_memory_bytes", "Resident memory in bytes", stat.resident)?;
+            gauge(
+                encoder,
+                "process_resident_memory_bytes",
+                "Resident memory in bytes",
+                stat.resident,
+            )?;
             gauge(encoder, "process_virtual_memory_bytes", "Virtual memory in bytes", stat.mapped)?;
             if let Some(start) = stat.start_s {
                 let help = "Process start as a Unix time in seconds";

@@ -6,8 +6,8 @@ use store::MemberId;
 
 use crate::member::Member;
 use crate::member::certificates::{FileExpiry, now};
-use crate::member::health::{self, View};
-use crate::member::report::{self, Answer};
+use crate::member::health::{self, HealthInputs};
+use crate::member::report::{self, ReportOutcome};
 use crate::metrics::Sample;
 
 /// The data on the status page, as one member sees it.
@@ -20,7 +20,7 @@ pub struct Facts {
     /// Every member, by name.
     pub members: Vec<MemberFacts>,
     /// What health depends on.
-    pub view: View,
+    pub view: HealthInputs,
     /// Since when this member sees its leader, seconds since 1970.
     pub leader_since_s: i64,
     /// Raft's term.
@@ -57,7 +57,7 @@ pub struct MemberFacts {
     /// Where clients reach it.
     pub client_url: Option<String>,
     /// The member's status report, or why there is none.
-    pub answer: Answer,
+    pub answer: ReportOutcome,
     /// Entries that were committed before it was asked and that it had not applied.
     pub behind: u64,
 }
@@ -77,7 +77,7 @@ impl Facts {
             (health::name_of(&infos, MemberId(alarm.member_id)), health::alarm_name(alarm))
         });
         let alarms = alarms.collect();
-        let mut view = View::of(member, is_ready);
+        let mut view = HealthInputs::of(member, is_ready);
         let members: Vec<_> = infos
             .iter()
             .zip(answers)
@@ -121,17 +121,18 @@ impl Facts {
     }
 }
 
-fn behind(committed: u64, answer: &Answer) -> u64 {
+fn behind(committed: u64, answer: &ReportOutcome) -> u64 {
     match answer {
-        Answer::Told(report) => committed.saturating_sub(report.applied_index),
-        Answer::NotKnown | Answer::Silent => 0,
+        ReportOutcome::Received(report) => committed.saturating_sub(report.applied_index),
+        ReportOutcome::Unsupported | ReportOutcome::Unreachable => 0,
     }
 }
 
 /// The voters without recent contact, or that did not respond to the report request.
 fn silent(unheard: &[String], members: &[MemberFacts]) -> Vec<String> {
     let is_silent = |member: &&MemberFacts| {
-        member.votes && (member.answer == Answer::Silent || unheard.contains(&member.name))
+        member.votes
+            && (member.answer == ReportOutcome::Unreachable || unheard.contains(&member.name))
     };
     members.iter().filter(is_silent).map(|member| member.name.clone()).collect()
 }

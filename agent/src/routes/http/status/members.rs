@@ -3,7 +3,7 @@
 use super::facts::{Facts, MemberFacts};
 use super::html::Html;
 use super::{page, words};
-use crate::member::report::{Answer, Report};
+use crate::member::report::{Report, ReportOutcome};
 
 /// Renders the section with all members.
 pub fn section(page: &mut Html, facts: &Facts) {
@@ -12,8 +12,8 @@ pub fn section(page: &mut Html, facts: &Facts) {
         page.markup("<li><h3><bdi>").text(&member.name).markup("</bdi></h3>");
         state(page, member);
         page.markup("<dl>");
-        if let Answer::Told(report) = &member.answer {
-            told(page, member, report, facts.now_s);
+        if let ReportOutcome::Received(report) = &member.answer {
+            report_details(page, member, report, facts.now_s);
         }
         address(page, member);
         page.markup("</dl></li>");
@@ -29,16 +29,18 @@ fn state(page: &mut Html, member: &MemberFacts) {
         (false, false) => "Learner (non-voting), ",
     });
     page.markup(match &member.answer {
-        Answer::Silent => "<span class=\"state bad\">unreachable</span></p>",
-        Answer::NotKnown => {
+        ReportOutcome::Unreachable => "<span class=\"state bad\">unreachable</span></p>",
+        ReportOutcome::Unsupported => {
             "<span class=\"state good\">reachable</span>; its version reports no details</p>"
         }
-        Answer::Told(_) if member.is_own => "<span class=\"state good\">this member</span></p>",
-        Answer::Told(_) => "<span class=\"state good\">reachable</span></p>",
+        ReportOutcome::Received(_) if member.is_own => {
+            "<span class=\"state good\">this member</span></p>"
+        }
+        ReportOutcome::Received(_) => "<span class=\"state good\">reachable</span></p>",
     });
 }
 
-fn told(page: &mut Html, member: &MemberFacts, report: &Report, now_s: i64) {
+fn report_details(page: &mut Html, member: &MemberFacts, report: &Report, now_s: i64) {
     page.markup("<dt>Lag</dt><dd>");
     match member.behind {
         0 => page.markup("none"),

@@ -2,7 +2,7 @@
 
 use super::facts::Facts;
 use super::html::Html;
-use super::verdict::{Mood, Verdict};
+use super::verdict::{Severity, Verdict};
 use super::{latencies, members, words};
 
 /// Renders the page. `is_live` means that the browser reloads it automatically.
@@ -36,10 +36,10 @@ fn head(page: &mut Html, facts: &Facts, verdict: &Verdict) {
 }
 
 fn show_verdict(page: &mut Html, facts: &Facts, verdict: &Verdict) {
-    page.markup(match verdict.mood {
-        Mood::Good => "<section class=\"verdict good\"><h2>",
-        Mood::Warning => "<section class=\"verdict warning\"><h2>",
-        Mood::Bad => "<section class=\"verdict bad\"><h2>",
+    page.markup(match verdict.severity {
+        Severity::Good => "<section class=\"verdict good\"><h2>",
+        Severity::Warning => "<section class=\"verdict warning\"><h2>",
+        Severity::Bad => "<section class=\"verdict bad\"><h2>",
     });
     page.text(verdict.title).markup("</h2>");
     if verdict.advice.is_empty() {

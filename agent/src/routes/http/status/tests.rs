@@ -5,8 +5,8 @@ use roxmltree::{Document, Node, ParsingOptions};
 use super::facts::{Facts, MemberFacts};
 use super::page::render;
 use crate::member::certificates::{FileExpiry, FileUse};
-use crate::member::health::View;
-use crate::member::report::{Answer, Report};
+use crate::member::health::HealthInputs;
+use crate::member::report::{Report, ReportOutcome};
 use crate::metrics::{Latency, Sample};
 
 const DAY_S: i64 = 86_400;
@@ -26,7 +26,7 @@ fn report() -> Report {
     }
 }
 
-fn member(name: &str, answer: Answer) -> MemberFacts {
+fn member(name: &str, answer: ReportOutcome) -> MemberFacts {
     MemberFacts {
         name: name.to_owned(),
         is_own: name == "a",
@@ -50,12 +50,12 @@ fn facts() -> Facts {
     Facts {
         now_s: NOW_S,
         cluster_id: 0xabc,
-        members: ["a", "b", "c"].map(|name| member(name, Answer::Told(report()))).into(),
-        view: View {
+        members: ["a", "b", "c"].map(|name| member(name, ReportOutcome::Received(report()))).into(),
+        view: HealthInputs {
             is_ready: true,
             in_use_bytes: 1 << 20,
             quota_bytes: 4 << 20,
-            ..View::default()
+            ..HealthInputs::default()
         },
         leader_since_s: NOW_S - 7200,
         samples: (1..=10).map(sample).collect(),
@@ -112,7 +112,7 @@ fn healthy_cluster_is_summarized_in_one_line() {
 #[test]
 fn problems_come_first_with_member_and_remedy() {
     let mut facts = facts();
-    facts.members[2].answer = Answer::Silent;
+    facts.members[2].answer = ReportOutcome::Unreachable;
     facts.view.silent = vec!["c".to_owned()];
     let text = text_of(&facts);
     assert!(text.contains("|Degraded|member c is unreachable: start it, or"), "{text}");
@@ -136,7 +136,7 @@ fn warnings_are_shown_while_the_cluster_is_healthy() {
         (full, "the disk of member b is full"),
     ] {
         let mut facts = facts();
-        facts.members[1].answer = Answer::Told(report);
+        facts.members[1].answer = ReportOutcome::Received(report);
         let text = text_of(&facts);
         assert!(text.contains("Healthy, with warnings|"), "{text}");
         assert!(text.contains(line), "{line}\nin\n{text}");
@@ -155,7 +155,8 @@ fn user_supplied_text_is_escaped() {
         member.client_url = Some(format!("http://{hostile}"));
     }
     facts.members[1].client_url = Some("javascript:alert(1)".to_owned());
-    facts.members[2].answer = Answer::Told(Report { version: hostile.to_owned(), ..report() });
+    facts.members[2].answer =
+        ReportOutcome::Received(Report { version: hostile.to_owned(), ..report() });
     facts.view.silent = vec![hostile.to_owned()];
     facts.alarms = vec![(hostile.to_owned(), "NOSPACE")];
     facts.cluster_version = Some(hostile.to_owned());
@@ -178,7 +179,7 @@ fn extreme_numbers_do_not_break_the_page() {
     let used = FileUse { by: "clients", as_what: "certificate" };
     for number in [i64::MIN, -1, i64::MAX] {
         let mut facts = facts();
-        facts.members[1].answer = Answer::Told(odd(number));
+        facts.members[1].answer = ReportOutcome::Received(odd(number));
         facts.now_s = number;
         facts.leader_since_s = -number.saturating_add(1);
         facts.certificates = vec![FileExpiry { used, file: "x".into(), not_after_s: number }];

@@ -1,15 +1,15 @@
 //! The status page's verdict and advice.
 
-use tls::Standing;
+use tls::ExpiryStage;
 
 use super::facts::Facts;
 use super::words;
 use crate::member::health::{self, Health};
-use crate::member::report::Answer;
+use crate::member::report::ReportOutcome;
 
 /// The severity of the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mood {
+pub enum Severity {
     /// Nothing has to be done.
     Good,
     /// Action is needed, but there is a quorum.
@@ -22,7 +22,7 @@ pub enum Mood {
 #[derive(Debug, PartialEq, Eq)]
 pub struct Verdict {
     /// The severity.
-    pub mood: Mood,
+    pub severity: Severity,
     /// The headline.
     pub title: &'static str,
     /// For each problem, the affected member and the remedy.
@@ -34,13 +34,13 @@ impl Verdict {
     pub fn of(facts: &Facts) -> Self {
         let (health, mut advice) = health::judge(&facts.view);
         advice.extend(notices(facts));
-        let (mood, title) = match health {
-            Health::Healthy if advice.is_empty() => (Mood::Good, "Healthy"),
-            Health::Healthy => (Mood::Warning, "Healthy, with warnings"),
-            Health::Degraded => (Mood::Warning, "Degraded"),
-            Health::Down => (Mood::Bad, "Down"),
+        let (severity, title) = match health {
+            Health::Healthy if advice.is_empty() => (Severity::Good, "Healthy"),
+            Health::Healthy => (Severity::Warning, "Healthy, with warnings"),
+            Health::Degraded => (Severity::Warning, "Degraded"),
+            Health::Down => (Severity::Bad, "Down"),
         };
-        Self { mood, title, advice }
+        Self { severity, title, advice }
     }
 }
 
@@ -55,7 +55,7 @@ fn notices(facts: &Facts) -> Vec<String> {
         ));
     }
     for member in &facts.members {
-        let Answer::Told(report) = &member.answer else { continue };
+        let ReportOutcome::Received(report) = &member.answer else { continue };
         let name = &member.name;
         if report.is_disk_full {
             notices.push(format!(
@@ -79,14 +79,15 @@ fn notices(facts: &Facts) -> Vec<String> {
 }
 
 fn expiry(name: &str, end: i64, now_s: i64) -> Option<String> {
-    match Standing::at(end, now_s) {
-        Standing::Expired => {
-            Some(format!("a certificate of member {name} expired on {}: replace it", words::day(end)))
-        }
-        Standing::Week => Some(format!(
+    match ExpiryStage::at(end, now_s) {
+        ExpiryStage::Expired => Some(format!(
+            "a certificate of member {name} expired on {}: replace it",
+            words::day(end)
+        )),
+        ExpiryStage::Week => Some(format!(
             "a certificate of member {name} expires in {}: renew it",
             words::span(end.saturating_sub(now_s))
         )),
-        Standing::Month | Standing::Fine => None,
+        ExpiryStage::Month | ExpiryStage::Fine => None,
     }
 }

@@ -30,7 +30,11 @@ pub fn latency(us: u32) -> String {
 
 /// How often something happens.
 pub fn rate(each_s: f64) -> String {
-    if each_s < 1.0 { "Less than 1 per second".to_owned() } else { format!("{each_s:.0} per second") }
+    if each_s < 1.0 {
+        "Less than 1 per second".to_owned()
+    } else {
+        format!("{each_s:.0} per second")
+    }
 }
 
 /// A longer time in its largest unit: `3 days`. One below zero counts as none.

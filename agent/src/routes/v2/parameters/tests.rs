@@ -1,8 +1,8 @@
-use store::v2::Reach;
+use store::v2::DeleteScope;
 
 use super::*;
 
-const NOW: Moment = Moment(1_000_000_000);
+const NOW: UnixNanos = UnixNanos(1_000_000_000);
 
 fn read(method: &Method, text: &str) -> Result<Parameters, (ErrorCode, String)> {
     let mut form = Form::default();
@@ -81,7 +81,7 @@ fn each_method_uses_only_its_own_parameters() {
     assert_eq!(write(Method::PUT, all), Write::CompareAndSwap(path(), expected(), new()));
     assert_eq!(write(Method::POST, all), Write::CreateInOrder(path(), new()));
     assert_eq!(write(Method::DELETE, all), Write::CompareAndDelete(path(), expected()));
-    assert_eq!(write(Method::DELETE, "recursive=1"), Write::Delete(path(), Reach::Subtree));
+    assert_eq!(write(Method::DELETE, "recursive=1"), Write::Delete(path(), DeleteScope::Subtree));
     assert_eq!(write(Method::PUT, ""), Write::Set(path(), New::default()));
 }
 

@@ -42,13 +42,13 @@ pub(super) fn send(
         digest.update(&bytes);
         remaining_bytes -= bytes.len() as u64;
         if !take(Block::Piece { remaining_bytes, bytes }) {
-            return Err(SnapshotError::Unwanted);
+            return Err(SnapshotError::ClientDisconnected);
         }
     }
     if take(Block::Digest(Bytes::copy_from_slice(digest.finish().as_ref()))) {
         Ok(())
     } else {
-        Err(SnapshotError::Unwanted)
+        Err(SnapshotError::ClientDisconnected)
     }
 }
 
@@ -122,7 +122,7 @@ mod tests {
             taken < 2
         };
         let outcome = send(file(5 * BLOCK_BYTES), 5 * BLOCK_BYTES as u64, take);
-        assert!(matches!(outcome, Err(SnapshotError::Unwanted)));
+        assert!(matches!(outcome, Err(SnapshotError::ClientDisconnected)));
         assert_eq!(taken, 2);
     }
 

@@ -11,11 +11,13 @@ use tonic::Code;
 #[derive(Debug, Error)]
 pub(super) enum SnapshotError {
     /// The file would use disk space that the WAL and the database need.
-    #[error("not enough disk space for the temporary snapshot file; free disk space or use another member")]
-    NoRoom,
+    #[error(
+        "not enough disk space for the temporary snapshot file; free disk space or use another member"
+    )]
+    NoDiskSpace,
     /// The client disconnected; this error is not reported.
     #[error("the client disconnected")]
-    Unwanted,
+    ClientDisconnected,
     /// The database cannot be read.
     #[error(transparent)]
     Database(BackendError),
@@ -31,8 +33,8 @@ impl SnapshotError {
     /// The gRPC status code for this error.
     pub fn code(&self) -> Code {
         match self {
-            Self::NoRoom => Code::ResourceExhausted,
-            Self::Unwanted => Code::Cancelled,
+            Self::NoDiskSpace => Code::ResourceExhausted,
+            Self::ClientDisconnected => Code::Cancelled,
             Self::Database(_) | Self::Form(_) | Self::Disk(_) => Code::Internal,
         }
     }
@@ -41,7 +43,7 @@ impl SnapshotError {
 impl From<BackendError> for SnapshotError {
     fn from(error: BackendError) -> Self {
         match error {
-            BackendError::DiskFull { .. } => Self::NoRoom,
+            BackendError::DiskFull { .. } => Self::NoDiskSpace,
             error => Self::Database(error),
         }
     }
@@ -61,8 +63,8 @@ impl From<WriteError> for SnapshotError {
 impl From<io::Error> for SnapshotError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Self::NoRoom,
-            ErrorKind::BrokenPipe => Self::Unwanted,
+            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Self::NoDiskSpace,
+            ErrorKind::BrokenPipe => Self::ClientDisconnected,
             _ => Self::Disk(error),
         }
     }

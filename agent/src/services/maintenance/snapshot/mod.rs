@@ -44,7 +44,7 @@ use transport::rpc::status::Failure;
 const BLOCKS_AHEAD: usize = 8;
 
 /// How long a client may stall. Meanwhile it holds a snapshot permit and the file's disk space.
-const TAKING_TIMEOUT: Duration = Duration::from_secs(120);
+const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Nice value of the thread that writes and sends: behind requests and the database's writer. Not the lowest, as the
 /// database's write-ahead file grows for as long as the state is frozen.
@@ -74,14 +74,14 @@ pub async fn snapshot(
 type PermissionCheck = Box<dyn Fn(&Store, Option<&AuthInfo>) -> Result<(), Error> + Send + Sync>;
 
 /// What the thread that makes the snapshot hands over; nothing follows a digest or an error.
-type Made = Result<Block, SnapshotError>;
+type BlockResult = Result<Block, SnapshotError>;
 
 /// How far a stream has come.
 enum Stage {
     /// Nothing was done yet.
     Asked,
     /// Blocks come from a thread.
-    Flowing(mpsc::Receiver<Made>),
+    Flowing(mpsc::Receiver<BlockResult>),
     /// The digest was sent.
     Complete,
 }
@@ -116,7 +116,7 @@ impl Stream {
                 return Err(Failure::new(error.code(), format!("etcdserver: snapshot: {error}")));
             }
             None => {
-                let limit = TAKING_TIMEOUT.as_secs();
+                let limit = SEND_TIMEOUT.as_secs();
                 let text = format!("etcdserver: snapshot: the client read nothing for {limit} s");
                 return Err(Failure::new(Code::DeadlineExceeded, text));
             }
@@ -140,7 +140,7 @@ async fn unless_stopped<T>(
 }
 
 /// Waits for a snapshot permit and starts the worker thread.
-async fn begin(member: Arc<Member>) -> mpsc::Receiver<Made> {
+async fn begin(member: Arc<Member>) -> mpsc::Receiver<BlockResult> {
     let place = member.snapshots.clone().acquire_owned().await;
     let (sender, blocks) = mpsc::channel(BLOCKS_AHEAD);
     tokio::task::spawn_blocking(move || {
@@ -148,7 +148,7 @@ async fn begin(member: Arc<Member>) -> mpsc::Receiver<Made> {
         let begin = Instant::now();
         let blocks = Blocks { sender, runtime: Handle::current() };
         match make(&member, &blocks) {
-            Ok(()) | Err(SnapshotError::Unwanted) => {}
+            Ok(()) | Err(SnapshotError::ClientDisconnected) => {}
             // Fails only if the client is gone or stalled.
             Err(error) => _ = blocks.hand_over(Err(error)),
         }
@@ -161,7 +161,7 @@ async fn begin(member: Arc<Member>) -> mpsc::Receiver<Made> {
 fn make(member: &Member, blocks: &Blocks) -> Result<(), SnapshotError> {
     // Freezing would wait for acknowledged writes to be flushed, which needs free disk space.
     if member.node.backend().health() == Health::DiskFull {
-        return Err(SnapshotError::NoRoom);
+        return Err(SnapshotError::NoDiskSpace);
     }
     let frozen = member.node.freeze()?;
     let file = member.node.backend().scratch_file()?;
@@ -188,15 +188,15 @@ fn at_low_priority<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
 
 /// The channel from the worker thread to the stream.
 struct Blocks {
-    sender: mpsc::Sender<Made>,
+    sender: mpsc::Sender<BlockResult>,
     runtime: Handle,
 }
 
 impl Blocks {
     /// Sends a block and returns whether the stream accepted it in time. Blocks.
-    fn hand_over(&self, made: Made) -> bool {
+    fn hand_over(&self, made: BlockResult) -> bool {
         let _for_the_timer = self.runtime.enter();
-        let sending = tokio::time::timeout(TAKING_TIMEOUT, self.sender.send(made));
+        let sending = tokio::time::timeout(SEND_TIMEOUT, self.sender.send(made));
         matches!(self.runtime.block_on(sending), Ok(Ok(())))
     }
 }

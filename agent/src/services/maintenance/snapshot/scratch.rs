@@ -7,7 +7,7 @@ use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
 const FREE_SHARE_KEPT: u64 = 4;
 
 /// Free disk space is rechecked after this many bytes.
-const LOOK_EVERY_BYTES: u64 = 1 << 20;
+const CHECK_EVERY_BYTES: u64 = 1 << 20;
 
 /// A file whose writes fail once the client is gone or disk space runs low.
 pub(super) struct Scratch<W, F> {
@@ -46,7 +46,7 @@ where
             return Err(ErrorKind::BrokenPipe.into());
         }
         self.unlooked_bytes += bytes as u64;
-        if self.unlooked_bytes >= LOOK_EVERY_BYTES {
+        if self.unlooked_bytes >= CHECK_EVERY_BYTES {
             self.unlooked_bytes = 0;
             if (self.free_bytes)(&self.file)? < self.kept_bytes {
                 return Err(ErrorKind::StorageFull.into());
@@ -97,7 +97,7 @@ mod tests {
             }
         };
         assert_eq!(refusal.kind(), ErrorKind::StorageFull);
-        let slack = LOOK_EVERY_BYTES + BLOCK.len() as u64;
+        let slack = CHECK_EVERY_BYTES + BLOCK.len() as u64;
         assert!(((20 << 20) - slack..20 << 20).contains(&free.get()), "{}", free.get());
     }
 

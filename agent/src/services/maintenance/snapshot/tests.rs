@@ -3,7 +3,7 @@
 use bytes::Buf;
 use http_body_util::BodyExt;
 use tokio::runtime::{Builder, Runtime};
-use tokio::time::{Instant as Moment, advance};
+use tokio::time::{Instant as UnixNanos, advance};
 
 use super::*;
 use crate::member::SNAPSHOTS_MAX;
@@ -67,18 +67,18 @@ fn slow_snapshot_download_continues_and_stalled_one_releases_its_slot() {
         for _ in 0..4 {
             next(&mut answer).await.expect("a block");
             assert_eq!(member.snapshots.available_permits(), SNAPSHOTS_MAX - 1);
-            advance(TAKING_TIMEOUT - STEP).await;
+            advance(SEND_TIMEOUT - STEP).await;
         }
         next(&mut answer).await.expect("a block, although the whole download exceeds the timeout");
 
-        let (left_at, begin) = (Moment::now(), Instant::now());
+        let (left_at, begin) = (UnixNanos::now(), Instant::now());
         while member.snapshots.available_permits() < SNAPSHOTS_MAX {
             assert!(begin.elapsed() < DEADLINE, "the snapshot slot was not released");
             advance(STEP).await;
             // The thread that makes the snapshot runs in real time.
             std::thread::yield_now();
         }
-        assert!(left_at.elapsed() >= TAKING_TIMEOUT, "after {:?}", left_at.elapsed());
+        assert!(left_at.elapsed() >= SEND_TIMEOUT, "after {:?}", left_at.elapsed());
         for _ in 0..BLOCKS_AHEAD {
             next(&mut answer).await.expect("an already buffered block");
         }

@@ -31,7 +31,7 @@ impl BasicLogin {
                 // v3 may have a user of the same name, with another password.
                 let known_as = format!("v2 {name}");
                 let passwords = &member.authenticator.passwords;
-                let is_valid = passwords.is_right(&known_as, hash, password.clone()).await;
+                let is_valid = passwords.verify_password(&known_as, hash, password.clone()).await;
                 user.filter(|_| is_valid == Ok(true))
             }
         }

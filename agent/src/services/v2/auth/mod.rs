@@ -12,7 +12,7 @@ mod users;
 
 pub use self::login::BasicLogin;
 pub use self::records::{admits_guests, disable, enable, is_enabled, is_hidden};
-pub use self::roles::{Role, Rules, Sides};
+pub use self::roles::{ReadWritePatterns, Role, Rules};
 pub use self::users::User;
 
 use std::borrow::Cow;

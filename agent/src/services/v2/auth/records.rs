@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use store::v2::{Error, ErrorCode, Expected, Index, New, Path, Reach, Write};
+use store::v2::{DeleteScope, Error, ErrorCode, Expected, Index, New, Path, Write};
 
 use super::{GUEST, ROOT, Refusal, Role, User};
 use crate::member::Member;
@@ -13,7 +13,7 @@ use crate::member::v2::now;
 use crate::services::v2::{Principal, write};
 
 /// It begins with `_`, so that lists and watches leave it out; requests for it are refused.
-const PLACE: &str = "_\u{1}auth";
+const AUTH_DIRECTORY: &str = "_\u{1}auth";
 const ENABLED: &str = "enabled";
 const USERS: &str = "users";
 const ROLES: &str = "roles";
@@ -30,7 +30,7 @@ static ALL: LazyLock<Path> = LazyLock::new(|| place(&[]));
 static SWITCH: LazyLock<Path> = LazyLock::new(|| place(&[ENABLED]));
 
 fn place(parts: &[&str]) -> Path {
-    parts.iter().fold(Path::root().child(PLACE), |path, part| path.child(part))
+    parts.iter().fold(Path::root().child(AUTH_DIRECTORY), |path, part| path.child(part))
 }
 
 /// Whether `path` is within the auth records.
@@ -83,7 +83,7 @@ async fn put<T: Serialize>(
 }
 
 async fn remove(member: &Arc<Member>, by: &Principal, path: Path) -> Result<(), Error> {
-    write(member, by, Write::Delete(path, Reach::File), false).await.map(drop)
+    write(member, by, Write::Delete(path, DeleteScope::File), false).await.map(drop)
 }
 
 /// Whether a write failed because of a conflicting earlier write.

@@ -27,20 +27,20 @@ pub struct Role {
 #[serde(default)]
 pub struct Rules {
     /// Keys.
-    pub kv: Sides,
+    pub kv: ReadWritePatterns,
 }
 
 /// Read and write patterns: an exact key, or a prefix followed by `*`. `None` means not specified.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
-pub struct Sides {
+pub struct ReadWritePatterns {
     /// For reading.
     pub read: Option<Vec<String>>,
     /// For writing.
     pub write: Option<Vec<String>>,
 }
 
-impl Sides {
+impl ReadWritePatterns {
     fn is_empty(&self) -> bool {
         [&self.read, &self.write].iter().all(|side| side.as_ref().is_none_or(Vec::is_empty))
     }
@@ -50,13 +50,14 @@ impl Role {
     /// A role with access to all keys.
     pub fn with_everything(name: &str) -> Self {
         let all = || Some(vec!["/*".to_owned()]);
-        let permissions = Rules { kv: Sides { read: all(), write: all() } };
+        let permissions = Rules { kv: ReadWritePatterns { read: all(), write: all() } };
         Self { role: name.to_owned(), permissions, ..Self::default() }
     }
 
     /// A role without access to any key.
     pub fn with_nothing(name: &str) -> Self {
-        let permissions = Rules { kv: Sides { read: Some(Vec::new()), write: Some(Vec::new()) } };
+        let permissions =
+            Rules { kv: ReadWritePatterns { read: Some(Vec::new()), write: Some(Vec::new()) } };
         Self { role: name.to_owned(), permissions, ..Self::default() }
     }
 
@@ -86,13 +87,13 @@ impl Role {
         let listed = |patterns: BTreeSet<&str>| {
             Some(patterns.into_iter().map(str::to_owned).collect::<Vec<_>>())
         };
-        let kv = Sides { read: listed(read), write: listed(write) };
+        let kv = ReadWritePatterns { read: listed(read), write: listed(write) };
         Ok(Self { role: self.role.clone(), permissions: Rules { kv }, ..Self::default() })
     }
 
     /// Whether the role permits access to `key` and, with `recursive`, to everything below it.
     pub fn may_touch(&self, key: &str, writes: bool, recursive: bool) -> bool {
-        let Sides { read, write } = &self.permissions.kv;
+        let ReadWritePatterns { read, write } = &self.permissions.kv;
         let patterns = if writes { write } else { read };
         self.role == ROOT
             || patterns.iter().flatten().any(|pattern| match pattern.strip_suffix('*') {
@@ -102,7 +103,7 @@ impl Role {
     }
 }
 
-fn rules(rules: &Option<Rules>) -> Sides {
+fn rules(rules: &Option<Rules>) -> ReadWritePatterns {
     rules.as_ref().map(|rules| rules.kv.clone()).unwrap_or_default()
 }
 

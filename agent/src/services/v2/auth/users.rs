@@ -113,7 +113,10 @@ mod tests {
         let text = "auth: Granting duplicate role w for user a";
         assert_eq!((twice.status, &*twice.text), (409, text));
         let both = user(r#"{"user":"a","grant":["b"],"revoke":["w","x"]}"#);
-        assert_eq!(old.changed(&both, None).expect("a valid change").roles, Some(vec!["b".to_owned()]));
+        assert_eq!(
+            old.changed(&both, None).expect("a valid change").roles,
+            Some(vec!["b".to_owned()])
+        );
         assert_eq!(old.changed(&user("{}"), None).unwrap_err().status, 400);
         assert_eq!(
             old.changed(&user("{}"), Some("h2".to_owned())).expect("a valid change").password,

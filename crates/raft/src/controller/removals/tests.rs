@@ -5,20 +5,24 @@ use super::super::operation::OperationKind;
 use super::super::operation::tests::operation;
 use super::*;
 
-fn first(now: &Circumstances) -> Option<(u64, Cause)> {
+fn first(now: &ClusterView) -> Option<(u64, RemovalCause)> {
     due(now, HOUR).first().map(|removal| (removal.member, removal.cause))
 }
 
-fn existing(states: &str, size: usize, ids: &[u64]) -> Circumstances {
+fn existing(states: &str, size: usize, ids: &[u64]) -> ClusterView {
     let mut now = cluster(states, Some(size));
     now.platform.existing_names = names(ids);
     now
 }
 
 /// Whether the first removal is confirmed when member 3 reports `third` and the others agree.
-fn confirmed(now: &Circumstances, reach: Reach, third: fn(Report) -> Option<Report>) -> bool {
+fn confirmed(
+    now: &ClusterView,
+    reach: Reachability,
+    third: fn(VoterReport) -> Option<VoterReport>,
+) -> bool {
     let desired_size = now.platform.desired_size.map(|size| size as u64);
-    let agrees = Report { rejoins: true, desired_size, ..Report::default() };
+    let agrees = VoterReport { rejoins: true, desired_size, ..VoterReport::default() };
     let mut reports = BTreeMap::from([(1, agrees), (2, agrees)]);
     reports.extend(third(agrees).map(|report| (3, report)));
     is_confirmed(due(now, HOUR)[0], now, reach, &reports)
@@ -34,13 +38,13 @@ fn no_member_is_removed_just_for_being_dead() {
 fn no_removal_is_due_while_paused_busy_unstable_or_scaled_to_zero() {
     let now = || existing("aacda", 3, &[1, 2, 3, 5]);
     let causes: Vec<_> = due(&now(), HOUR).iter().map(|removal| removal.cause).collect();
-    assert_eq!(causes, [Cause::Corrupt, Cause::Gone, Cause::Surplus]);
+    assert_eq!(causes, [RemovalCause::Corrupt, RemovalCause::Gone, RemovalCause::Surplus]);
     assert_eq!(due(&now(), Duration::from_secs(29)), []);
     for held in [
-        Circumstances { is_paused: true, ..now() },
-        Circumstances { is_changing: true, ..now() },
-        Circumstances { leads_for_certain: false, ..now() },
-        Circumstances { operation: Some(operation(OperationKind::Move)), ..now() },
+        ClusterView { is_paused: true, ..now() },
+        ClusterView { is_changing: true, ..now() },
+        ClusterView { leads_for_certain: false, ..now() },
+        ClusterView { operation: Some(operation(OperationKind::Move)), ..now() },
         existing("aacda", 0, &[1]),
     ] {
         assert_eq!(first(&held), None);
@@ -50,10 +54,13 @@ fn no_removal_is_due_while_paused_busy_unstable_or_scaled_to_zero() {
 #[test]
 fn corrupt_member_is_rebuilt_from_a_healthy_quorum_if_it_will_rejoin() {
     let now = cluster("aac", None);
-    assert_eq!(first(&now), Some((3, Cause::Corrupt)));
-    assert!(confirmed(&now, Reach::Reached, Some));
-    assert!(!confirmed(&now, Reach::Reached, |it| Some(Report { rejoins: false, ..it })));
-    assert!(!confirmed(&now, Reach::Unreached, |_| None));
+    assert_eq!(first(&now), Some((3, RemovalCause::Corrupt)));
+    assert!(confirmed(&now, Reachability::Reached, Some));
+    assert!(!confirmed(&now, Reachability::Reached, |it| Some(VoterReport {
+        rejoins: false,
+        ..it
+    })));
+    assert!(!confirmed(&now, Reachability::Unreached, |_| None));
     for states in ["acc", "asc", "ac", "c", "aaac"] {
         assert_eq!(first(&cluster(states, None)), None, "{states}");
     }
@@ -62,10 +69,10 @@ fn corrupt_member_is_rebuilt_from_a_healthy_quorum_if_it_will_rejoin() {
 #[test]
 fn member_is_gone_when_platform_leader_and_quorum_all_miss_it() {
     let now = existing("aam", 3, &[1, 2]);
-    assert_eq!(first(&now), Some((3, Cause::Gone)));
-    assert!(confirmed(&now, Reach::Unreached, |_| None));
-    assert!(!confirmed(&now, Reach::Reached, |_| None));
-    assert!(!confirmed(&now, Reach::Unconfirmed, |_| None));
+    assert_eq!(first(&now), Some((3, RemovalCause::Gone)));
+    assert!(confirmed(&now, Reachability::Unreached, |_| None));
+    assert!(!confirmed(&now, Reachability::Reached, |_| None));
+    assert!(!confirmed(&now, Reachability::Unconfirmed, |_| None));
     assert_eq!(first(&existing("aaa", 3, &[1, 2])), None, "its pod was relabelled");
     assert_eq!(first(&existing("aas", 3, &[1, 2])), None, "too early");
     assert_eq!(first(&existing("aad", 3, &[2])), None, "a list without the leader is wrong");
@@ -73,7 +80,7 @@ fn member_is_gone_when_platform_leader_and_quorum_all_miss_it() {
 
 #[test]
 fn a_desired_member_has_longer_to_come_back_with_its_disk() {
-    for (states, expected) in [("aam", None), ("aad", Some((3, Cause::Gone)))] {
+    for (states, expected) in [("aam", None), ("aad", Some((3, RemovalCause::Gone)))] {
         let mut now = existing(states, 3, &[1, 2]);
         now.platform.desired_names = names(&[1, 2, 3]);
         assert_eq!(first(&now), expected);
@@ -82,13 +89,13 @@ fn a_desired_member_has_longer_to_come_back_with_its_disk() {
 
 #[test]
 fn scale_in_removes_dead_members_then_the_highest_ordinal_and_waits_for_silent_ones() {
-    assert_eq!(first(&cluster("adaaa", Some(3))), Some((2, Cause::Surplus)));
+    assert_eq!(first(&cluster("adaaa", Some(3))), Some((2, RemovalCause::Surplus)));
     assert_eq!(first(&cluster("asaaa", Some(3))), None);
     let mut now = cluster("aaaaa", Some(3));
     assert_eq!(due(&now, HOUR)[0].reason, RemovalReason::ScaleIn);
-    assert_eq!(first(&now), Some((5, Cause::Surplus)));
+    assert_eq!(first(&now), Some((5, RemovalCause::Surplus)));
     now.members[1].name = "m10".to_owned();
-    assert_eq!(first(&now), Some((2, Cause::Surplus)));
+    assert_eq!(first(&now), Some((2, RemovalCause::Surplus)));
 }
 
 #[test]
@@ -96,18 +103,24 @@ fn scale_in_by_name_keeps_desired_members_and_removes_the_leader_last() {
     let mut now = cluster("aaaad", Some(3));
     now.platform.desired_names = names(&[1, 2, 5]);
     now.leader = 4;
-    assert_eq!(first(&now), Some((3, Cause::Surplus)));
+    assert_eq!(first(&now), Some((3, RemovalCause::Surplus)));
     now.members.remove(2);
-    assert_eq!(first(&now), Some((4, Cause::Surplus)));
+    assert_eq!(first(&now), Some((4, RemovalCause::Surplus)));
 }
 
 #[test]
 fn scale_in_needs_the_same_size_on_every_living_voter_and_none_paused() {
     let now = cluster("aaa", Some(1));
-    assert!(confirmed(&now, Reach::Reached, Some));
-    assert!(!confirmed(&now, Reach::Reached, |it| Some(Report { desired_size: Some(3), ..it })));
-    assert!(!confirmed(&now, Reach::Reached, |it| Some(Report { is_paused: true, ..it })));
-    assert!(!confirmed(&now, Reach::Reached, |_| None), "a member of the first release");
+    assert!(confirmed(&now, Reachability::Reached, Some));
+    assert!(!confirmed(&now, Reachability::Reached, |it| Some(VoterReport {
+        desired_size: Some(3),
+        ..it
+    })));
+    assert!(!confirmed(&now, Reachability::Reached, |it| Some(VoterReport {
+        is_paused: true,
+        ..it
+    })));
+    assert!(!confirmed(&now, Reachability::Reached, |_| None), "a member of the first release");
 }
 
 /// Five members in every state, every size, and every list of the platform.
@@ -121,8 +134,8 @@ fn no_sequence_of_removals_loses_quorum_or_leaves_two_vacancies() {
         let states: String = ['a'].into_iter().chain(others).collect();
         let ids: Vec<u64> = (2..=5).filter(|id| (listed >> (id - 2)) & 1 == 1).chain([1]).collect();
         let mut now = existing(&states, size, &ids);
-        let has_quorum = |now: &Circumstances| {
-            voters(now).filter(|it| it.life == Life::Alive).count() > now.members.len() / 2
+        let has_quorum = |now: &ClusterView| {
+            voters(now).filter(|it| it.liveness == Liveness::Alive).count() > now.members.len() / 2
         };
         while let Some((member, _)) = first(&now).filter(|_| has_quorum(&now)) {
             now.members.retain(|other| other.id != member);

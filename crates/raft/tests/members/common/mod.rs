@@ -9,7 +9,7 @@ use api::Error;
 use api::etcdserverpb::{PutRequest, RangeRequest, RangeResponse, ResponseHeader};
 use prost::Message;
 use quorate_raft::{
-    Answer, BootstrapPolicy, Config, Hooks, JoinProgress, JoinSettings, Node, PeerListener,
+    BootstrapPolicy, CallFuture, Config, Hooks, JoinProgress, JoinSettings, Node, PeerListener,
     StopReason,
 };
 use store::{Change, MemberId, Op, Reply};
@@ -43,7 +43,7 @@ impl Hooks for Recorder {
     fn replaced(&self) {
         self.replaced.fetch_add(1, Ordering::Relaxed);
     }
-    fn call(&self, from: MemberId, method: u8, payload: bytes::Bytes) -> Answer<'_> {
+    fn call(&self, from: MemberId, method: u8, payload: bytes::Bytes) -> CallFuture<'_> {
         let answer = format!("{from} asked {method}: {}", payload.len());
         Box::pin(std::future::ready(Ok(answer.into())))
     }
@@ -79,7 +79,7 @@ pub async fn listeners(count: usize) -> Vec<(TcpListener, String)> {
 
 /// A peer listener that accepts plaintext connections.
 pub fn plain(socket: TcpListener) -> PeerListener {
-    PeerListener { socket: socket.into(), door: tls::Door::plain(), origin_check: None }
+    PeerListener { socket: socket.into(), door: tls::AcceptPolicy::plain(), origin_check: None }
 }
 
 pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -> Config {
@@ -104,7 +104,7 @@ pub fn config(plan: &Plan, directory: &Path, listener: TcpListener, url: &str) -
         snapshot_catchup_entries: plan.catchup,
         log_bytes_max: 256 << 20,
         max_learners: 1,
-        upkeep: quorate_raft::Upkeep::default(),
+        controller_config: quorate_raft::ControllerConfig::default(),
         strict_reconfig_check: true,
         disk: quorate_raft::DiskSettings::default(),
         store: store::Options { value_bytes_max: u64::MAX, ..store::Options::default() },
@@ -301,7 +301,7 @@ pub async fn leader(members: &[Member]) -> usize {
 }
 
 /// Whether an error only means that the leader changed, which can happen at any time on a busy machine.
-pub fn is_of_an_election(error: &Error) -> bool {
+pub fn is_election_error(error: &Error) -> bool {
     matches!(
         error,
         Error::LeaderChanged
@@ -317,7 +317,7 @@ pub async fn answered<T>(mut ask: impl AsyncFnMut() -> Result<T, Error>) -> Resu
     let deadline = Instant::now() + PATIENCE;
     loop {
         match ask().await {
-            Err(error) if is_of_an_election(&error) && Instant::now() < deadline => {}
+            Err(error) if is_election_error(&error) && Instant::now() < deadline => {}
             answer => return answer,
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rusqlite::Connection;
-use store::v2::{Moment, New, Path, Reach, Request, Tree, Write};
+use store::v2::{DeleteScope, New, Path, Request, Tree, UnixNanos, Write};
 use store::{Change, Options};
 use tempfile::TempDir;
 
@@ -19,12 +19,12 @@ struct Written {
 
 impl Written {
     fn write(&mut self, write: Write) {
-        let applied = self.tree.apply(&Request { at: Moment(5), write }).unwrap();
+        let applied = self.tree.apply(&Request { at: UnixNanos(5), write }).unwrap();
         self.changes.extend(applied.into_iter().map(|applied| Change::V2(Arc::new(applied))));
     }
 
     fn set(&mut self, path: &str, value: &str) {
-        let new = New { value: value.into(), expires: Some(Moment(9)), ..New::default() };
+        let new = New { value: value.into(), expires: Some(UnixNanos(9)), ..New::default() };
         self.write(Write::Set(Path::parse(path).unwrap(), new));
     }
 }
@@ -36,7 +36,7 @@ fn written(files: usize) -> Written {
         let value = "x".repeat(number * 7 % 3_000);
         written.set(&format!("/d{}/_h/k\0{number}", number % 9), &value);
     }
-    written.write(Write::Delete(Path::parse("/d4").unwrap(), Reach::Subtree));
+    written.write(Write::Delete(Path::parse("/d4").unwrap(), DeleteScope::Subtree));
     written.set("/d5/_h/k\u{0}5", "again");
     written
 }

@@ -78,7 +78,7 @@ impl Writer {
             return self.end_write_ahead_file().map(|()| true);
         }
         self.shrinking.steps_left = Some(steps_left - 1);
-        self.give_back().map(|()| false)
+        self.release_pages().map(|()| false)
     }
 
     /// Whether the write-ahead file is long and a reader prevents truncating it.

@@ -50,19 +50,19 @@ impl Writer {
     /// Gives some pages back when many are free; true when there may be more to give.
     pub(super) fn vacuum_step(&mut self) -> Result<bool, BackendError> {
         let pages = self.page_counts()?;
-        let kept = if self.room.is_short() { 0 } else { FREE_PAGES_KEPT.max(pages.all / 4) };
+        let kept = if self.free_space.is_short() { 0 } else { FREE_PAGES_KEPT.max(pages.all / 4) };
         if pages.free <= kept {
             return Ok(false);
         }
-        match self.give_back() {
+        match self.release_pages() {
             // Releasing pages needs space in the write-ahead file. The next deletion triggers another attempt.
             Err(BackendError::DiskFull { .. }) => Ok(false),
             outcome => outcome.map(|()| true),
         }
     }
 
-    pub(super) fn give_back(&mut self) -> Result<(), BackendError> {
-        give_back(&self.connection)
+    pub(super) fn release_pages(&mut self) -> Result<(), BackendError> {
+        release_pages(&self.connection)
             .map_err(|error| BackendError::sqlite("vacuuming", &self.path, &error))?;
         self.sync_and_checkpoint()?;
         self.note_size()
@@ -70,7 +70,7 @@ impl Writer {
 }
 
 /// SQLite releases one page per result row of this statement, so all rows must be fetched.
-fn give_back(connection: &Connection) -> rusqlite::Result<()> {
+fn release_pages(connection: &Connection) -> rusqlite::Result<()> {
     let pragma = format!("PRAGMA incremental_vacuum({VACUUM_PAGES})");
     let mut statement = connection.prepare(&pragma)?;
     let mut pages = statement.query([])?;

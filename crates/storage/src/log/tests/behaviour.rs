@@ -290,7 +290,7 @@ fn oversized_entry_is_rejected_inline_and_in_the_background() {
 fn segments_are_shorter_on_a_small_disk_and_low_space_is_reported() {
     const MIB: u64 = 1 << 20;
     let fs = Faulty::default();
-    fs.set_room(Some(15 * MIB));
+    fs.set_free_space(Some(15 * MIB));
     let (sender, told) = mpsc::channel();
     let options = LogOptions {
         segment_bytes: 8 * MIB,
@@ -302,12 +302,12 @@ fn segments_are_shorter_on_a_small_disk_and_low_space_is_reported() {
     };
     let (log, _) = Log::open_in(Arc::new(fs), options).unwrap();
     until("a spare is ready", || log.bytes_on_disk() == 2 * MIB);
-    assert!(!log.is_short_of_room() && told.try_recv().is_err());
+    assert!(!log.is_low_on_space() && told.try_recv().is_err());
     append(&log, records(1, 0..10, 700_000)).unwrap();
     // Doubling the spare's size as usual would take more than a quarter of the free space.
     told.recv_timeout(DEADLINE).expect("in time");
     until("the next spare is ready", || log.bytes_on_disk() == 11 * MIB);
-    assert!(log.is_short_of_room() && log.has_room());
+    assert!(log.is_low_on_space() && log.has_room());
 }
 
 #[test]
@@ -346,10 +346,10 @@ fn full_disk_is_retried_after_the_wanted_segment_size_shrinks() {
     let (log, _) = open(&fs);
     let spares = &log.0.shared.spares;
     until("a spare is ready", || spares.bytes() > 0);
-    fs.set_room(Some(0));
+    fs.set_free_space(Some(0));
     spares.want(8 * SEGMENT_BYTES);
     until("the disk being full", || !log.has_room());
     spares.want(SEGMENT_BYTES);
-    fs.set_room(None);
+    fs.set_free_space(None);
     until("disk space is available again", || log.has_room());
 }

@@ -65,7 +65,7 @@ impl Model {
 
 /// How the script's calls are submitted.
 #[derive(Clone, Copy, PartialEq)]
-enum Way {
+enum SubmitMode {
     /// Each outcome is waited for: every call is a batch of its own.
     OneByOne,
     /// No outcome is awaited, so calls are batched arbitrarily.
@@ -74,9 +74,9 @@ enum Way {
     Here,
 }
 
-fn issue(log: &Log, call: &Call, way: Way, done: Done) {
+fn issue(log: &Log, call: &Call, way: SubmitMode, done: Done) {
     match call {
-        Call::Append(records) if way == Way::Here => {
+        Call::Append(records) if way == SubmitMode::Here => {
             until("the log's thread being idle", || log.0.writer.try_lock().is_some());
             log.append_here(records.clone(), done);
         }
@@ -88,14 +88,14 @@ fn issue(log: &Log, call: &Call, way: Way, done: Done) {
 }
 
 /// Runs the script; returns how many calls were acknowledged.
-fn run(fs: &Faulty, script: &[Call], way: Way) -> usize {
+fn run(fs: &Faulty, script: &[Call], way: SubmitMode) -> usize {
     let Ok((log, _)) = Log::open_in(Arc::new(fs.clone()), options()) else { return 0 };
     let (sender, receiver) = mpsc::channel();
     let mut outcomes = Vec::new();
     for call in script {
         let sender = sender.clone();
         issue(&log, call, way, Box::new(move |outcome| sender.send(outcome).expect("alive")));
-        if way != Way::Together {
+        if way != SubmitMode::Together {
             outcomes.push(receiver.recv_timeout(DEADLINE).expect("in time"));
         }
     }
@@ -146,7 +146,7 @@ fn file_system(writes_durably: bool) -> Faulty {
     fs
 }
 
-fn cut_the_power_at_every_step(way: Way, writes_durably: bool) {
+fn cut_the_power_at_every_step(way: SubmitMode, writes_durably: bool) {
     let script = script();
     let whole = file_system(writes_durably);
     assert_eq!(run(&whole, &script, way), script.len());
@@ -166,22 +166,22 @@ fn cut_the_power_at_every_step(way: Way, writes_durably: bool) {
 
 #[test]
 fn a_power_cut_at_any_step_loses_nothing_acknowledged() {
-    cut_the_power_at_every_step(Way::OneByOne, true);
+    cut_the_power_at_every_step(SubmitMode::OneByOne, true);
 }
 
 #[test]
 fn a_power_cut_during_large_batches_loses_nothing_acknowledged() {
-    cut_the_power_at_every_step(Way::Together, true);
+    cut_the_power_at_every_step(SubmitMode::Together, true);
 }
 
 #[test]
 fn power_cut_during_inline_writes_loses_nothing_acknowledged() {
-    cut_the_power_at_every_step(Way::Here, true);
+    cut_the_power_at_every_step(SubmitMode::Here, true);
 }
 
 #[test]
 fn power_cut_without_durable_writes_loses_nothing_acknowledged() {
-    cut_the_power_at_every_step(Way::OneByOne, false);
+    cut_the_power_at_every_step(SubmitMode::OneByOne, false);
 }
 
 #[test]
@@ -218,7 +218,7 @@ fn full_disk_is_reported_before_the_log_blocks_and_clears_automatically() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
     until("a spare is ready", || log.bytes_on_disk() == 2 * SEGMENT_BYTES);
-    fs.set_room(Some(SEGMENT_BYTES / 2));
+    fs.set_free_space(Some(SEGMENT_BYTES / 2));
     assert!(log.has_room());
     // Roll over into the spare; the next spare cannot be created.
     append(&log, records(1, 0..10, 400)).unwrap();
@@ -228,7 +228,7 @@ fn full_disk_is_reported_before_the_log_blocks_and_clears_automatically() {
     let (sender, receiver) = mpsc::channel();
     log.append(records(1, 11..30, 400), Box::new(move |outcome| sender.send(outcome).unwrap()));
     assert_eq!(all(&log).len(), 30, "reads are served");
-    fs.set_room(None);
+    fs.set_free_space(None);
     receiver.recv_timeout(DEADLINE).expect("in time").expect("written");
     until("disk space is available again", || log.has_room());
     log.close();
@@ -239,7 +239,7 @@ fn full_disk_is_reported_before_the_log_blocks_and_clears_automatically() {
 fn log_blocked_on_a_full_disk_can_be_closed() {
     let fs = Faulty::default();
     let (log, _) = open(&fs);
-    fs.set_room(Some(0));
+    fs.set_free_space(Some(0));
     let (sender, receiver) = mpsc::channel();
     log.append(records(1, 0..60, 400), Box::new(move |outcome| sender.send(outcome).unwrap()));
     until("the full disk is reported", || !log.has_room());
@@ -255,14 +255,14 @@ fn log_that_blocked_on_a_full_disk_reopens_on_it() {
     let (log, _) = open(&fs);
     until("a spare is ready", || log.bytes_on_disk() == 2 * SEGMENT_BYTES);
     append(&log, records(1, 0..5, 400)).unwrap();
-    fs.set_room(Some(0));
+    fs.set_free_space(Some(0));
     log.append(records(1, 5..60, 400), Box::new(drop));
     until("the full disk is reported", || !log.has_room());
     let killed = fs.after_crash(Unsynced::Kept);
-    killed.set_room(Some(0));
+    killed.set_free_space(Some(0));
     let (reopened, state) = open(&killed);
     assert!(state.last >= Some(at(1, 4)), "{:?}", state.last);
-    killed.set_room(None);
+    killed.set_free_space(None);
     let next = state.last.expect("entries").index + 1;
     append(&reopened, records(1, next..next + 40, 400)).unwrap();
     assert_eq!(all(&reopened), records(1, 0..next + 40, 400));

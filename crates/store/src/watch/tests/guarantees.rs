@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use super::client::Client;
 use super::model::{Edit, Model};
 use crate::change::Row;
-use crate::watch::{CatchUp, Hub, Limits, Past, Replay};
+use crate::watch::{CatchUp, Hub, Limits, Replay, WatchHistory};
 
 const STREAMS: usize = 3;
 /// Keys are single bytes up to this one.

@@ -8,7 +8,7 @@ use crate::change::{Previous, Row, RowKind};
 use crate::history::HistoryError;
 use crate::ids::Revision;
 use crate::record::{Record, RecordView};
-use crate::watch::Past;
+use crate::watch::WatchHistory;
 
 /// Every row ever written.
 #[derive(Debug)]
@@ -107,7 +107,7 @@ pub(super) fn proto_event(model: &Model, row: &Row) -> ProtoEvent {
     }
 }
 
-impl Past for Model {
+impl WatchHistory for Model {
     fn compact_revision(&self) -> i64 {
         self.compacted
     }

@@ -1,7 +1,7 @@
 //! The tree of the v2 API.
 
-mod asked;
 mod model;
 mod properties;
 mod recorded;
+mod test_tree;
 mod watches;

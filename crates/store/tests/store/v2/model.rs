@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate_store::v2::{Action, ErrorCode, Expected, Index, Moment, New, Node, Reach, Write};
+use quorate_store::v2::{
+    Action, DeleteScope, ErrorCode, Expected, Index, New, Node, UnixNanos, Write,
+};
 
 /// A file or directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -11,7 +13,7 @@ pub struct Item {
     pub value: Option<String>,
     pub created: u64,
     pub modified: u64,
-    pub expires: Option<Moment>,
+    pub expires: Option<UnixNanos>,
 }
 
 impl Item {
@@ -73,7 +75,7 @@ impl Model {
         Ok(found)
     }
 
-    pub fn apply(&mut self, write: &Write, now: Moment) -> Result<Vec<Done>, Refused> {
+    pub fn apply(&mut self, write: &Write, now: UnixNanos) -> Result<Vec<Done>, Refused> {
         if let Write::Expire(count_max) = write {
             return Ok((0..*count_max).map_while(|_| self.expire(now)).collect());
         }
@@ -168,20 +170,20 @@ impl Model {
         if unlike.is_empty() { Ok(item) } else { Err((ErrorCode::CompareFailed, unlike.join(" "))) }
     }
 
-    fn delete(&mut self, path: &str, reach: Reach, index: u64) -> Result<Done, Refused> {
+    fn delete(&mut self, path: &str, reach: DeleteScope, index: u64) -> Result<Done, Refused> {
         check_not_root(path)?;
         let is_directory = self.find(path)?.value.is_none();
-        if is_directory && reach == Reach::File {
+        if is_directory && reach == DeleteScope::File {
             return Err((ErrorCode::NotAFile, path.to_owned()));
         }
         let is_empty = !self.items.keys().any(|other| is_below(other, path));
-        if !is_empty && reach == Reach::EmptyDirectory {
+        if !is_empty && reach == DeleteScope::EmptyDirectory {
             return Err((ErrorCode::DirectoryNotEmpty, path.to_owned()));
         }
         Ok(self.remove(Action::Delete, path, index))
     }
 
-    fn expire(&mut self, now: Moment) -> Option<Done> {
+    fn expire(&mut self, now: UnixNanos) -> Option<Done> {
         let ended =
             self.items.iter().filter(|(_, item)| item.expires.is_some_and(|end| end <= now));
         let first = ended.min_by_key(|(path, item)| (item.expires, parts(path)))?.0.clone();

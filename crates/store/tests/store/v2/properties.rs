@@ -7,7 +7,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use quorate_store::v2::{
-    Applied, Event, Expected, Index, Moment, New, Path, Reach, Request, Tree, Write,
+    Applied, DeleteScope, Event, Expected, Index, New, Path, Request, Tree, UnixNanos, Write,
 };
 
 use super::model::{Done, Item, Model};
@@ -26,7 +26,7 @@ fn new() -> impl Strategy<Value = New> {
         |(value, directory, expires, refresh)| New {
             value,
             directory,
-            expires: expires.map(Moment),
+            expires: expires.map(UnixNanos),
             refresh,
         },
     )
@@ -38,7 +38,7 @@ fn expected() -> impl Strategy<Value = Expected> {
 }
 
 fn write() -> impl Strategy<Value = Write> {
-    let reach = select(vec![Reach::File, Reach::EmptyDirectory, Reach::Subtree]);
+    let reach = select(vec![DeleteScope::File, DeleteScope::EmptyDirectory, DeleteScope::Subtree]);
     let create = |new| New { refresh: false, ..new };
     prop_oneof![
         4 => (path(), new()).prop_map(|(path, new)| Write::Set(path, new)),
@@ -90,7 +90,7 @@ fn done(event: &Event) -> Done {
     }
 }
 
-fn assert_same_answers(tree: &Tree, model: &Model, now: Moment) {
+fn assert_same_answers(tree: &Tree, model: &Model, now: UnixNanos) {
     let places = model.items.keys().map(String::as_str).chain(["", "/a/_h", "/no"]);
     for place in places {
         let path = Path::parse(place).unwrap();
@@ -120,7 +120,7 @@ proptest! {
     fn tree_matches_the_model(writes in vec(write(), 1..40), stored_every in 1..9usize) {
         let (mut tree, mut model, mut rows) = (Tree::default(), Model::default(), Rows::default());
         for (step, write) in writes.into_iter().enumerate() {
-            let at = Moment(step as i64);
+            let at = UnixNanos(step as i64);
             let expected = model.apply(&write, at);
             let request = Request { at, write };
             prop_assert_eq!(Request::from_bytes(&request.to_bytes()), Ok(request.clone()));
@@ -139,6 +139,6 @@ proptest! {
             }
         }
         prop_assert_eq!(tree.nodes_total(), model.items.len());
-        assert_same_answers(&tree, &model, Moment(100));
+        assert_same_answers(&tree, &model, UnixNanos(100));
     }
 }

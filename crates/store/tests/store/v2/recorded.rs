@@ -6,10 +6,10 @@
 
 use quorate_store::v2::{Error, ErrorCode, Index, Request, Write, json};
 
-use super::asked::{Asked, EXPIRY_PAUSE_MS, OWN_WRITES, without_times};
+use super::test_tree::{EXPIRY_PAUSE_MS, OWN_WRITES, TestTree, without_times};
 
 fn replay(script: &str) {
-    let mut etcd = Asked::new();
+    let mut etcd = TestTree::new();
     for write in OWN_WRITES {
         etcd.answer(write);
     }
@@ -27,7 +27,7 @@ fn replay(script: &str) {
     }
 }
 
-fn pause(etcd: &mut Asked, seconds: f64) {
+fn pause(etcd: &mut TestTree, seconds: f64) {
     let mut left_ms = (seconds * 1000.0) as i64;
     while left_ms > 0 {
         etcd.later(left_ms.min(EXPIRY_PAUSE_MS));

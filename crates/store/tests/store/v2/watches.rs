@@ -6,17 +6,17 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::Thread;
 
-use quorate_store::v2::{Event, Hub, Index, Moment, Path, Request, Wait, Write, json};
+use quorate_store::v2::{Event, Hub, Index, Path, Request, UnixNanos, Wait, Write, json};
 use quorate_store::{Change, Op, Reply, Store};
 
-use super::asked::{BEGIN, EXPIRY_PAUSE_MS, Line, OWN_WRITES, status, without_times};
+use super::test_tree::{BEGIN, EXPIRY_PAUSE_MS, Line, OWN_WRITES, status, without_times};
 use crate::common::member::Member;
 
 /// A member whose hub is notified of every write.
 struct Etcd {
     member: Member,
     hub: Arc<Hub>,
-    now: Moment,
+    now: UnixNanos,
     waits: HashMap<String, Wait>,
 }
 

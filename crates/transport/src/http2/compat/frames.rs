@@ -141,7 +141,7 @@ impl Frames {
         let fields = if kind == HEADERS { unpadded(flags, payload) } else { Some(payload) };
         // A field split across two frames ends the search. `:authority` precedes all fields that can be long, so only a
         // malicious client splits a block before its end.
-        let goes_on = fields.is_some_and(hpack_authority::mend);
+        let goes_on = fields.is_some_and(hpack_authority::repair);
         self.block_goes_on = goes_on && flags & END_HEADERS == 0;
     }
 }

@@ -34,9 +34,9 @@ const SLASH: u64 = 0b011000;
 const SLASH_BITS: u32 = 6;
 
 /// What `:` becomes, valid in an authority and 7 bits long too.
-const COLON_MENDED: u64 = 0b1111001; // x
+const COLON_REPLACEMENT: u64 = 0b1111001; // x
 /// What `/` becomes, valid in an authority and 6 bits long too.
-const SLASH_MENDED: u64 = 0b010110; // -
+const SLASH_REPLACEMENT: u64 = 0b010110; // -
 
 /// Huffman codes by length: a code of so many bits is, left-aligned in 16, below the limit. Longer
 /// ones are not written in URLs.
@@ -53,7 +53,7 @@ const CODE_LIMITS: [(u32, u64); 8] = [
 
 /// Repairs `:authority` if it is present and invalid. Returns true if the field may still come in a CONTINUATION frame;
 /// false also if the block is malformed or ends inside a field.
-pub fn mend(block: &mut [u8]) -> bool {
+pub fn repair(block: &mut [u8]) -> bool {
     let mut fields = Fields { block, at: 0 };
     while fields.at < fields.block.len() {
         match fields.next() {
@@ -61,9 +61,9 @@ pub fn mend(block: &mut [u8]) -> bool {
             Some(Field::Authority(value)) => {
                 let bytes = &mut fields.block[value.bytes];
                 if value.is_coded {
-                    mend_coded(bytes)
+                    repair_coded(bytes)
                 } else {
-                    mend_raw(bytes)
+                    repair_raw(bytes)
                 }
                 return false;
             }
@@ -149,7 +149,7 @@ impl Fields<'_> {
     }
 }
 
-fn mend_raw(value: &mut [u8]) {
+fn repair_raw(value: &mut [u8]) {
     let is_url = |scheme: &&Scheme| {
         value.strip_prefix(scheme.text).is_some_and(|rest| rest.starts_with(b"://"))
     };
@@ -163,7 +163,7 @@ fn mend_raw(value: &mut [u8]) {
     }
 }
 
-fn mend_coded(value: &mut [u8]) {
+fn repair_coded(value: &mut [u8]) {
     let head = window(value, 0);
     let is_url = |scheme: &&Scheme| {
         let after = (scheme.code << COLON_BITS | COLON) << SLASH_BITS | SLASH;
@@ -172,7 +172,7 @@ fn mend_coded(value: &mut [u8]) {
     };
     let mut at = match SCHEMES.iter().find(is_url) {
         Some(scheme) => {
-            flip(value, scheme.bits as usize, COLON ^ COLON_MENDED, COLON_BITS);
+            flip(value, scheme.bits as usize, COLON ^ COLON_REPLACEMENT, COLON_BITS);
             (scheme.bits + COLON_BITS) as usize
         }
         None if head >> (64 - SLASH_BITS) == SLASH => 0,
@@ -181,7 +181,7 @@ fn mend_coded(value: &mut [u8]) {
     // Every code has 5 bits or more, so this ends.
     while let Some(bits) = code_bits(value, at) {
         if bits == SLASH_BITS && window(value, at) >> (64 - SLASH_BITS) == SLASH {
-            flip(value, at, SLASH ^ SLASH_MENDED, SLASH_BITS);
+            flip(value, at, SLASH ^ SLASH_REPLACEMENT, SLASH_BITS);
         }
         at += bits as usize;
     }

@@ -2,20 +2,20 @@
 
 use crate::state::Bag;
 use crate::tools::args::Args;
-use crate::tools::{Job, Stop, usage};
+use crate::tools::{Job, ToolError, usage};
 
 /// A Juju version's size limits for secrets.
-struct Room {
+struct SizeLimits {
     value_bytes_max: usize,
     content_bytes_max: usize,
     /// Whether the limits apply to the base64-encoded size.
     is_encoded: bool,
 }
 
-const SMALL: Room =
-    Room { value_bytes_max: 8 * 1024, content_bytes_max: 64 * 1024, is_encoded: false };
-const LARGE: Room =
-    Room { value_bytes_max: 1_000_000, content_bytes_max: 1_000_000, is_encoded: true };
+const SMALL: SizeLimits =
+    SizeLimits { value_bytes_max: 8 * 1024, content_bytes_max: 64 * 1024, is_encoded: false };
+const LARGE: SizeLimits =
+    SizeLimits { value_bytes_max: 1_000_000, content_bytes_max: 1_000_000, is_encoded: true };
 
 /// Marks a value that is base64 already.
 const BASE64: &str = "#base64";
@@ -23,7 +23,7 @@ const BASE64: &str = "#base64";
 const FILE: &str = "#file";
 
 /// The content in `k=v`, `k#base64=v`, `k#file=path` and `--file`; empty when none is given.
-pub(super) fn read(job: &Job<'_>, args: &Args) -> Result<Bag, Stop> {
+pub(super) fn read(job: &Job<'_>, args: &Args) -> Result<Bag, ToolError> {
     let room = if job.state.juju.has_small_secrets() { SMALL } else { LARGE };
     let mut given =
         args.flag("file").map(|file| job.map_file(file)).transpose()?.unwrap_or_default();
@@ -53,7 +53,7 @@ pub(super) fn read(job: &Job<'_>, args: &Args) -> Result<Bag, Stop> {
     Ok(content)
 }
 
-fn of_file(job: &Job<'_>, name: &str, room: &Room) -> Result<String, Stop> {
+fn of_file(job: &Job<'_>, name: &str, room: &SizeLimits) -> Result<String, ToolError> {
     let text = job.file(name)?;
     if text.len() > room.value_bytes_max {
         let path = std::path::Path::new(&job.request.dir).join(name);
@@ -66,9 +66,9 @@ fn of_file(job: &Job<'_>, name: &str, room: &Room) -> Result<String, Stop> {
     Ok(text)
 }
 
-impl Room {
+impl SizeLimits {
     /// Checks a value against the limit and returns its size.
-    fn admit(&self, key: &str, value: &str, is_base64: bool) -> Result<usize, Stop> {
+    fn admit(&self, key: &str, value: &str, is_base64: bool) -> Result<usize, ToolError> {
         let grows = self.is_encoded && !is_base64;
         let bytes = if grows { value.len().div_ceil(3) * 4 } else { value.len() };
         if bytes > self.value_bytes_max {
@@ -92,7 +92,7 @@ fn is_key(key: &str) -> bool {
         && !key.contains("--")
 }
 
-fn decode(text: &str) -> Result<String, Stop> {
+fn decode(text: &str) -> Result<String, ToolError> {
     const ALPHABET: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let (mut bits, mut count, mut bytes) = (0_u32, 0, Vec::new());
     for c in text.bytes().filter(|c| *c != b'=') {

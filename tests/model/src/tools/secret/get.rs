@@ -6,7 +6,7 @@ use super::{bare, find, is_owner};
 use crate::context::SecretChange;
 use crate::state::{Bag, Secret, app_of};
 use crate::tools::args::Args;
-use crate::tools::{Job, Outcome, Stop, failed, usage};
+use crate::tools::{Job, Outcome, ToolError, failed, usage};
 
 pub(super) fn get(job: &mut Job<'_>) -> Outcome {
     let args = job.args(&["peek", "refresh"], &["format", "output", "label"])?;
@@ -29,7 +29,7 @@ pub(super) fn get(job: &mut Job<'_>) -> Outcome {
 }
 
 /// Resolves the secret ID from a URI or label. Leaves the requested key, if any, in `rest`.
-fn named(job: &Job<'_>, args: &Args, rest: &mut Vec<String>) -> Result<String, Stop> {
+fn named(job: &Job<'_>, args: &Args, rest: &mut Vec<String>) -> Result<String, ToolError> {
     let is_uri = |arg: &String| arg.starts_with("secret:") || find(job, &bare(arg)).is_some();
     if rest.first().is_some_and(is_uri) {
         return Ok(bare(&rest.remove(0)));
@@ -74,7 +74,7 @@ fn uncommitted(job: &mut Job<'_>, id: &str, args: &Args) -> Option<Bag> {
 
 /// Reads a committed revision. The first read makes the unit track the latest one. In older Juju versions, an owner
 /// always reads the latest revision and tracks none.
-fn committed(job: &mut Job<'_>, id: &str, args: &Args) -> Result<Bag, Stop> {
+fn committed(job: &mut Job<'_>, id: &str, args: &Args) -> Result<Bag, ToolError> {
     let found = job.state.secrets.get(id).filter(|secret| can_read(job, secret));
     let Some(secret) = found else { return failed(format!("secret \"{id}\" not found")) };
     let (latest, is_owner) = (secret.latest(), is_owner(job, secret));

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 
 use super::args::Args;
-use super::{Job, Outcome, Stop, failed, usage};
+use super::{Job, Outcome, ToolError, failed, usage};
 use crate::context::SecretChange;
 use crate::state::{Secret, State, app_of};
 
@@ -147,7 +147,7 @@ fn is_owner(job: &Job<'_>, secret: &Secret) -> bool {
     secret.owner == job.context.unit || secret.owner == app_of(&job.context.unit)
 }
 
-fn owned(job: &Job<'_>, args: &Args) -> Result<String, Stop> {
+fn owned(job: &Job<'_>, args: &Args) -> Result<String, ToolError> {
     let by_label = |label: &str| {
         job.state
             .secrets
@@ -157,9 +157,8 @@ fn owned(job: &Job<'_>, args: &Args) -> Result<String, Stop> {
     };
     let id = match (args.rest.first().filter(|arg| !arg.contains('=')), args.flag("label")) {
         (Some(uri), _) => bare(uri),
-        (None, Some(label)) => {
-            by_label(label).ok_or_else(|| Stop::Failed(format!("secret \"{label}\" not found")))?
-        }
+        (None, Some(label)) => by_label(label)
+            .ok_or_else(|| ToolError::Failed(format!("secret \"{label}\" not found")))?,
         (None, None) => return usage("missing secret URI"),
     };
     match find(job, &id) {
@@ -204,10 +203,13 @@ fn ids(job: &mut Job<'_>) -> Outcome {
     args.print(&json!(ids), "smart")
 }
 
-fn relation_number(args: &Args) -> Result<Option<u32>, Stop> {
+fn relation_number(args: &Args) -> Result<Option<u32>, ToolError> {
     let Some(text) = args.flag("relation") else { return Ok(None) };
     let number = text.rsplit(':').next().unwrap_or(text);
-    number.parse().map(Some).map_err(|_| Stop::Usage(format!("invalid relation id \"{text}\"")))
+    number
+        .parse()
+        .map(Some)
+        .map_err(|_| ToolError::Usage(format!("invalid relation id \"{text}\"")))
 }
 
 fn grant(job: &mut Job<'_>) -> Outcome {
@@ -241,7 +243,7 @@ fn remove(job: &mut Job<'_>) -> Outcome {
         .flag("revision")
         .map(str::parse)
         .transpose()
-        .map_err(|_| Stop::Usage("invalid revision".into()))?;
+        .map_err(|_| ToolError::Usage("invalid revision".into()))?;
     job.context.pending.secrets.push(SecretChange::Remove(id, revision));
     Ok(String::new())
 }

@@ -39,7 +39,7 @@ pub fn relation() {
         |values: &[(&str, &str)]| etcd.model.write_databag(relation, "integrator", values).unwrap();
     tell(&[("endpoint", &endpoint), ("bucket", &bucket), ("path", "/prod")]);
     tell(&[KEYS[0], ("secret-key", "mistyped")]);
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     shows(&etcd, "blocked", "Healthy with 1 known peer; backups are failing: ");
     tell(&KEYS);
     etcd.becomes_healthy();

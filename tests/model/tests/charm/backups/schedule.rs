@@ -36,7 +36,7 @@ pub fn with_tls_and_authentication() {
     saved(&etcd, 1);
     run(&["user", "add", ROOT]);
     run(&["auth", "enable"]);
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     shows(&etcd, "blocked", "set option backup-user");
     assert!(failed(&etcd, "etcd/0", "create-backup", json!({})).message.contains("backup-user"));
     etcd.model.set_config(APP, &[("backup-user", ROOT)]).unwrap();

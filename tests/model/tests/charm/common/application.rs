@@ -24,9 +24,9 @@ const PATIENT: &str = "QUORATE_PATIENT";
 /// This variable's value is added to every test's seed, to run the same scenario in a different hook order.
 const ORDER: &str = "QUORATE_ORDER";
 /// Application databag keys that are set during a `tls-grace` period. Only update-status ends such a period.
-const CLIENTS_TIME: [&str; 3] = ["tls-told-since", "tls-new-since", "tls-unneeded-since"];
+const TLS_GRACE_KEYS: [&str; 3] = ["tls-told-since", "tls-new-since", "tls-unneeded-since"];
 /// Poll interval for a condition that does not depend on hooks.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The charm, deployed as `etcd`. If it is dropped during a panic, it prints the status, journal and logs.
 pub struct Etcd {
@@ -54,7 +54,7 @@ impl Etcd {
         let order = std::env::var(ORDER).map_or(0, |text| text.parse().expect("a number"));
         let options = Options {
             seed: options.seed.wrapping_add(order),
-            is_hurried: options.is_hurried && !is_patient(),
+            has_fast_update_status: options.has_fast_update_status && !is_patient(),
             ..options
         };
         let etcd = Self::of(Model::new(options).expect("a model"));
@@ -88,7 +88,7 @@ impl Etcd {
     pub fn settle(&self, what: &str, mut holds: impl FnMut(&Self) -> bool) {
         let mut looks = || {
             let is_so = holds(self);
-            let needs_time = || self.needs_time.get() || self.gives_clients_time();
+            let needs_time = || self.needs_time.get() || self.is_in_tls_grace();
             if !is_so && self.is_patient && needs_time() {
                 self.model.update_status();
             }
@@ -102,13 +102,13 @@ impl Etcd {
 
     /// Lets update-status run during later waits, even with `QUORATE_PATIENT=1`. Call this after an event that triggers
     /// no hook: a crash, a mount, a full database, or a unit removal on Juju 4.0.
-    pub fn only_time_tells(&self) {
+    pub fn allow_update_status(&self) {
         self.needs_time.set(true);
     }
 
-    fn gives_clients_time(&self) -> bool {
+    fn is_in_tls_grace(&self) -> bool {
         let bag = self.peer_bag(APP);
-        CLIENTS_TIME.iter().any(|key| bag.contains_key(*key))
+        TLS_GRACE_KEYS.iter().any(|key| bag.contains_key(*key))
     }
 
     /// Polls until the condition returns a value, without running any hook. Panics after [`SETTLE`].
@@ -119,7 +119,7 @@ impl Etcd {
                 return value;
             }
             assert!(Instant::now() < until, "not within {} s: {what}", SETTLE.as_secs());
-            std::thread::sleep(LOOK_EVERY);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -262,7 +262,7 @@ impl Etcd {
         self.agent(unit).map(|told| names(&told)).unwrap_or_default()
     }
 
-    fn picture(&self) -> String {
+    fn diagnostics(&self) -> String {
         let mut text = self.model.status().to_text();
         let _ = writeln!(text, "\n{}", self.model.journal_text(JOURNAL_LINES));
         for unit in self.units() {
@@ -280,7 +280,7 @@ impl Etcd {
 impl Drop for Etcd {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("{}", self.picture());
+            eprintln!("{}", self.diagnostics());
         }
     }
 }

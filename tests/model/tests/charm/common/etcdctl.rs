@@ -108,11 +108,11 @@ pub struct SteadyWrites {
     client: Arc<Mutex<Arc<Etcdctl>>>,
     must_end: Arc<AtomicBool>,
     thread: Option<JoinHandle<Written>>,
-    seen: Mutex<Told>,
+    seen: Mutex<PublishedData>,
 }
 
 /// A copy of the databag, kept to detect changes.
-type Told = std::collections::BTreeMap<String, String>;
+type PublishedData = std::collections::BTreeMap<String, String>;
 
 /// The results of a continuous writer.
 #[derive(Debug, Default)]
@@ -163,7 +163,7 @@ impl Drop for SteadyWrites {
     }
 }
 
-fn told(etcd: &Etcd) -> Told {
+fn told(etcd: &Etcd) -> PublishedData {
     etcd.units().first().map(|unit| etcd.model.databag("etcd:db", unit)).unwrap_or_default()
 }
 

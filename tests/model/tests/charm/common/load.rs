@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Answer, Client, pb};
+use quorate_tests::{Client, RpcResult, pb};
 use tokio::runtime::{Builder, Runtime};
 use tonic::{Code, Status};
 
@@ -148,7 +148,7 @@ impl Writer {
     }
 
     /// Tries one write. On success, the result is the raft term in the response.
-    fn attempt(&mut self, number: usize) -> (String, Answer<u64>) {
+    fn attempt(&mut self, number: usize) -> (String, RpcResult<u64>) {
         let (url, client) = self.client();
         let request = pb::PutRequest {
             key: format!("load/{number}").into(),

@@ -1,10 +1,10 @@
 //! The TLS tests, by topic, and their shared helpers.
 
 pub mod credentials;
-pub mod living;
 pub mod own;
 pub mod provided;
 pub mod proxied;
+pub mod running_cluster;
 pub mod seeds;
 
 use std::io::Write;

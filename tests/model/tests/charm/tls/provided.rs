@@ -191,7 +191,7 @@ pub fn leader_removed(juju: Version, tls: &str) {
             && etcd.what_is_wrong().is_none()
     });
     etcd.model.remove_unit(&etcd.juju_leader()).unwrap();
-    etcd.only_time_tells();
+    etcd.allow_update_status();
     while etcd.model.step() {
         assert_eq!(etcd.peer_bag(APP)["tls-phase"], "tls");
         assert_eq!(trusted(&etcd), 1);

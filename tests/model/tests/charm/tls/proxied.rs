@@ -14,8 +14,8 @@ use super::{becomes_tls, client, deployed};
 use crate::common::{APP, Etcd, tree};
 
 /// The JSON API request for `key`, and its value `value` as it appears in the response. Both are base64.
-const ASKED: &str = r#"{"key":"a2V5"}"#;
-const ANSWERED: &str = "dmFsdWU=";
+const RANGE_REQUEST: &str = r#"{"key":"a2V5"}"#;
+const EXPECTED_VALUE: &str = "dmFsdWU=";
 
 /// A real etcd that still has proxy mode, or the reason why none is available.
 pub fn server() -> Result<Server, String> {
@@ -85,10 +85,10 @@ impl Proxy {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let mut request =
             WebRequest::get(&self.port.address(), "/v3/kv/range").method(Method::POST);
-        request.body = ASKED.into();
+        request.body = RANGE_REQUEST.into();
         let page = runtime.block_on(fetch(request));
         let answer = page.ok().and_then(|page| serde_json::from_str::<Value>(&page.body).ok());
-        answer.is_some_and(|answer| answer["kvs"][0]["value"] == ANSWERED)
+        answer.is_some_and(|answer| answer["kvs"][0]["value"] == EXPECTED_VALUE)
     }
 
     /// The number of members that the proxy forwards to.

@@ -83,7 +83,7 @@ fn happens(etcd: &Etcd, event: Event, random: &mut Random) {
         }
         Event::RemoveOne => {
             etcd.model.remove_unit(one).unwrap();
-            etcd.only_time_tells();
+            etcd.allow_update_status();
         }
     }
 }

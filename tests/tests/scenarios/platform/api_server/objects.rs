@@ -22,7 +22,7 @@ const NOT_FOUND: (u16, &str) = (404, "NotFound");
 const BAD_REQUEST: (u16, &str) = (400, "BadRequest");
 
 /// A status with an object, or with a reason.
-type Answer = Result<(u16, Value), (u16, &'static str)>;
+type ApiResult = Result<(u16, Value), (u16, &'static str)>;
 
 #[derive(Default)]
 pub struct Objects {
@@ -37,7 +37,7 @@ pub struct Objects {
 }
 
 impl Objects {
-    pub fn answer(&mut self, head: &Parts, body: &[u8]) -> Answer {
+    pub fn answer(&mut self, head: &Parts, body: &[u8]) -> ApiResult {
         let has = |name: &str, value: &str| head.headers.get(name).is_some_and(|it| it == value);
         if !has("authorization", &format!("Bearer {}", self.token)) {
             return Err((401, "Unauthorized"));
@@ -103,7 +103,7 @@ impl Objects {
     }
 
     /// Creates when the path has no name.
-    fn write(&mut self, kind: &str, in_path: &str, object: Value) -> Answer {
+    fn write(&mut self, kind: &str, in_path: &str, object: Value) -> ApiResult {
         let name = object["metadata"]["name"].as_str().ok_or(BAD_REQUEST)?;
         if object["kind"] != kind || !["", name].contains(&in_path) {
             return Err(BAD_REQUEST);

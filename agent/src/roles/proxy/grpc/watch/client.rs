@@ -18,8 +18,8 @@ use transport::rpc::response_body::{self, Answer};
 use transport::rpc::status::{self, Failure};
 
 use super::Watches;
-use super::feed::ASKED;
-use super::follower::{Follower, NO_WATCHER, Told};
+use super::feed::PROGRESS_WATCH_ID;
+use super::follower::{Follower, NO_WATCHER, WatcherOutput};
 use crate::roles::proxy::grpc::credentials::Credentials;
 use crate::roles::proxy::grpc::messages::Messages;
 
@@ -70,10 +70,10 @@ struct Client {
     /// The watcher whose `created` response is due. Further requests wait, because clients match these
     /// responses to their requests by order.
     creating: Option<i64>,
-    told: SelectAll<BoxStream<'static, Told>>,
+    told: SelectAll<BoxStream<'static, WatcherOutput>>,
     watchers: HashMap<i64, Watcher>,
     next_id: i64,
-    asked: Option<Asked>,
+    asked: Option<PendingProgress>,
     /// The store's revision, as far as this stream knows it.
     revision: i64,
 }
@@ -85,7 +85,7 @@ struct Watcher {
 }
 
 /// A pending progress request.
-struct Asked {
+struct PendingProgress {
     /// The watchers that have not reported their progress yet.
     waiting: HashSet<i64>,
     revision: i64,
@@ -189,7 +189,7 @@ impl Client {
         self.next_id - 1
     }
 
-    async fn tell(&mut self, told: Told) -> Result<(), Failure> {
+    async fn tell(&mut self, told: WatcherOutput) -> Result<(), Failure> {
         if let Some(failure) = told.failure {
             return Err(failure);
         }
@@ -215,7 +215,7 @@ impl Client {
         }
         let waiting: HashSet<i64> = self.watchers.keys().copied().collect();
         let is_answered = waiting.is_empty();
-        self.asked = Some(Asked { waiting, revision: i64::MAX });
+        self.asked = Some(PendingProgress { waiting, revision: i64::MAX });
         if is_answered {
             self.answered(NO_WATCHER, Some(self.revision)).await;
         }
@@ -235,7 +235,7 @@ impl Client {
         self.asked = None;
         if revision != i64::MAX {
             let header = Some(ResponseHeader { revision, ..Default::default() });
-            self.say(ASKED, WatchResponse { header, ..Default::default() }).await;
+            self.say(PROGRESS_WATCH_ID, WatchResponse { header, ..Default::default() }).await;
         }
     }
 

@@ -30,7 +30,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 const REQUESTS_MAX: usize = 2;
 
 /// The watch ID of a response to a progress request.
-pub const ASKED: i64 = -1;
+pub const PROGRESS_WATCH_ID: i64 = -1;
 
 /// Errors of a stream that another member would return too.
 const PERMANENT: [Code; 6] = [
@@ -58,13 +58,14 @@ pub struct Update {
 impl Update {
     fn new(mut response: WatchResponse) -> Self {
         // A refusal has the same ID as the answer to a progress request.
-        let is_asked = std::mem::take(&mut response.watch_id) == ASKED && !response.canceled;
+        let is_asked =
+            std::mem::take(&mut response.watch_id) == PROGRESS_WATCH_ID && !response.canceled;
         Self { encoded: response.encode_to_vec().into(), response, is_asked, failure: None }
     }
 }
 
 /// The receivers of a feed.
-pub enum Audience {
+pub enum FeedReceivers {
     /// Any number of receivers, without backpressure. `begun` turns true once the member has created the
     /// watch.
     Shared { updates: broadcast::Sender<Arc<Slot>>, begun: watch::Sender<bool>, backlog: Backlog },
@@ -72,7 +73,7 @@ pub enum Audience {
     One(mpsc::Sender<Arc<Update>>),
 }
 
-impl Audience {
+impl FeedReceivers {
     /// Returns the number of receivers.
     async fn tell(&mut self, update: Update) -> usize {
         match self {
@@ -112,7 +113,7 @@ impl Feed {
     }
 
     /// Delivers updates until the watch is canceled or fails permanently. `asked` carries progress requests.
-    pub async fn run(&mut self, audience: &mut Audience, asked: &mut mpsc::Receiver<()>) {
+    pub async fn run(&mut self, audience: &mut FeedReceivers, asked: &mut mpsc::Receiver<()>) {
         while let Err(failure) = self.follow(audience, asked).await {
             if PERMANENT.contains(&failure.code) {
                 audience.tell(Update { failure: Some(failure), ..Update::default() }).await;
@@ -131,7 +132,7 @@ impl Feed {
     /// Follows one member. Returns `Ok` when that member cancels the watch.
     async fn follow(
         &mut self,
-        audience: &mut Audience,
+        audience: &mut FeedReceivers,
         asked: &mut mpsc::Receiver<()>,
     ) -> Result<(), Failure> {
         let lost = |reason: String| Failure::new(Code::Unavailable, reason);
@@ -153,7 +154,7 @@ impl Feed {
                         WatchResponse::decode(message).map_err(|error| lost(error.to_string()))?;
                     self.attempts = 0;
                     let (is_canceled, events) = (response.canceled, response.events.len());
-                    if self.is_news(&response) {
+                    if self.should_forward(&response) {
                         let mut update = Update::new(response);
                         update.encoded = messages.charge(update.encoded);
                         let saved = events * audience.tell(update).await.saturating_sub(1);
@@ -180,7 +181,7 @@ impl Feed {
 
     /// Advances the resume revision, and returns whether to forward the response. The `created` response of
     /// a resumed watch is not forwarded.
-    fn is_news(&mut self, response: &WatchResponse) -> bool {
+    fn should_forward(&mut self, response: &WatchResponse) -> bool {
         let revision = response.header.as_ref().map_or(0, |header| header.revision);
         if response.created && !response.canceled {
             if self.request.start_revision == 0 {

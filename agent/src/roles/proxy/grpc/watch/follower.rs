@@ -13,7 +13,7 @@ use transport::rpc::frame::{self, Frame};
 use transport::rpc::status::Failure;
 
 use super::Watches;
-use super::feed::{Audience, Feed, Update};
+use super::feed::{Feed, FeedReceivers, Update};
 use super::shared::Subscription;
 use crate::roles::proxy::forward;
 use crate::roles::proxy::grpc::RANGE;
@@ -33,7 +33,7 @@ const WATCH_ID: u32 = 2;
 
 /// One output of a watcher for its client's stream.
 #[derive(Default)]
-pub struct Told {
+pub struct WatcherOutput {
     /// The watch ID.
     pub id: i64,
     /// The encoded response to send, if any.
@@ -99,13 +99,13 @@ impl Follower {
     }
 
     /// What comes next; `None` when the watch is over.
-    pub async fn next(&mut self) -> Option<Told> {
+    pub async fn next(&mut self) -> Option<WatcherOutput> {
         while !self.is_over {
             let told = match &mut self.source {
                 Source::Joining(_) => self.join().await,
                 Source::Shared(feed) => tokio::select! {
                     slot = feed.updates.recv() => {
-                        self.told_or_alone(slot.ok().and_then(|slot| slot.lock().clone()))
+                        self.handle_shared_update(slot.ok().and_then(|slot| slot.lock().clone()))
                     }
                     Some(()) = self.asked.recv() => {
                         // If a request is already queued, that one is enough.
@@ -130,18 +130,18 @@ impl Follower {
 
     /// Waits until the shared feed is established, then reads the current revision. The watcher takes later
     /// events from the shared feed, or uses a private one if it must start earlier.
-    async fn join(&mut self) -> Option<Told> {
+    async fn join(&mut self) -> Option<WatcherOutput> {
         let Source::Joining(feed) = &mut self.source else { return None };
         if feed.begun.wait_for(|begun| *begun).await.is_err() {
             // The member refused the watch.
             let slot = feed.updates.recv().await;
-            return self.told_or_alone(slot.ok().and_then(|slot| slot.lock().clone()));
+            return self.handle_shared_update(slot.ok().and_then(|slot| slot.lock().clone()));
         }
         // When the read fails, a member decides on this watch itself and words the refusal.
-        let header = self.stands_at().await.ok();
+        let header = self.current_header().await.ok();
         let start = self.request.start_revision;
         let Some(header) = header.filter(|header| !(1..=header.revision).contains(&start)) else {
-            return self.told_or_alone(None);
+            return self.handle_shared_update(None);
         };
         self.after = self.after.max(header.revision);
         let placeholder = Source::Own { updates: mpsc::channel(1).1, asks: mpsc::channel(1).0 };
@@ -154,9 +154,9 @@ impl Follower {
     }
 
     /// Handles an update of the shared feed; without one, leaves that feed.
-    fn told_or_alone(&mut self, update: Option<Arc<Update>>) -> Option<Told> {
+    fn handle_shared_update(&mut self, update: Option<Arc<Update>>) -> Option<WatcherOutput> {
         let Some(update) = update else {
-            self.go_alone();
+            self.switch_to_private_feed();
             return None;
         };
         self.told(&update)
@@ -164,7 +164,7 @@ impl Follower {
 
     /// Gets the current revision with a linearizable read, which also checks the client's permission for
     /// the range.
-    async fn stands_at(&self) -> Result<ResponseHeader, Failure> {
+    async fn current_header(&self) -> Result<ResponseHeader, Failure> {
         let key = match self.request.key.is_empty() {
             true => Bytes::from_static(b"\0"),
             false => self.request.key.clone(),
@@ -178,7 +178,7 @@ impl Follower {
     }
 
     /// Switches to a private feed, because the watcher starts in the past or fell behind the shared feed.
-    fn go_alone(&mut self) {
+    fn switch_to_private_feed(&mut self) {
         let start_revision = match self.is_created {
             true => self.after + 1,
             false => self.request.start_revision,
@@ -187,7 +187,7 @@ impl Follower {
         let mut feed = Feed::new(self.watches.clone(), self.credentials.clone(), &request);
         let (sender, updates) = mpsc::channel(OWN_UPDATES_MAX);
         let (asks, mut asked) = mpsc::channel(1);
-        let mut audience = Audience::One(sender.clone());
+        let mut audience = FeedReceivers::One(sender.clone());
         tokio::spawn(async move {
             tokio::select! {
                 () = feed.run(&mut audience, &mut asked) => {}
@@ -198,18 +198,18 @@ impl Follower {
     }
 
     /// Converts an update into this watcher's output, if it produces any.
-    fn told(&mut self, update: &Update) -> Option<Told> {
+    fn told(&mut self, update: &Update) -> Option<WatcherOutput> {
         let response = &update.response;
         if let Some(failure) = &update.failure {
             return Some(self.fail(failure.clone()));
         }
         if update.is_asked {
             let revision = response.header.as_ref()?.revision;
-            return Some(Told {
+            return Some(WatcherOutput {
                 id: self.id,
                 progress: Some(revision),
                 revision,
-                ..Told::default()
+                ..WatcherOutput::default()
             });
         }
         if response.created && std::mem::replace(&mut self.is_created, true) {
@@ -240,23 +240,23 @@ impl Follower {
         (!rest.events.is_empty()).then(|| self.say(&rest, rest.encode_to_vec().into()))
     }
 
-    fn fail(&mut self, failure: Failure) -> Told {
+    fn fail(&mut self, failure: Failure) -> WatcherOutput {
         self.is_over = true;
-        Told { id: self.id, failure: Some(failure), ..Told::default() }
+        WatcherOutput { id: self.id, failure: Some(failure), ..WatcherOutput::default() }
     }
 
-    fn say(&self, response: &WatchResponse, encoded: Bytes) -> Told {
+    fn say(&self, response: &WatchResponse, encoded: Bytes) -> WatcherOutput {
         let id = if response.created && response.canceled { NO_WATCHER } else { self.id };
         let frame = match self.request.fragment && encoded.len() > FRAGMENT_BYTES_MAX {
             true => fragments(id, response),
             false => Frame::numbered(WATCH_ID, id.cast_unsigned(), encoded),
         };
-        Told {
+        WatcherOutput {
             id: self.id,
             frame: Some(frame),
             revision: response.header.as_ref().map_or(0, |header| header.revision),
             is_last: response.canceled,
-            ..Told::default()
+            ..WatcherOutput::default()
         }
     }
 }

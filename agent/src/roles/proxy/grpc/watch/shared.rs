@@ -10,7 +10,7 @@ use tokio::sync::{broadcast, mpsc, watch};
 
 use super::Watches;
 use super::backlog::{Backlog, Slot};
-use super::feed::{Audience, Feed};
+use super::feed::{Feed, FeedReceivers};
 use crate::roles::proxy::grpc::credentials::Credentials;
 
 /// Maximum updates queued for the slowest subscriber. One that falls further behind switches to a private
@@ -19,14 +19,14 @@ const UPDATES_MAX: usize = 256;
 
 /// The key of a shared feed: the request without its start revision, and the credentials.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Subject {
+struct FeedKey {
     request: WatchCreateRequest,
     credentials: Credentials,
 }
 
 /// The feeds that have subscribers.
 #[derive(Clone, Default)]
-pub struct SharedFeeds(Arc<Mutex<HashMap<Subject, Subscribing>>>);
+pub struct SharedFeeds(Arc<Mutex<HashMap<FeedKey, Subscribing>>>);
 
 /// The channels for subscribing to a feed.
 struct Subscribing {
@@ -76,7 +76,7 @@ impl SharedFeeds {
             progress_notify: true,
             ..request.clone()
         };
-        let subject = Subject { request, credentials: credentials.clone() };
+        let subject = FeedKey { request, credentials: credentials.clone() };
         let coalesced = watches.metrics.watchers_coalesced.clone();
         let mut feeds = self.0.lock();
         if let Some(feed) = feeds.get(&subject) {
@@ -102,14 +102,14 @@ impl SharedFeeds {
     /// Runs a feed for as long as it has subscribers.
     async fn run(
         self,
-        subject: Subject,
+        subject: FeedKey,
         mut feed: Feed,
         updates: broadcast::Sender<Arc<Slot>>,
         begun: watch::Sender<bool>,
         mut asked: mpsc::Receiver<()>,
     ) {
         let mut audience =
-            Audience::Shared { updates: updates.clone(), begun, backlog: Backlog::default() };
+            FeedReceivers::Shared { updates: updates.clone(), begun, backlog: Backlog::default() };
         loop {
             let is_over = tokio::select! {
                 () = feed.run(&mut audience, &mut asked) => true,

@@ -1,0 +1,137 @@
+//! Counts submitted and completed log writes, to detect a stalled disk, and tracks the commit index.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use storage::Done;
+use tokio::sync::watch;
+
+/// Counters that the log store updates with relaxed atomics. Reading them takes no lock and never blocks on the
+/// disk.
+#[derive(Debug, Default)]
+pub(crate) struct WriteProgress {
+    handed: AtomicU64,
+    done: AtomicU64,
+    committed: AtomicU64,
+    /// The newest write of the vote. Votes are rare, so this one may take a lock.
+    pub(crate) vote_write: watch::Sender<VoteWrite>,
+}
+
+/// A write of this member's vote to the log.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct VoteWrite {
+    /// How long the write and its fsync took; `None` while they are in progress.
+    pub(crate) took: Option<Duration>,
+    /// The vote is for a candidate, not for a leader that has already won.
+    pub(crate) is_for_candidate: bool,
+}
+
+impl WriteProgress {
+    /// Counts a submitted write, and wraps its callback to count its completion.
+    pub(super) fn follow(self: &Arc<Self>, done: Done) -> Done {
+        self.handed.fetch_add(1, Relaxed);
+        let write_progress = self.clone();
+        Box::new(move |result| {
+            write_progress.done.fetch_add(1, Relaxed);
+            done(result);
+        })
+    }
+
+    /// Records that entries up to `index` are committed and queued for the state machine.
+    pub(super) fn committed_up_to(&self, index: u64) {
+        self.committed.fetch_max(index, Relaxed);
+    }
+
+    /// The last index that was committed as far as this process knows.
+    pub(crate) fn committed(&self) -> u64 {
+        self.committed.load(Relaxed)
+    }
+
+    /// The number of completed writes, and whether any are pending.
+    fn write_counts(&self) -> (u64, bool) {
+        // Read in this order, so that a concurrent completion cannot hide a pending write.
+        let done = self.done.load(Relaxed);
+        (done, self.handed.load(Relaxed) > done)
+    }
+}
+
+/// Polls a [`WriteProgress`] to measure how long the log's writes have been stalled.
+#[derive(Debug, Default)]
+pub(crate) struct StallDetector {
+    /// The number of completed writes when the stall was first seen, and the time of that poll.
+    still: Option<(u64, Instant)>,
+    /// Deadline for the next poll. If it is missed, the process is assumed to have been suspended.
+    next_look: Option<Instant>,
+}
+
+impl StallDetector {
+    /// How long writes have been pending without any completing. Restarts from zero if this process was suspended,
+    /// because that says nothing about the disk.
+    pub(crate) fn listen(
+        &mut self,
+        write_progress: &WriteProgress,
+        now: Instant,
+        next_look_in: Duration,
+    ) -> Duration {
+        let (done, waits) = write_progress.write_counts();
+        let was_late = self.next_look.is_some_and(|by| now > by);
+        self.next_look = now.checked_add(2 * next_look_in);
+        let since = match self.still {
+            Some((known, since)) if known == done && !was_late => since,
+            _ => now,
+        };
+        self.still = waits.then_some((done, since));
+        if waits { now.saturating_duration_since(since) } else { Duration::ZERO }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STEP: Duration = Duration::from_millis(250);
+
+    fn write(write_progress: &Arc<WriteProgress>) -> Done {
+        write_progress.follow(Box::new(|_| {}))
+    }
+
+    #[test]
+    fn log_is_stalled_while_writes_are_pending_and_none_completes() {
+        let (write_progress, mut ear) = (Arc::<WriteProgress>::default(), StallDetector::default());
+        let start = Instant::now();
+        let (first, second) = (write(&write_progress), write(&write_progress));
+        assert_eq!(ear.listen(&write_progress, start, STEP), Duration::ZERO);
+        assert_eq!(ear.listen(&write_progress, start + STEP, STEP), STEP);
+        first(Ok(()));
+        assert_eq!(
+            ear.listen(&write_progress, start + 2 * STEP, STEP),
+            Duration::ZERO,
+            "a write completed"
+        );
+        assert_eq!(ear.listen(&write_progress, start + 3 * STEP, STEP), STEP);
+        second(Ok(()));
+        assert_eq!(
+            ear.listen(&write_progress, start + 4 * STEP, STEP),
+            Duration::ZERO,
+            "no write is pending"
+        );
+        let _third = write(&write_progress);
+        assert_eq!(
+            ear.listen(&write_progress, start + 5 * STEP, STEP),
+            Duration::ZERO,
+            "the write has just started"
+        );
+    }
+
+    #[test]
+    fn process_suspension_is_not_counted_as_a_disk_stall() {
+        let (write_progress, mut ear) = (Arc::<WriteProgress>::default(), StallDetector::default());
+        let start = Instant::now();
+        let _waiting = write(&write_progress);
+        assert_eq!(ear.listen(&write_progress, start, STEP), Duration::ZERO);
+        let woken = start + 40 * STEP;
+        assert_eq!(ear.listen(&write_progress, woken, STEP), Duration::ZERO);
+        assert_eq!(ear.listen(&write_progress, woken + STEP, STEP), STEP);
+    }
+}

@@ -1,0 +1,264 @@
+//! Builds a complete database in one pass from imported or restored data, before any process opens it.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::thread::JoinHandle;
+
+use api::etcdserverpb::AlarmMember;
+use bytes::Bytes;
+use prost::Message;
+use store::{LeaseId, MemberAttributes, Revision, Role, RowKind, User};
+
+use super::error::BackendError;
+use super::tables::Tables;
+use super::transaction::{insert_alarm, insert_lease, insert_member, member_message};
+use super::{auth, files, rows, schema};
+use crate::position::LogPosition;
+
+/// Number of the only database in its directory.
+const NUMBER: u64 = 1;
+
+/// A transaction ends after this many bytes of records: the pages it keeps in memory stay few.
+const COMMIT_BYTES: usize = 8 << 20;
+
+/// A version of a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BulkRow<R = Vec<u8>> {
+    /// The revision of this version.
+    pub revision: Revision,
+    /// Whether it is a write or a deletion.
+    pub kind: RowKind,
+    /// The encoded `mvccpb.KeyValue`.
+    pub record: R,
+}
+
+/// A database under construction. It becomes active when [`Self::finish`] returns, and is removed if dropped
+/// earlier.
+pub struct DatabaseBuilder {
+    directory: PathBuf,
+    connection: Tables,
+    uncommitted_bytes: usize,
+    writing_back: BackgroundSync,
+    /// Declared after `connection`, so that the connection is closed before the file is removed.
+    unfinished: UnfinishedFile,
+}
+
+/// A file that is removed unless it gets another name.
+struct UnfinishedFile(PathBuf);
+
+impl Drop for UnfinishedFile {
+    fn drop(&mut self) {
+        // A leftover file is removed when the directory is next opened or rebuilt.
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+/// Fsyncs committed data in the background, so that the final fsync is short.
+#[derive(Default)]
+struct BackgroundSync(Option<JoinHandle<io::Result<()>>>);
+
+impl BackgroundSync {
+    /// Starts another background fsync unless one is still running.
+    fn start_if_idle(&mut self, path: &Path) -> io::Result<()> {
+        if self.0.as_ref().is_some_and(|running| !running.is_finished()) {
+            return Ok(());
+        }
+        self.wait()?;
+        let path = path.to_owned();
+        self.0 = Some(std::thread::spawn(move || File::open(path)?.sync_data()));
+        Ok(())
+    }
+
+    /// Waits for the background fsync. The kernel reports a write error only once, so it must be propagated.
+    fn wait(&mut self) -> io::Result<()> {
+        let outcome =
+            self.0.take().map(|running| running.join().expect("the fsync thread does not panic"));
+        outcome.unwrap_or(Ok(()))
+    }
+}
+
+/// The metadata stored with a database's rows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DatabaseMetadata {
+    /// The applied log position.
+    pub position: LogPosition,
+    /// The membership at that position, as encoded by the raft layer.
+    pub membership: Bytes,
+    /// Reads below it are refused; `None` before the first compaction.
+    pub compacted: Option<i64>,
+    /// The current main revision.
+    pub current: i64,
+}
+
+impl DatabaseBuilder {
+    /// Starts a database in a directory that has none. The directory is created if missing.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn create(directory: &Path) -> Result<Self, BackendError> {
+        fs::create_dir_all(directory)
+            .map_err(|error| BackendError::io("making", directory, error))?;
+        let path = files::incoming_path(directory, NUMBER);
+        let connection = schema::create(&path)
+            .and_then(|connection| connection.begin().map(|()| connection))
+            .map_err(|error| BackendError::sqlite("making", &path, &error))?;
+        let (directory, unfinished) = (directory.to_owned(), UnfinishedFile(path));
+        let writing_back = BackgroundSync::default();
+        Ok(Self { directory, connection, uncommitted_bytes: 0, writing_back, unfinished })
+    }
+
+    /// Adds versions of keys, fastest in order of revision.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn rows(&mut self, versions: &[BulkRow]) -> Result<(), BackendError> {
+        self.run(|connection| rows::insert_all(connection, versions))?;
+        self.uncommitted_bytes += versions.iter().map(|row| row.record.len()).sum::<usize>();
+        if self.uncommitted_bytes >= COMMIT_BYTES {
+            self.uncommitted_bytes = 0;
+            self.run(|connection| connection.commit().and_then(|()| connection.begin()))?;
+            let path = &self.unfinished.0;
+            let went_on = self.writing_back.start_if_idle(path);
+            went_on.map_err(|error| BackendError::io("syncing", path, error))?;
+        }
+        Ok(())
+    }
+
+    /// Adds a lease and its time to live in seconds.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn lease(&self, id: LeaseId, ttl_s: i64) -> Result<(), BackendError> {
+        self.run(|connection| insert_lease(connection, id.0, ttl_s))
+    }
+
+    /// Adds a user.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn user(&self, user: &User) -> Result<(), BackendError> {
+        let encoded = user.to_message().encode_to_vec();
+        self.run(|connection| auth::insert_user(connection, &user.name, &encoded))
+    }
+
+    /// Adds a role.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn role(&self, role: &Role) -> Result<(), BackendError> {
+        let encoded = role.to_message().encode_to_vec();
+        self.run(|connection| auth::insert_role(connection, &role.name, &encoded))
+    }
+
+    /// Sets whether authentication is enabled, and the auth revision.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn auth(&self, is_enabled: bool, revision: u64) -> Result<(), BackendError> {
+        self.run(|connection| {
+            auth::set_enabled(connection, is_enabled)?;
+            auth::set_revision(connection, revision)
+        })
+    }
+
+    /// Adds an active alarm.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn alarm(&self, alarm: AlarmMember) -> Result<(), BackendError> {
+        self.run(|connection| insert_alarm(connection, alarm.member_id, alarm.alarm))
+    }
+
+    /// Adds a member's published name and client URLs.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn member(&self, attributes: &MemberAttributes) -> Result<(), BackendError> {
+        let member = member_message(attributes);
+        self.run(|connection| insert_member(connection, member.id, &member.encode_to_vec()))
+    }
+
+    /// Completes the database and durably makes it the active one.
+    ///
+    /// # Errors
+    /// On an I/O error. The directory then has no database.
+    pub fn finish(self, standing: &DatabaseMetadata) -> Result<(), BackendError> {
+        self.run(|connection| {
+            schema::set_meta(connection, schema::META_POSITION, standing.position.to_bytes())?;
+            schema::set_meta(connection, schema::META_MEMBERSHIP, &standing.membership[..])?;
+            schema::set_meta(connection, schema::META_CURRENT, standing.current)?;
+            if let Some(compacted) = standing.compacted {
+                schema::set_meta(connection, schema::META_COMPACTED, compacted)?;
+            }
+            connection.commit()
+        })?;
+        let Self { directory, connection, mut writing_back, unfinished, .. } = self;
+        let path = &unfinished.0;
+        writing_back.wait().map_err(|error| BackendError::io("syncing", path, error))?;
+        connection.close().map_err(|error| BackendError::sqlite("closing", path, &error))?;
+        files::make_current(&directory, path, NUMBER).map(drop)
+    }
+
+    fn run<R>(&self, run: impl FnOnce(&Tables) -> rusqlite::Result<R>) -> Result<R, BackendError> {
+        run(&self.connection)
+            .map_err(|error| BackendError::sqlite("writing", &self.unfinished.0, &error))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use store::{History, Options, Record, RecordView};
+
+    use super::*;
+    use crate::{Backend, BackendOptions};
+
+    fn standing() -> DatabaseMetadata {
+        DatabaseMetadata {
+            position: LogPosition::new(0, 1),
+            membership: Bytes::from_static(b"members"),
+            compacted: Some(3),
+            current: 99,
+        }
+    }
+
+    #[test]
+    fn bulk_loaded_database_opens_like_a_normal_one() {
+        let place = tempfile::tempdir().expect("a directory");
+        let mut database = DatabaseBuilder::create(place.path()).expect("made");
+        // Some records use the `tail` table, and some are written with a multi-row insert.
+        let value = |main: i64| vec![7; if main % 40 == 5 { 1500 } else { 10 }];
+        let rows = (4..100).map(|main| {
+            let value = value(main);
+            let (key, value) = (&main.to_be_bytes()[..], &value[..]);
+            let view =
+                RecordView { key, value, mod_revision: main, version: 1, ..RecordView::default() };
+            let record = Record::encode(&view).as_bytes().to_vec();
+            BulkRow { revision: Revision::new(main, 0), kind: RowKind::Put, record }
+        });
+        let rows: Vec<BulkRow> = rows.collect();
+        database.rows(&rows).expect("written");
+        database.lease(LeaseId(7), 60).expect("written");
+        database.auth(false, 5).expect("written");
+        database.finish(&standing()).expect("the database is installed");
+
+        let backend = Backend::open(BackendOptions::new(place.path())).expect("opens");
+        assert_eq!(backend.position(), Some(LogPosition::new(0, 1)));
+        assert_eq!(backend.membership().as_deref(), Some(&b"members"[..]));
+        let store = backend.load(Options::default()).expect("readable");
+        assert_eq!((store.current_revision(), store.compact_revision()), (99, 3));
+        for row in &rows {
+            let record = History::load(&backend, row.revision).expect("there");
+            assert_eq!(record.as_bytes(), row.record);
+        }
+        assert_eq!(store.leases(), [(LeaseId(7), 60)]);
+        assert_eq!(store.auth().revision(), 5);
+    }
+
+    #[test]
+    fn abandoned_build_leaves_no_files() {
+        let place = tempfile::tempdir().expect("a directory");
+        drop(DatabaseBuilder::create(place.path()).expect("made"));
+        assert_eq!(fs::read_dir(place.path()).expect("readable").count(), 0);
+    }
+}

@@ -1,0 +1,155 @@
+//! Collects the status of all members concurrently.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use api::etcdserverpb::alarm_request::AlarmAction;
+use api::etcdserverpb::{
+    AlarmMember, Member, MemberListRequest, MemberListResponse, StatusRequest, StatusResponse,
+};
+use futures::future::join_all;
+
+use crate::commands::alarm;
+use crate::failure::{Failure, cause};
+use crate::metrics;
+use crate::session::Session;
+use crate::target::Target;
+
+/// A member that takes longer than this to respond counts as unreachable.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+const CERTIFICATES: &str = "quorate_certificate_expiry_seconds";
+
+/// What is known of a cluster.
+#[derive(Debug, Default)]
+pub struct ClusterStatus {
+    /// The cluster ID.
+    pub cluster: u64,
+    /// All members.
+    pub members: Vec<MemberStatus>,
+    /// The active alarms.
+    pub alarms: Vec<AlarmMember>,
+}
+
+/// What is known of a member.
+#[derive(Debug, Default)]
+pub struct MemberStatus {
+    /// The member's entry in the member list.
+    pub member: Member,
+    /// The member's status response, or the request's error; `None` if the member has never started.
+    pub status: Option<Result<StatusResponse, String>>,
+    /// The earliest expiry of the member's certificates, in seconds since the Unix epoch.
+    pub certificate_end_s: Option<i64>,
+}
+
+/// Polls a cluster's status, reusing its connections between polls.
+pub struct StatusPoller<'a> {
+    target: &'a Target,
+    any: Option<Session>,
+    members: HashMap<String, Session>,
+}
+
+impl<'a> StatusPoller<'a> {
+    /// Creates the poller without connecting.
+    pub fn at(target: &'a Target) -> Self {
+        Self { target, any: None, members: HashMap::new() }
+    }
+
+    /// Queries the member list, every member's status, and the alarms.
+    ///
+    /// # Errors
+    /// When no endpoint responds.
+    pub async fn facts(&mut self) -> Result<ClusterStatus, Failure> {
+        let listed = self.list().await?;
+        for member in &listed.members {
+            self.connect(member).await;
+        }
+        let members = join_all(listed.members.into_iter().map(|member| self.see(member))).await;
+        let any = self.any.as_ref().expect("the member list was fetched");
+        let alarms = alarm::ask(any, AlarmAction::Get, AlarmMember::default()).await;
+        Ok(ClusterStatus {
+            cluster: listed.header.unwrap_or_default().cluster_id,
+            members,
+            alarms: alarms.map(|answer| answer.message.alarms).unwrap_or_default(),
+        })
+    }
+
+    /// Reads the member list from one member's local state, so that it works without quorum.
+    async fn list(&mut self) -> Result<MemberListResponse, Failure> {
+        if self.any.is_none() {
+            self.any = Some(self.target.open().await?);
+        }
+        let any = self.any.as_ref().expect("set above");
+        Ok(any.ask(&MemberListRequest { linearizable: false }).await?.message)
+    }
+
+    async fn connect(&mut self, member: &Member) {
+        let Some(url) = member.client_ur_ls.first() else { return };
+        if !self.members.contains_key(url) {
+            // Reuse the token: logging in to an unreachable member would wait for the timeout.
+            let token = self.any.as_ref().and_then(Session::token);
+            let target = Target { login: None, token, ..self.target.at(url) };
+            if let Ok(session) = target.open().await {
+                self.members.insert(url.clone(), session);
+            }
+        }
+    }
+
+    async fn see(&self, member: Member) -> MemberStatus {
+        let Some(url) = member.client_ur_ls.first() else {
+            return MemberStatus { member, ..MemberStatus::default() };
+        };
+        let status = match self.members.get(url) {
+            Some(session) => session.ask_within(&StatusRequest {}, RESPONSE_TIMEOUT).await,
+            None => {
+                return MemberStatus {
+                    member,
+                    status: Some(Err("no connection".into())),
+                    certificate_end_s: None,
+                };
+            }
+        };
+        let status = status.map(|answer| answer.message).map_err(|error| cause(&error));
+        let mut certificate_end_s = None;
+        if url.starts_with("https://") && status.is_ok() {
+            let page = metrics::page(self.target, url).await.unwrap_or_default();
+            let first = metrics::values(&page, CERTIFICATES).fold(f64::INFINITY, f64::min);
+            certificate_end_s = first.is_finite().then_some(first as i64);
+        }
+        MemberStatus { member, status: Some(status), certificate_end_s }
+    }
+}
+
+impl MemberStatus {
+    /// The member's status, if it responded.
+    pub fn answer(&self) -> Option<&StatusResponse> {
+        self.status.as_ref()?.as_ref().ok()
+    }
+
+    /// The member's name, or its peer URLs if it has no name yet.
+    pub fn name(&self) -> String {
+        match self.member.name.as_str() {
+            "" => self.member.peer_ur_ls.join(","),
+            name => name.to_owned(),
+        }
+    }
+}
+
+impl ClusterStatus {
+    /// The member that most members report as the leader.
+    pub fn leader(&self) -> Option<&MemberStatus> {
+        let leader =
+            self.members.iter().filter_map(MemberStatus::answer).map(|status| status.leader);
+        let leader = leader.filter(|leader| *leader != 0).max_by_key(|leader| {
+            let followers = self.members.iter().filter_map(MemberStatus::answer);
+            followers.filter(|status| status.leader == *leader).count()
+        })?;
+        self.members.iter().find(|seen| seen.member.id == leader)
+    }
+
+    /// The highest applied raft index among the reachable members.
+    pub fn applied(&self) -> u64 {
+        let applied = self.members.iter().filter_map(MemberStatus::answer);
+        applied.map(|status| status.raft_applied_index).max().unwrap_or_default()
+    }
+}

@@ -1,0 +1,123 @@
+//! When a starting member begins to serve clients, and what it reports to the service manager until then.
+
+use std::time::Duration;
+
+use quorate_tests::{Cluster, ClusterConfig, Server, Suite, eventually, pb};
+
+use crate::disks::put;
+use crate::manager::MockServiceManager;
+
+/// Transactions that a member misses, and keys in each.
+const TXNS_MISSED: usize = 60;
+const KEYS_PER_TXN: usize = 100;
+
+pub fn add(suite: &mut Suite) {
+    suite.on_ours("first_response_of_a_restarted_member_has_every_key", None, whole);
+    suite.on_ours("startup_extends_the_service_manager_timeout", None, extended);
+    suite.on_ours("startup_without_a_quorum_keeps_extending_the_timeout", None, alone);
+    suite.on_ours("a_member_that_never_caught_up_serves_nothing", None, never_caught_up);
+}
+
+fn fill(txn: usize) -> pb::TxnRequest {
+    let put = |key: usize| pb::RequestOp {
+        request: Some(pb::Request::Put(pb::PutRequest {
+            key: format!("k{txn:04}-{key:04}").into_bytes().into(),
+            value: vec![b'v'; 1000].into(),
+            ..Default::default()
+        })),
+    };
+    pb::TxnRequest { success: (0..KEYS_PER_TXN).map(put).collect(), ..Default::default() }
+}
+
+async fn whole(server: Server) {
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
+    let away = cluster.follower().await;
+    let client = cluster.members[cluster.leader().await].client();
+    cluster.members[away].kill();
+    for txn in 0..TXNS_MISSED {
+        client.txn(fill(txn)).await.unwrap();
+    }
+    cluster.members[away].start();
+    let returning = cluster.members[away].client();
+    let count = eventually("the member responds", async || {
+        let all = pb::RangeRequest {
+            key: b"k".to_vec().into(),
+            range_end: b"l".to_vec().into(),
+            count_only: true,
+            serializable: true,
+            ..Default::default()
+        };
+        returning.range(all).await.ok().map(|answer| answer.count)
+    })
+    .await;
+    assert_eq!(count, i64::try_from(TXNS_MISSED * KEYS_PER_TXN).unwrap());
+}
+
+async fn extended(server: Server) {
+    let mut cluster = Cluster::prepare(&server, ClusterConfig::of(1));
+    let manager = MockServiceManager::listen(cluster.directory());
+    cluster.members[0].set_env("NOTIFY_SOCKET", manager.address());
+    cluster.members[0].start();
+    cluster.members[0].ready().await;
+    cluster.client().put(put("a")).await.unwrap();
+    let mut heard = Vec::new();
+    eventually("the member reports readiness", async || {
+        heard.extend(manager.heard());
+        heard.iter().any(|line| line == "READY=1").then_some(())
+    })
+    .await;
+    let place = |begin: &str| heard.iter().position(|line| line.starts_with(begin));
+    assert!(place("EXTEND_TIMEOUT_USEC=").unwrap() < place("READY=1").unwrap(), "{heard:?}");
+}
+
+/// The database looks as if the member had lost its leader before applying its own membership entry.
+async fn never_caught_up(server: Server) {
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
+    cluster.client().put(put("a")).await.unwrap();
+    for member in &mut cluster.members {
+        member.terminate();
+        member.exits_within(Duration::from_secs(60)).await;
+    }
+    let database = cluster.members[0].data_dir().join("member/snap/state-00000001.db");
+    let forget =
+        "DELETE FROM member; UPDATE meta SET value = x'', sum = NULL WHERE name = 'digests'";
+    rusqlite::Connection::open(database).unwrap().execute_batch(forget).unwrap();
+    cluster.members[0].clear_log();
+    cluster.members[0].start();
+    let log = eventually("the member logs that it needs an operator", async || {
+        Some(cluster.members[0].log()).filter(|log| log.contains("no_data"))
+    })
+    .await;
+    assert!(!log.contains("ready to serve"), "{log}");
+    cluster.members[1].start();
+    let client = cluster.members[0].client();
+    let range = pb::RangeRequest { key: "a".into(), serializable: true, ..Default::default() };
+    let found =
+        eventually("the member serves", async || client.range(range.clone()).await.ok()).await;
+    assert_eq!(found.kvs.len(), 1);
+}
+
+/// A member without a quorum extends its start timeout, because a restart by the service manager would not help.
+async fn alone(server: Server) {
+    let mut cluster = Cluster::start(&server, ClusterConfig::of(3)).await;
+    for member in &mut cluster.members {
+        member.kill();
+    }
+    let manager = MockServiceManager::listen(cluster.directory());
+    cluster.members[0].set_env("NOTIFY_SOCKET", manager.address());
+    cluster.members[0].start();
+    let client = cluster.members[0].client();
+    eventually("the member serves its local data", async || {
+        let range = pb::RangeRequest { key: "a".into(), serializable: true, ..Default::default() };
+        client.range(range).await.ok()
+    })
+    .await;
+    let mut heard = Vec::new();
+    eventually("the member extends its start timeout again", async || {
+        heard.extend(manager.heard());
+        let asked = heard.iter().filter(|line| line.starts_with("EXTEND_TIMEOUT_USEC="));
+        (asked.count() > 1).then_some(())
+    })
+    .await;
+    assert!(!heard.iter().any(|line| line == "READY=1"), "{heard:?}");
+}
