@@ -17,7 +17,6 @@ mod metrics;
 mod output;
 mod password;
 mod program;
-mod progress;
 mod quote;
 mod ranges;
 mod session;
@@ -30,6 +29,7 @@ mod words;
 
 use std::process::exit;
 
+use backup::progress;
 use cli::Request;
 use context::Context;
 use failure::Failure;

@@ -95,6 +95,12 @@ impl Session {
     }
 }
 
+impl From<Session> for backup::stores::Session {
+    fn from(session: Session) -> Self {
+        Self::new(session.client, session.call_max)
+    }
+}
+
 /// The error of gRPC clients for a request over `--max-request-bytes`.
 pub fn too_large(sizes: &str) -> CallError {
     let message = format!("trying to send message larger than max ({sizes})");

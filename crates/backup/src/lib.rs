@@ -13,6 +13,7 @@
 //! - [`EtcdDir`]: imports the data directory of a stopped etcd
 //! - [`offline`]: hashes, buckets and defragmentation while no member runs
 //! - [`command`]: the command-line interface
+//! - `stores` (a cargo feature, off in the member): backups in a directory or bucket, their schedule and retention
 
 pub mod command;
 mod database_copy;
@@ -23,11 +24,15 @@ mod fill;
 mod increment;
 mod initial_members;
 pub mod offline;
+#[cfg(feature = "stores")]
+pub mod progress;
 mod read;
 mod records;
 mod restore;
 mod source;
 mod status;
+#[cfg(feature = "stores")]
+pub mod stores;
 mod write;
 
 pub use disk_space::bytes_free;
@@ -38,5 +43,6 @@ pub use initial_members::{InitialCluster, InitialClusterError, InitialMember};
 pub use read::{AuthSummary, BackupFile, ReadError, Row, Rows};
 pub use restore::{Restore, Restored};
 pub use source::{PointInTime, UNKNOWN_LEASE_TTL_S};
+pub use status::print::size;
 pub use status::{Format, Status};
 pub use write::{WriteError, storage_version, write};

@@ -2,22 +2,7 @@
 
 use std::time::Duration;
 
-/// Bytes with a unit, in steps of 1000: `20 kB`, `1.1 MB`.
-pub fn size(bytes: u64) -> String {
-    const UNITS: [&str; 6] = ["kB", "MB", "GB", "TB", "PB", "EB"];
-    if bytes < 10 {
-        return format!("{bytes} B");
-    }
-    let (mut value, mut unit) = (bytes as f64, "B");
-    for next in UNITS {
-        if value < 1000.0 {
-            break;
-        }
-        (value, unit) = (value / 1000.0, next);
-    }
-    let value = (value * 10.0 + 0.5).floor() / 10.0;
-    if value < 10.0 { format!("{value:.1} {unit}") } else { format!("{value:.0} {unit}") }
-}
+pub use backup::size;
 
 /// A time as Go writes it: `1.5s`, `11.974344ms`, `970.417µs`.
 pub fn duration(time: Duration) -> String {

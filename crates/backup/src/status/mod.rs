@@ -1,6 +1,6 @@
 //! A backup summary, as reported by `etcdutl snapshot status`.
 
-mod print;
+pub(crate) mod print;
 
 use std::path::Path;
 

@@ -58,7 +58,7 @@ impl Status {
 }
 
 /// `376 MB`, `1.2 GB`: powers of a thousand, with a decimal below ten.
-fn size(bytes: u64) -> String {
+pub fn size(bytes: u64) -> String {
     const UNITS: [&str; 7] = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
     if bytes < 10 {
         return format!("{bytes} B");

@@ -3,13 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use backup::stores::{Capture, Head, Session, Store, cluster, retention};
 use clap::Args;
 
-use super::capture::Capture;
 use super::flags::To;
-use super::head::Head;
-use super::store::Store;
-use super::{cluster, retention};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::Format;
@@ -35,7 +32,7 @@ impl Create {
     pub async fn run(self, context: &mut Context) -> Result<(), Failure> {
         context.printer.takes(&[Format::Simple, Format::Json])?;
         let store = self.store.open()?;
-        let session = context.session().await?;
+        let session = Session::from(context.session().await?);
         let cluster = cluster::header(&session).await?.cluster_id;
         store.create()?;
         let catalog = store.catalog().await?;

@@ -1,9 +1,7 @@
 //! How a store is named on the command line.
 
+use backup::stores::{Error, Store};
 use clap::Args;
-
-use super::error::Error;
-use super::store::Store;
 
 /// The backup store to write to.
 #[derive(Args, Debug)]

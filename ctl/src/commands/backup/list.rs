@@ -2,10 +2,9 @@
 
 use std::collections::HashSet;
 
+use backup::stores::{Entry, Error};
 use serde_json::Value;
 
-use super::entry::Entry;
-use super::error::Error;
 use super::flags::Origin;
 use crate::context::Context;
 use crate::failure::Failure;

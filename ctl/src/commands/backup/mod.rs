@@ -1,34 +1,16 @@
 //! `backup`: full and incremental backups in a directory or a bucket (docs/formats/backup-store.md).
-//!
-//! A backup refers to its parent by checksum, and objects are never modified. Writers therefore need no lock: two
-//! concurrent writers create two branches, and each can be restored.
 
-mod capture;
-mod catalog;
-mod cluster;
 mod create;
-mod entry;
-mod error;
 mod flags;
-mod head;
-mod history;
 mod list;
-mod manifest;
 mod restore;
-mod retention;
 mod run;
-mod runner;
-mod s3;
-mod samples;
-mod scratch;
-mod selection;
-mod spool;
-mod store;
 
+use backup::stores::Error;
 use clap::Subcommand;
 
 use crate::context::Context;
-use crate::failure::Failure;
+use crate::failure::{Failure, explained};
 
 /// The subcommands of `backup`.
 #[derive(Subcommand, Debug)]
@@ -55,5 +37,14 @@ impl Backup {
             Self::Verify(origin) => list::verify(&origin, context).await,
             Self::Restore(command) => command.run(context).await,
         }
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self::Other(match error {
+            Error::Cluster(error) => explained(&error),
+            error => error.to_string(),
+        })
     }
 }

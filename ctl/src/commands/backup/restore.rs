@@ -1,20 +1,14 @@
 //! `backup restore`
 
-use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use backup::command::MemberFlags;
-use backup::{BackupFile, PointInTime, Trailer, UNKNOWN_LEASE_TTL_S};
+use backup::stores::{Download, Downloaded, Entry, Error, Selection, note};
+use backup::{PointInTime, UNKNOWN_LEASE_TTL_S};
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::catalog::Catalog;
-use super::entry::Entry;
-use super::error::{Error, note};
 use super::flags::Origin;
-use super::scratch::TempBackupFile;
-use super::selection::Selection;
-use super::store::Store;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::Format;
@@ -32,21 +26,6 @@ pub struct Restore {
     spool_dir: Option<PathBuf>,
     #[command(flatten)]
     member: MemberFlags,
-}
-
-/// A chain on the local disk, verified.
-struct Downloaded {
-    last: Entry,
-    full: TempBackupFile,
-    increments: TempBackupFile,
-}
-
-/// How chains are fetched.
-struct Download<'a> {
-    store: Store,
-    directory: &'a Path,
-    selection: &'a Selection,
-    skip_hash_check: bool,
 }
 
 impl Restore {
@@ -93,83 +72,6 @@ impl Restore {
                 last.line.number
             ),
         })?)
-    }
-}
-
-impl Download<'_> {
-    /// Returns the requested backup, and the downloaded chain of the nearest undamaged one.
-    async fn best(&self, catalog: &Catalog) -> Result<(Entry, Downloaded), Error> {
-        let candidates = self.selection.candidates(catalog)?;
-        let (mut damaged, mut reasons) = (HashSet::new(), Vec::new());
-        for candidate in &candidates {
-            let outcome = match catalog.chain(candidate) {
-                Ok(chain) if chain.iter().any(|entry| damaged.contains(&entry.id)) => continue,
-                Ok(chain) => self.chain(&chain).await,
-                Err(error) => Err(error),
-            };
-            match outcome {
-                Err(error @ Error::Damaged { id, .. }) => {
-                    reasons.extend(damaged.insert(id).then(|| error.to_string()));
-                }
-                outcome => {
-                    reasons.iter().for_each(|reason| note(format!("warning: {reason}")));
-                    return Ok((candidates[0], outcome?));
-                }
-            }
-        }
-        Err(Error::Other(format!(
-            "{}; run backup verify to list the usable backups",
-            reasons.join("; ")
-        )))
-    }
-
-    /// When a full backup is restored to an earlier revision: the ID and leases of the last backup at or before that
-    /// revision.
-    async fn earlier_leases(
-        &self,
-        catalog: &Catalog,
-        last: &Entry,
-    ) -> Option<(u64, BTreeMap<i64, i64>)> {
-        let revision =
-            self.selection.revision.filter(|it| last.is_full() && *it < last.revision)?;
-        let earlier = catalog.of(last.line).rfind(|entry| entry.revision <= revision)?;
-        let warn = |error: &Error| note(format!("warning: cannot read earlier leases: {error}"));
-        Some((earlier.id, self.leases(earlier).await.inspect_err(warn).ok()?))
-    }
-
-    async fn leases(&self, entry: &Entry) -> Result<BTreeMap<i64, i64>, Error> {
-        let mut data = TempBackupFile::new(self.directory, entry.bytes)?;
-        self.store.read(entry, &mut data, &progress::bytes(entry.bytes)).await?;
-        if !entry.is_full() {
-            return Ok(Trailer::read(&data.path()?)?.leases);
-        }
-        let leases = BackupFile::open(&data.path()?)?.leases()?;
-        Ok(leases.into_iter().map(|(id, ttl_s)| (id.0, ttl_s)).collect())
-    }
-
-    async fn chain(&self, chain: &[Entry]) -> Result<Downloaded, Error> {
-        let (first, rest) = chain.split_first().expect("a chain starts with a full backup");
-        let bytes = chain.iter().map(|entry| entry.bytes).sum();
-        let (mut full, bar) = (TempBackupFile::new(self.directory, bytes)?, progress::bytes(bytes));
-        let mut increments = TempBackupFile::new(self.directory, 0)?;
-        // Fetch the small incremental backups first: if one is damaged, the large full backup need not be downloaded.
-        for entry in rest {
-            self.store.read(entry, &mut increments, &bar).await?;
-        }
-        match self.store.read(first, &mut full, &bar).await {
-            Err(error @ Error::Damaged { .. }) if self.skip_hash_check && full.bytes > 0 => {
-                note(format!("warning: {error}; using it anyway because of --skip-hash-check"));
-            }
-            outcome => drop(outcome?),
-        }
-        let compacted = BackupFile::open(&full.path()?)?.compacted_revision()?.unwrap_or(0);
-        if let Some(revision) = self.selection.revision.filter(|revision| *revision < compacted) {
-            return Err(Error::Other(format!(
-                "revision {revision} is compacted in timeline {}; the next restorable revision is {compacted}",
-                first.line.number
-            )));
-        }
-        Ok(Downloaded { last: *rest.last().unwrap_or(first), full, increments })
     }
 }
 

@@ -3,13 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use backup::stores::{Error, Policy, Runner, note, replace};
 use clap::Args;
 use tokio::time::{MissedTickBehavior, interval};
 
-use super::error::{Error, note};
 use super::flags::To;
-use super::runner::{Policy, Runner};
-use super::spool::replace;
 use crate::cli::duration;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -31,10 +29,30 @@ pub struct Run {
     #[arg(long, value_name = "duration", default_value = "1m", value_parser = duration)]
     incremental_every: Duration,
     #[command(flatten)]
-    policy: Policy,
+    policy: PolicyFlags,
     /// Write metrics to this file, for the textfile collector of Prometheus's node exporter
     #[arg(long, value_name = "path")]
     metrics_file: Option<PathBuf>,
+}
+
+/// The schedule and retention flags.
+#[derive(Args, Debug)]
+struct PolicyFlags {
+    /// Time between full backups
+    #[arg(long, value_name = "duration", default_value = "24h", value_parser = duration)]
+    full_every: Duration,
+    /// Number of full backups to keep, with their incremental backups; 0 keeps all
+    #[arg(long, value_name = "number", default_value_t = 7)]
+    keep: usize,
+    /// Directory that holds backups while the backup store is unavailable; each process needs its own
+    #[arg(long, value_name = "path")]
+    spool_dir: PathBuf,
+    /// Maximum total size of the backups in --spool-dir
+    #[arg(long, value_name = "bytes", default_value_t = 4 << 30)]
+    spool_max_bytes: u64,
+    /// Take backups only while the single endpoint is the leader, so that this command can run on every member
+    #[arg(long)]
+    only_leader: bool,
 }
 
 impl Run {
@@ -50,7 +68,10 @@ impl Run {
             return Err(Failure::Arguments(text.to_owned()));
         }
         let has_increments = self.increments().is_some();
-        let mut runner = Runner::new(self.store.open()?, &self.policy, has_increments)?;
+        let PolicyFlags { full_every, keep, spool_max_bytes, only_leader, .. } = self.policy;
+        let spool_dir = self.policy.spool_dir.clone();
+        let policy = Policy { full_every, keep, spool_dir, spool_max_bytes, only_leader };
+        let mut runner = Runner::new(self.store.open()?, &policy, has_increments)?;
         let mut interrupt = Interrupt::new()?;
         tokio::select! {
             () = self.rounds(&mut runner, &target) => {}
@@ -71,7 +92,8 @@ impl Run {
         let mut said = None;
         loop {
             ticks.tick().await;
-            let round = runner.round(target).await.map_err(|error| format!("backup: {error}"));
+            let connect = async { Ok::<_, Failure>(target.open().await?.into()) };
+            let round = runner.round(connect).await.map_err(|error| format!("backup: {error}"));
             let written = self.write_metrics(runner).await.map_err(|error| error.to_string());
             let problem = round.and(written).err();
             if problem != said {

@@ -4,8 +4,8 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
+use crate::{AuthState, BackupFile, Change, Trailer};
 use api::etcdserverpb::ResponseHeader;
-use backup::{AuthState, BackupFile, Change, Trailer};
 use tokio::task::spawn_blocking;
 
 use super::entry::{Entry, Timeline, now_ms};
@@ -14,9 +14,9 @@ use super::head::Head;
 use super::manifest::{self, FORMAT, Manifest, Tail, leases_sum};
 use super::samples::Samples;
 use super::scratch::TempBackupFile;
+use super::session::Session;
 use super::store::Store;
 use super::{cluster, history};
-use crate::session::Session;
 
 /// What is needed to take one backup.
 pub struct Capture<'a> {

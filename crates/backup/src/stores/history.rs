@@ -6,16 +6,16 @@
 use std::io;
 use std::time::Duration;
 
+use crate::Change;
 use api::etcdserverpb::watch_request::RequestUnion;
 use api::etcdserverpb::{WatchCreateRequest, WatchRequest, WatchResponse};
 use api::mvccpb::event::EventType;
-use backup::Change;
 use client::{CallError, Method, encode};
 
 use super::cluster;
 use super::error::Error;
-use crate::session::Session;
-use crate::{progress, watcher};
+use super::session::Session;
+use crate::progress;
 
 /// All requested revisions already exist, so a watch that is silent for this long cannot deliver them.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
@@ -42,7 +42,9 @@ pub async fn read(
         if response.compact_revision != 0 {
             return Ok(false);
         } else if response.canceled {
-            return Err(Error::Other(watcher::reason(&response)));
+            let reason =
+                response.cancel_reason.rsplit(" desc = ").next().filter(|it| !it.is_empty());
+            return Err(Error::Other(reason.unwrap_or("the member canceled the watch").to_owned()));
         }
         is_fragment = response.fragment;
         for event in response.events {

@@ -1,11 +1,9 @@
 //! Why a backup was not made, or cannot be used.
 
-use std::io;
+use std::io::{self, Write};
 
 use client::CallError;
 use thiserror::Error;
-
-use crate::failure::{Failure, explained};
 
 /// A backup error. Only `Damaged` is evidence about a backup: an unreachable store does not mean that one is missing.
 #[derive(Debug, Error)]
@@ -22,26 +20,20 @@ pub enum Error {
         reason: String,
     },
     /// The cluster is unreachable or rejected a request.
-    #[error("{}", explained(.0))]
+    #[error(transparent)]
     Cluster(#[from] CallError),
     /// A local file cannot be written or read.
     #[error("cannot use a temporary file: {0} (see --spool-dir)")]
     Local(#[from] io::Error),
     /// A snapshot cannot be read.
     #[error(transparent)]
-    Read(#[from] backup::ReadError),
+    Read(#[from] crate::ReadError),
     /// Anything else, with its remedy.
     #[error("{0}")]
     Other(String),
 }
 
-impl From<Error> for Failure {
-    fn from(error: Error) -> Self {
-        Self::Other(error.to_string())
-    }
-}
-
 /// Prints a line on stderr, ignoring errors, so that backups continue if stderr is closed.
 pub fn note(text: impl AsRef<str>) {
-    let _ = crate::output::complain(text.as_ref());
+    let _ = writeln!(io::stderr(), "{}", text.as_ref());
 }

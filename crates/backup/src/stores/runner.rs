@@ -6,19 +6,14 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use clap::Args;
-
 use super::capture::{Capture, Captured};
 use super::entry::now_ms;
 use super::error::{Error, note};
 use super::head::Head;
+use super::session::Session;
 use super::spool::Spool;
 use super::store::Store;
 use super::{cluster, retention};
-use crate::cli::duration;
-use crate::failure::Failure;
-use crate::session::Session;
-use crate::target::Target;
 
 /// How many times in a row a full backup is retaken after failing verification.
 const RETAKES_MAX: u32 = 3;
@@ -27,22 +22,17 @@ const RETAKES_MAX: u32 = 3;
 const ENFORCE_RETENTION_EVERY: Duration = Duration::from_secs(600);
 
 /// The schedule and retention settings of `backup run`.
-#[derive(Args, Debug)]
+#[derive(Debug)]
 pub struct Policy {
-    /// Time between full backups
-    #[arg(long, value_name = "duration", default_value = "24h", value_parser = duration)]
+    /// Time between full backups.
     pub full_every: Duration,
-    /// Number of full backups to keep, with their incremental backups; 0 keeps all
-    #[arg(long, value_name = "number", default_value_t = 7)]
-    keep: usize,
-    /// Directory that holds backups while the backup store is unavailable; each process needs its own
-    #[arg(long, value_name = "path")]
-    spool_dir: PathBuf,
-    /// Maximum total size of the backups in --spool-dir
-    #[arg(long, value_name = "bytes", default_value_t = 4 << 30)]
-    spool_max_bytes: u64,
-    /// Take backups only while the single endpoint is the leader, so that this command can run on every member
-    #[arg(long)]
+    /// Number of chains to keep; 0 keeps all.
+    pub keep: usize,
+    /// Directory that holds backups while the store is unavailable.
+    pub spool_dir: PathBuf,
+    /// Limit for the total size of the spooled backups.
+    pub spool_max_bytes: u64,
+    /// Take backups only while the session's member is the leader.
     pub only_leader: bool,
 }
 
@@ -87,8 +77,11 @@ impl<'a> Runner<'a> {
         })
     }
 
-    /// Uploads spooled backups, then takes the backup that is due.
-    pub async fn round(&mut self, target: &Target) -> Result<(), Failure> {
+    /// Uploads spooled backups, then awaits `connect` and takes the backup that is due.
+    pub async fn round<E: From<Error>>(
+        &mut self,
+        connect: impl Future<Output = Result<Session, E>>,
+    ) -> Result<(), E> {
         self.is_store_unavailable = false;
         // Drain before contacting the cluster: the spooled backups matter most when the cluster is lost.
         match self.spool.drain(&self.store).await {
@@ -96,8 +89,9 @@ impl<'a> Runner<'a> {
             Err(error) => self.store_failed(&error),
         }
         // Reconnect every round: certificates may have been renewed or authentication enabled.
-        let session = target.open().await?;
-        let is_idle = self.policy.only_leader && !cluster::is_leader(&session).await?;
+        let session = connect.await?;
+        let is_idle =
+            self.policy.only_leader && !cluster::is_leader(&session).await.map_err(Error::from)?;
         if is_idle != std::mem::replace(&mut self.is_idle, is_idle) {
             note(if is_idle {
                 "the member is not the leader: idle"

@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 
 use super::error::Error;
 use super::manifest::hex;
-use crate::output::size;
+use crate::size;
 
 /// A temporary file that tracks the size and SHA-256 of the data written to it.
 pub struct TempBackupFile {
@@ -54,7 +54,7 @@ impl Write for TempBackupFile {
 
 /// Fails if the file system of `directory` has less than `bytes` of free space.
 pub fn check_disk_space(directory: &Path, bytes: u64) -> Result<(), Error> {
-    let free = backup::bytes_free(directory)?;
+    let free = crate::bytes_free(directory)?;
     if free >= bytes {
         return Ok(());
     }

@@ -15,8 +15,8 @@ use tokio::time::timeout;
 use super::error::Error;
 use super::manifest::hex;
 use super::scratch::TempBackupFile;
+use super::session::Session;
 use crate::progress;
-use crate::session::Session;
 
 /// Long, because a Quorate member writes the whole snapshot before it sends the first byte.
 const SNAPSHOT_SILENCE_MAX: Duration = Duration::from_secs(30 * 60);
@@ -115,7 +115,7 @@ pub async fn next<M: Message + Default>(
 
 /// A checksum of users and roles, for etcd 3.4, which does not report its auth revision. It misses password changes.
 async fn auth_sum(session: &Session) -> Result<String, CallError> {
-    let mut sum = Sha256::new().chain_update([u8::from(session.token().is_some())]);
+    let mut sum = Sha256::new().chain_update([u8::from(session.client.token().is_some())]);
     for name in session.ask(&AuthUserListRequest {}).await?.message.users {
         let request = AuthUserGetRequest { name };
         let user = session.ask(&request).await?.message;

@@ -6,7 +6,7 @@ use chrono::{DateTime, NaiveDateTime, SecondsFormat, Utc};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::output::size;
+use crate::size;
 
 const TIME_IN_NAME: &str = "%Y%m%dT%H%M%S%.3fZ";
 

@@ -1,12 +1,12 @@
 //! Keys by which a history is recognised after a compaction has removed its last backed-up revisions.
 
+use crate::Change;
 use api::etcdserverpb::RangeRequest;
-use backup::Change;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::{Deserialize, Serialize};
 
 use super::error::Error;
-use crate::session::Session;
+use super::session::Session;
 
 const SAMPLES_MAX: usize = 16;
 /// Longer keys are not sampled, so that a manifest stays small.

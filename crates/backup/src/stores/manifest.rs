@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use backup::Change;
+use crate::Change;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 

@@ -28,9 +28,11 @@ pub fn open(bucket: &str, may_ask_instance: bool) -> Result<AmazonS3, String> {
         }
     }
     let style = variable("AWS_VIRTUAL_HOSTED_STYLE_REQUEST");
-    let is_virtual = style.map_or(Ok(false), |text| crate::cli::switch(&text));
-    let is_virtual =
-        is_virtual.map_err(|_| "AWS_VIRTUAL_HOSTED_STYLE_REQUEST must be true or false")?;
+    let is_virtual = match style.map(|text| text.to_lowercase()).as_deref() {
+        None | Some("0" | "f" | "false") => false,
+        Some("1" | "t" | "true") => true,
+        Some(_) => return Err("AWS_VIRTUAL_HOSTED_STYLE_REQUEST must be true or false".into()),
+    };
     if let Some(url) = variable("AWS_ENDPOINT_URL") {
         builder = builder.with_endpoint(endpoint(&url, is_virtual.then_some(bucket))?);
     }

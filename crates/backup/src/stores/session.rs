@@ -1,0 +1,29 @@
+//! The connection to the cluster that is backed up.
+
+use std::time::Duration;
+
+use client::{Answer, CallError, Client, Method, Request, Stream};
+
+/// An authenticated client, with the timeout of its requests.
+pub struct Session {
+    pub(super) client: Client,
+    call_max: Duration,
+}
+
+impl Session {
+    /// Calls through `client`, and waits `call_max` for each response.
+    pub fn new(client: Client, call_max: Duration) -> Self {
+        Self { client, call_max }
+    }
+
+    pub(super) async fn ask<R: Request>(
+        &self,
+        request: &R,
+    ) -> Result<Answer<R::Response>, CallError> {
+        self.client.ask(request, self.call_max).await
+    }
+
+    pub(super) async fn stream(&self, method: Method) -> Result<Stream, CallError> {
+        self.client.stream(method, self.call_max).await
+    }
+}
