@@ -32,7 +32,9 @@ impl Departure {
     pub(crate) async fn stay(&self, limit: Duration) -> Result<RwLockReadGuard<'_, ()>, Error> {
         let needed = match self.needed.try_read() {
             Ok(needed) => needed,
-            Err(_) => timeout(limit, self.needed.read()).await.map_err(|_| Error::NotProposed)?,
+            Err(_) => Box::pin(timeout(limit, self.needed.read()))
+                .await
+                .map_err(|_| Error::NotProposed)?,
         };
         if self.is_over() { Err(Error::HasLeft) } else { Ok(needed) }
     }

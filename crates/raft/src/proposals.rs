@@ -51,13 +51,18 @@ impl Shared {
         let deadline = Instant::now() + self.request_timeout;
         let term = self.leadership.borrow().term;
         loop {
-            match self.propose_once(&command, deadline).await? {
+            // `None` if the command certainly did not reach the leader.
+            let signal = match self.route_to_leader(deadline).await {
+                Some((way, term)) => self.send_and_wait(&command, &way, term, deadline).await?,
+                None => None,
+            };
+            match signal {
                 Some(WaiterSignal::Applied(outcome)) => return outcome,
                 Some(WaiterSignal::TimedOut) => return Err(self.timeout_since(term)),
                 Some(WaiterSignal::NotProposed) => command = self.renamed(&command),
                 None => {}
             }
-            tokio::time::sleep(RETRY_PAUSE).await;
+            Box::pin(tokio::time::sleep(RETRY_PAUSE)).await;
             if Instant::now() >= deadline {
                 return Err(Error::NotProposed);
             }
@@ -92,21 +97,18 @@ impl Shared {
         Ok(())
     }
 
-    /// Makes one attempt to propose a command and waits for the outcome. `None` if it certainly did not reach the
-    /// leader.
-    async fn propose_once(
-        &self,
-        command: &Command,
-        deadline: Instant,
-    ) -> Result<Option<WaiterSignal>, Error> {
+    /// Returns the route to the leader and the leader's term; `None` if no leader is reachable before the deadline.
+    async fn route_to_leader(&self, deadline: Instant) -> Option<(ProposalRoute, u64)> {
+        let known = *self.leadership.borrow();
+        if known.leader.is_some_and(|leader| leader.0 == self.local.member) {
+            return Some((ProposalRoute::Here, known.term));
+        }
         let found = async {
             let (leader, term) = self.wait_for_leader_and_term().await;
-            (self.route_to(leader).await, term)
+            Some((self.route_to(leader).await?, term))
         };
-        let Ok((Some(way), term)) = timeout_at(deadline, found).await else {
-            return Ok(None);
-        };
-        self.send_and_wait(command, &way, term, deadline).await
+        // Steps that rarely wait are boxed, so that a write's future stays small while it waits for its commit.
+        Box::pin(timeout_at(deadline, found)).await.ok().flatten()
     }
 
     /// Sends a command to the leader of `term` and waits for its outcome; `None` if it was certainly not sent.
@@ -122,7 +124,8 @@ impl Shared {
         let mut waiting =
             waiters.register(command.id(), command.memory_bytes(), deadline, only_in)?;
         // Sending blocks, and so starts the timer, only if a queue is full.
-        match (way, timeout_at(deadline, self.send(command, way, term)).await) {
+        let sent = Box::pin(timeout_at(deadline, self.send(command, way, term))).await;
+        match (way, sent) {
             (_, Ok(Ok(true))) => {}
             (_, Ok(Err(error))) => return Err(error),
             // A timeout on the full queue to a peer means that the command was not queued.

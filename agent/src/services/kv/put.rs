@@ -23,5 +23,6 @@ pub async fn put(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, 
     access.check(member, |store, who| store.check_put_permitted(who, request)).await?;
     let cost = store::put_cost(request) + response::copied_bytes(member, command.op())?;
     quota::admit(member, cost).await?;
-    response::of_write(member, member.propose(access, command).await?).await
+    let response = response::of_write(member, member.propose(access, command).await?);
+    response.await
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use api::Error;
 use api::etcdserverpb::TxnResponse;
+use futures::future::{Either, ready};
 use prost::Message;
 use store::{Deferred, Op, Outcome, SharedStore};
 
@@ -33,8 +34,12 @@ pub(super) fn copied_bytes(member: &Member, op: &Op) -> Result<u64, Error> {
 ///
 /// # Errors
 /// `ResourceExhausted` when it is too large; the message says that the request was applied.
-pub(super) async fn of_write(member: &Member, reply: store::Reply) -> Result<Reply, Failure> {
-    Ok(Reply::Whole(match reply {
+// Not an `async fn`: the store's reply is large, and would become part of every write's future.
+pub(super) fn of_write(
+    member: &Member,
+    reply: store::Reply,
+) -> impl Future<Output = Result<Reply, Failure>> {
+    let frame = match reply {
         store::Reply::Put(mut response) => {
             member.complete(&mut response.header);
             Frame::encode(&response)
@@ -50,10 +55,11 @@ pub(super) async fn of_write(member: &Member, reply: store::Reply) -> Result<Rep
         store::Reply::Deferred(mut deferred) => {
             member.complete(deferred.header_mut());
             let applied_at = deferred.header_mut().map(|header| header.revision);
-            return Box::pin(of_deferred(member, deferred, applied_at)).await;
+            return Either::Right(Box::pin(of_deferred(member, deferred, applied_at)));
         }
-        _ => return Err(fault::mismatched_reply().into()),
-    }))
+        _ => return Either::Left(ready(Err(fault::mismatched_reply().into()))),
+    };
+    Either::Left(ready(Ok(Reply::Whole(frame))))
 }
 
 /// A response that is encoded while it is sent; `applied_at` is the revision of a write.

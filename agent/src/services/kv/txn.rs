@@ -36,7 +36,8 @@ pub async fn txn(member: &Member, access: &Access, raw: Bytes) -> Result<Reply, 
     if cost > 0 {
         quota::admit(member, cost).await?;
     }
-    response::of_write(member, member.propose(access, command).await?).await
+    let response = response::of_write(member, member.propose(access, command).await?);
+    response.await
 }
 
 /// Whether a transaction only reads, and if so whether all its reads are serializable. A nested
