@@ -2,9 +2,9 @@
 
 use std::process::ExitCode;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
-use crate::step::{cargo, must};
+use crate::step::{cargo, must, output};
 
 /// The package, its cargo target flag, and the tests that write its pages.
 const PAGES: [(&str, &str, &[&str]); 2] = [
@@ -18,13 +18,21 @@ const PAGES: [(&str, &str, &[&str]); 2] = [
             "metrics_doc_matches_the_exported_metrics",
         ],
     ),
-    ("quorate-ctl", "--bins", &["the_man_page_of_the_tool_has_its_commands"]),
+    ("quorate-ctl", "--bins", &["checked_in_man_page_is_up_to_date"]),
 ];
 
 pub(crate) fn run() -> Result<ExitCode> {
     for (package, part, pages) in PAGES {
         let test = ["test", "--locked", "--package", package, part, "--"];
         must(cargo(test).args(pages).env("QUORATE_DOCS", "write"))?;
+        // A filter that matches nothing passes, so a renamed test would leave its page stale.
+        let listed = output(cargo(test).args(pages).arg("--list"))?;
+        for name in pages {
+            ensure!(
+                listed.contains(name),
+                "{package} has no test {name}; update xtask/src/docs.rs"
+            );
+        }
     }
     Ok(ExitCode::SUCCESS)
 }
